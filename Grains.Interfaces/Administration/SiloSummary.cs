@@ -29,6 +29,9 @@ public sealed record SiloSummary
     /// <summary>Channels that it leads.</summary>
     public int Leaders { get; init; }
 
+    /// <summary>Channels that have their only replica there, so that no other silo can lead them.</summary>
+    public int OnlyReplicas { get; init; }
+
     /// <summary>The newest level of formats that it knows, as it said last; null if it was not heard since it was started.</summary>
     public int? Level { get; init; }
 

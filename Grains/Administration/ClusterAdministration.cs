@@ -43,11 +43,14 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
     public Task<AdminResult> DrainAsync(string node, bool dryRun) => ChangeAsync(node, dryRun, (known, silo) =>
     {
         var entry = known.Metadata.Silos.All[silo];
-        return entry.IsDrained ? Change.None($"{node} is drained already.")
+        var staying = ClusterPicture.CountOnlyReplicas(known, silo) is > 0 and var count
+            ? $" Channels and streams that have their only replica there stay, and are away while it is: {count}."
+            : "";
+        return entry.IsDrained ? Change.None($"{node} is drained already.{staying}")
             : !known.Metadata.Silos.Active.Any(other => other != silo && known.IsAlive(other) && !known.Metadata.Silos.All[other].IsDrained)
                 ? Change.Refuse($"There is no other live node that could lead what {node} leads.")
             : new Change(new MetadataCommand { DrainSilo = new DrainSilo { Silo = silo.Value } },
-                $"{node} gives up what it leads, and leads nothing until it is added again.");
+                $"{node} gives up what it leads, and leads nothing until it is added again.{staying}");
     });
 
     public Task<AdminResult> AddAsync(string node, bool dryRun) => ChangeAsync(node, dryRun, (known, silo) =>

@@ -43,6 +43,9 @@ internal sealed class ClusterPicture
         };
     }
 
+    public static int CountOnlyReplicas(ClusterKnowledge known, SiloNumber silo) =>
+        known.Metadata.Channels.Values.Count(placement => placement.Replicas is [var only] && new ReplicaId(only).Silo == silo);
+
     private SiloSummary SiloOf(SiloNumber silo, Func<string, string?> addressOf)
     {
         var entry = _known.Metadata.Silos.All[silo];
@@ -58,6 +61,7 @@ internal sealed class ClusterPicture
             Leaving = entry.IsLeaving,
             Level = _known.LevelOf(silo),
             Leaders = _leaders.Values.Count(leader => leader.Group != GroupId.Metadata.Value && new ReplicaId(leader.Replica).Silo == silo),
+            OnlyReplicas = CountOnlyReplicas(_known, silo),
             Replicas = _known.Metadata.Channels.Values.Count(placement => placement.On(silo) is not null),
         };
     }

@@ -5,8 +5,10 @@ namespace Bayou.Silo.Administration;
 /// <summary>When what an action began has come to its end, by the page of the cluster.</summary>
 internal static class AdminWait
 {
-    public static bool IsDrained(JsonElement cluster, string node) =>
-        Find(cluster, node) is not { } silo || (silo.GetProperty("leaders").GetInt32() == 0 && !silo.GetProperty("metadata_leader").GetBoolean());
+    /// <summary>The node leads nothing that another one could lead.</summary>
+    public static bool IsDrained(JsonElement cluster, string node) => Find(cluster, node) is not { } silo
+        || (silo.GetProperty("leaders").GetInt32() <= (silo.TryGetProperty("only_replicas", out var only) ? only.GetInt32() : 0)
+            && !silo.GetProperty("metadata_leader").GetBoolean());
 
     public static bool IsRemoved(JsonElement cluster, string node) => Find(cluster, node) is null;
 

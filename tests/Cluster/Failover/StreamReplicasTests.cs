@@ -40,6 +40,12 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
         await UpdateAsync(other, replicas: 1);
         await cluster.RestoreAsync();
         await UntilAsync(other, current: 0);
+
+        // A drain does not wait for what no other server can lead.
+        var only = cluster[(await InspectAsync(other)).Leader];
+        Assert.Contains("only replica there stay", await only.Process.AdministerAsync("cluster drain " + only.Name), StringComparison.Ordinal);
+        await only.Process.AdministerAsync("cluster add " + only.Name);
+        using var deleted = await StreamApi.AskAsync(other, "STREAM.DELETE." + _stream, request: null);
     }
 
     private async Task UpdateAsync(NatsConnection connection, int replicas)
