@@ -112,7 +112,7 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
         await EndureAsync("SET default_transaction_read_only = on", "publishes wait for it: 25006", "SET default_transaction_read_only = off");
         await client.PublishAsync("pair", 21, 30);
         await RequireAsync(server, 30);
-        Assert.Equal(3, server.Log.Split("PostgreSQL unreachable").Length - 1);
+        Assert.All(["over: 25006", "for it: 28000", "for it: 25006"], reason => Assert.Equal(1, server.Log.Split(reason).Length - 1));
         Assert.Equal(2, server.Log.Split("Starting bayou").Length - 1);
 
         async Task EndureAsync(string change, string reason, string remedy)

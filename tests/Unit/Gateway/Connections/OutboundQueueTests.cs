@@ -133,7 +133,6 @@ public sealed class OutboundQueueTests
         client.Transport.LetOneThrough();
         await someRoom;
         Assert.InRange(client.Outbound.PendingBytes, 1, 999_999);
-        client.Outbound.Close();
         client.Transport.Break();
         await Assert.ThrowsAsync<IOException>(() => running);
     }
