@@ -51,6 +51,7 @@ public static class GatewayServices
             provider.GetRequiredService<GatewayListeners>(), provider.GetRequiredService<InProcessClients>(),
             provider.GetRequiredService<ConnectionRegistry>(), provider.GetService<RouteMesh>()));
         services.AddHostedService(static provider => provider.GetRequiredService<ClientFarewell>());
+        services.AddHostedService<MatchSweeper>();
         services.TryAddSingleton(CreateLameDuck);
         services.TryAddSingleton(CreateReload);
         services.AddMonitoringPages();
@@ -97,7 +98,8 @@ public static class GatewayServices
             static provider => new GatewayEndpoints(provider.GetRequiredService<GatewayListeners>(), provider.GetRequiredService<ConfiguredEndpoints>()));
         services.TryAddSingleton(
             static provider => new AdvertisedAddresses(provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<GatewayEndpoints>()));
-        services.AddSingleton<IMemoryPoolFactory<byte>, ReceiveBufferPoolFactory>();
+        services.AddSingleton<ReceiveBufferPool>();
+        services.AddSingleton<IMemoryPoolFactory<byte>>(static provider => provider.GetRequiredService<ReceiveBufferPool>());
         services.Configure<SocketTransportOptions>(ConfigureTransport);
         services.Configure<KestrelServerOptions>(kestrel => ConfigureListeners(kestrel, endpoints, options, room));
     }

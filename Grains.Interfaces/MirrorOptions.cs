@@ -17,8 +17,11 @@ public sealed record MirrorOptions
     /// </summary>
     public Uri? Monitoring { get; init; }
 
-    /// <summary>Whether a channel is to be copied.</summary>
-    public bool Includes(string channel) => Channels.Any(pattern => ChannelPattern.Matches(pattern, channel));
+    /// <summary>
+    /// Whether a channel is to be copied. Another Bayou also lists streams (<c>*ORDERS</c>) and channels of accounts (<c>A/name</c>), to which no streaming
+    /// client can subscribe under these names.
+    /// </summary>
+    public bool Includes(string channel) => !channel.AsSpan().ContainsAny('*', '/') && Channels.Any(pattern => ChannelPattern.Matches(pattern, channel));
 
     /// <summary>The name alone: there are secrets among the rest.</summary>
     public override string ToString() => nameof(MirrorOptions);

@@ -160,7 +160,7 @@ internal static class ServerHost
         silo.Services.AddExceptionSerialization();
 
         // Orleans makes room for a million grains of other silos at once, and walks through all of it whenever the membership changes: a tenth of a start.
-        silo.Configure<GrainDirectoryOptions>(static directory => directory.CacheSize = CachedGrains);
+        silo.Configure<GrainDirectoryOptions>(static directory => (directory.CacheSize, directory.MaximumCacheTTL) = (CachedGrains, IdleGrainLife));
         silo.Configure<GrainCollectionOptions>(static grains => (grains.CollectionAge, grains.CollectionQuantum) = (IdleGrainLife, IdleGrainLife / 2));
         if (!options.Logging.Debug)
         {

@@ -28,6 +28,7 @@ internal static class Features
 
     private static void AddLifetime(WebApplicationBuilder builder, ServerOptions options)
     {
+        builder.Services.AddHostedService<IdleMemory>();
         if (WindowsServiceHelpers.IsWindowsService())
         {
             builder.Services.AddWindowsService(static service => service.ServiceName = "bayou");

@@ -256,6 +256,9 @@ public sealed class PostgresStore : ISiloStore
     /// <inheritdoc/>
     public bool IsStalled(TimeSpan limit) => _writer.WritingFor > limit;
 
+    /// <inheritdoc />
+    public void ReleaseCache() => _tails.ShrinkTo(0);
+
     /// <inheritdoc/>
     public void ReleaseRecovered() => Groups = [];
 

@@ -153,6 +153,9 @@ public interface ISiloStore : IDisposable
     /// <summary>Lets go of <see cref="Groups"/>, once their owners have what they need.</summary>
     void ReleaseRecovered();
 
+    /// <summary>Drops the newest messages from memory, where they are kept for readers that keep up. Any thread.</summary>
+    void ReleaseCache();
+
     /// <summary>
     /// Ends a replica that cannot be trusted, and keeps what it had where nobody uses it. Only groups with replicas elsewhere come to that.
     /// </summary>

@@ -383,6 +383,9 @@ public sealed partial class SiloStore : ISiloStore
     /// <summary>Memory of recent batches, over all channels.</summary>
     public long TailCacheBytes => _segments.Tails.Bytes;
 
+    /// <inheritdoc />
+    public void ReleaseCache() => _segments.Tails.ShrinkTo(0);
+
     /// <summary>Bytes that the disk can still take.</summary>
     public long FreeBytes => _disk.FreeBytes;
 

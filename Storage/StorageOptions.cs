@@ -9,8 +9,8 @@ public sealed record StorageOptions
     private const int SmallestJournalFileBytes = 64 << 10;
 
     /// <summary>
-    /// The newest level of formats that there is. Level 1 is what the first release writes, level 2 has streams, level 3 changes of their
-    /// number of replicas. A feature whose entries, states or files an older server cannot read takes the next one.
+    /// The newest level of formats that there is. Level 1 is what the first release writes; <c>FormatLevels</c> says what the others add.
+    /// A feature whose entries, states or files an older server cannot read takes the next one.
     /// </summary>
     public const int NewestLevel = 3;
 

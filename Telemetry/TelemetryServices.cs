@@ -24,6 +24,11 @@ internal static class TelemetryServices
 {
     public const string PagePath = "/metrics";
 
+    /// <summary>Series of an instrument. OpenTelemetry reserves memory for all at once; only the instrument with accounts keeps its 2,000.</summary>
+    private const int MaxSeries = 100;
+
+    private const string PerAccount = "bayou.gateway.limits.reached";
+
     /// <summary>The page and the exporters.</summary>
     public static ServerFeature Feature { get; } = new(ServerFeature.Telemetry, AddTelemetry, MapTelemetry);
 
@@ -45,6 +50,7 @@ internal static class TelemetryServices
         var telemetry = services.AddOpenTelemetry().ConfigureResource(resource => Describe(resource, options)).WithMetrics(metrics =>
         {
             metrics.AddMeter(Meters);
+            metrics.AddView(static instrument => instrument.Name == PerAccount ? null : new MetricStreamConfiguration { CardinalityLimit = MaxSeries });
             if (isScraped)
             {
                 metrics.AddPrometheusExporter(static page => page.ScrapeResponseCacheDurationMilliseconds = 0);

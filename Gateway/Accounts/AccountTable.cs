@@ -7,16 +7,21 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>
-/// Every account that this server has heard of: its own, and those in which other servers want something. One that is known stays, so that a configuration
-/// which brings it later finds what the others want there.
+/// Every account that this server has heard of: its own, and those in which other servers want something. An account that is not configured stays for as
+/// long as anything refers to it or to its router, so a configuration that brings it later finds what the others want there.
 /// </summary>
 internal sealed class AccountTable : IStorageQuotas
 {
     private static readonly StorageQuota NoQuota = new();
     private static readonly StorageQuota EmptyQuota = new() { MaxBytes = 0 };
 
-    private readonly ConcurrentDictionary<byte[], Account> _byName = new(Utf8KeyComparer.Instance);
-    private readonly ConcurrentDictionary<byte[], Account>.AlternateLookup<ReadOnlySpan<byte>> _bySpan;
+    private readonly ConcurrentDictionary<byte[], WeakReference<Account>> _byName = new(Utf8KeyComparer.Instance);
+    private readonly ConcurrentDictionary<byte[], WeakReference<Account>>.AlternateLookup<ReadOnlySpan<byte>> _bySpan;
+    private readonly HashSet<Account> _configured = [];
+    private readonly Lock _adding = new();
+
+    /// <summary>With so many names, those of accounts that are gone are removed.</summary>
+    private int _sweepCount = 64;
 
     /// <param name="global">The subjects of clients that have no account.</param>
     /// <param name="time">Measures how long answers may take.</param>
@@ -27,7 +32,7 @@ internal sealed class AccountTable : IStorageQuotas
         Counts = counts ?? new LimitCounts();
         _bySpan = _byName.GetAlternateLookup<ReadOnlySpan<byte>>();
         Global = new Account(AccountNames.Global, global, Time) { Counts = Counts };
-        _byName[global.Account] = Global;
+        _byName[global.Account] = new(Global);
         System = GetOrAdd(AccountNames.System);
         Latencies = new RemoteLatencies(this);
     }
@@ -64,7 +69,24 @@ internal sealed class AccountTable : IStorageQuotas
     /// <summary>Where to look for accounts that are needed and not known; null for nowhere.</summary>
     public IAccountSource? Source { get; set; }
 
-    public IEnumerable<Account> All => _byName.Select(static entry => entry.Value);
+    /// <summary>All accounts. The names of those that are gone are removed on the way.</summary>
+    public IEnumerable<Account> All
+    {
+        get
+        {
+            foreach (var entry in _byName)
+            {
+                if (entry.Value.TryGetTarget(out var account))
+                {
+                    yield return account;
+                }
+                else
+                {
+                    _byName.TryRemove(entry);
+                }
+            }
+        }
+    }
 
     /// <summary>Those that clients of this server can be in, by name.</summary>
     public IEnumerable<Account> Own => All
@@ -73,26 +95,28 @@ internal sealed class AccountTable : IStorageQuotas
 
     /// <summary>
     /// Has clients served: those without an account from now on, and others from when the first one of their account comes. The system account is for other
-    /// things.
+    /// things. <paramref name="leave"/> is called when an account was deleted.
     /// </summary>
-    public void Serve(Action<Account> serve)
+    public void Serve(Action<Account> serve, Action<Account> leave)
     {
         serve(Global);
         Arrivals.Greet(account =>
         {
-            if (account != Global && account != System)
+            if (account == Global || account == System)
             {
-                serve(account);
+                return static () => { };
             }
+
+            serve(account);
+            return () => leave(account);
         });
     }
 
-    public Account? Find(ReadOnlySpan<byte> name) => _bySpan.TryGetValue(name, out var account) ? account : null;
+    public Account? Find(ReadOnlySpan<byte> name) => _bySpan.TryGetValue(name, out var entry) && entry.TryGetTarget(out var account) ? account : null;
 
     public Account? Find(string name) => Find(Encoding.UTF8.GetBytes(name));
 
-    public Account GetOrAdd(ReadOnlySpan<byte> name) => Find(name)
-        ?? _byName.GetOrAdd(name.ToArray(), static (key, self) => self.Create(key), this);
+    public Account GetOrAdd(ReadOnlySpan<byte> name) => Find(name) ?? Add(name.ToArray());
 
     StorageQuota IStorageQuotas.Find(string account, int replicas)
     {
@@ -148,11 +172,41 @@ internal sealed class AccountTable : IStorageQuotas
     {
         account.Options = options;
         account.Router.Tree.Map(mappings.Count > 0 ? new SubjectMappings(mappings, ClusterName) : null);
-        if (HasRemoteClients && options is not null)
+        if (options is null)
+        {
+            if (_configured.Remove(account) && account != Global && account != System)
+            {
+                Arrivals.Forget(account);
+            }
+
+            return;
+        }
+
+        _configured.Add(account);
+        if (HasRemoteClients)
         {
             Arrivals.Note(account);
         }
     }
 
-    private Account Create(byte[] name) => new(Encoding.UTF8.GetString(name), Global.Router.For(name), Time) { Counts = Counts };
+    private Account Add(byte[] name)
+    {
+        lock (_adding)
+        {
+            if (Find(name) is { } known)
+            {
+                return known;
+            }
+
+            if (_byName.Count >= _sweepCount)
+            {
+                _sweepCount = Math.Max(_sweepCount, 2 * All.Count());
+            }
+
+            var account = new Account(Encoding.UTF8.GetString(name), Global.Router.For(name), Time) { Counts = Counts };
+            account.Router.Owner = account;
+            _byName[name] = new(account);
+            return account;
+        }
+    }
 }

@@ -1,4 +1,3 @@
-using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Monitoring;
@@ -167,6 +166,6 @@ internal sealed class ServiceMeasurement
             Header = _headers,
             Start = GoFormat.Time(_begun.Utc - TimeSpan.FromMicroseconds((_requestor?.Rtt ?? 0) / 1000)),
         };
-        new StreamingReplies(_exporter.Router).Announce(Encoding.UTF8.GetBytes(_options.Subject), headers: [], MonitoringAnswer.Write(latency));
+        new StreamingReplies(_exporter.Router).SendWithHeaders(_options.Subject, headers: [], MonitoringAnswer.Write(latency));
     }
 }

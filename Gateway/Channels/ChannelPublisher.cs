@@ -23,7 +23,7 @@ internal sealed partial class ChannelPublisher(
     IPubAckWriter acks,
     Action<ChannelName> onRefused,
     ILogger logger,
-    PayloadCipher? cipher = null)
+    PayloadCipher? cipher = null) : IThreadPoolWorkItem
 {
     /// <summary>
     /// Calls under way at a time; more than one hides the time a sync takes. Each says how many are ahead of it, which is how the channel restores their order.
@@ -53,6 +53,7 @@ internal sealed partial class ChannelPublisher(
     /// <summary>Since when an answer is waited for; 0 for none.</summary>
     private long _waitingSince;
 
+    private int _isSendQueued;
     private volatile bool _isRefused;
     private volatile bool _isForgotten;
 
@@ -109,6 +110,21 @@ internal sealed partial class ChannelPublisher(
         }
 
         _route.Run();
+    }
+
+    /// <summary>The same on another thread, for what this server publishes itself: it may be answering the publishers of a channel, under that lock.</summary>
+    public void SendSoon()
+    {
+        if (Interlocked.Exchange(ref _isSendQueued, 1) == 0)
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        }
+    }
+
+    void IThreadPoolWorkItem.Execute()
+    {
+        Interlocked.Exchange(ref _isSendQueued, 0);
+        Send();
     }
 
     /// <summary>
@@ -349,14 +365,31 @@ internal sealed partial class ChannelPublisher(
                 acks.Write(publisher, channel, ackInbox, messageId, sequence, error, verdict);
             }
 
-            if (verdict is null)
+            if (verdict is { Reason: var reason })
             {
-                sequence++;
+                Count(reason, isTold: !ackInbox.IsEmpty);
+                refused = refused[1..];
             }
             else
             {
-                refused = refused[1..];
+                sequence++;
             }
+        }
+    }
+
+    /// <summary>An expectation that fails is everyday life where the publisher hears of it. A stream without room is news for the operator.</summary>
+    private void Count(PublishRefusal reason, bool isTold)
+    {
+        var text = reason switch
+        {
+            PublishRefusal.Duplicate => null,
+            PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject => "the stream is full, and discards new messages",
+            PublishRefusal.Sealed => "the stream is sealed",
+            _ => isTold ? null : "their headers ask for what the stream does not have or allow",
+        };
+        if (text is not null)
+        {
+            backlog.CountRefused(channel, 1, text);
         }
     }
 

@@ -1,5 +1,4 @@
 using System.Buffers;
-using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 using Bayou.Records.Encryption;
 
@@ -27,19 +26,6 @@ internal sealed class StoredPayloads(PayloadCipher? cipher)
         var plain = ArrayPool<byte>.Shared.Rent(stored.Length);
         var target = plain.AsSpan(0, stored.Length - PayloadCipher.OverheadBytes);
         return new Payload(target, plain, cipher.TryDecrypt(stored, target));
-    }
-
-    /// <summary>A message as this server stores it, encrypted if it does that.</summary>
-    public StoredMessage Seal(StoredMessage message)
-    {
-        if (cipher is null)
-        {
-            return message;
-        }
-
-        var target = new byte[message.Payload.Length + PayloadCipher.OverheadBytes];
-        cipher.Encrypt(message.Payload, target);
-        return message with { Payload = target, IsEncrypted = true };
     }
 
     /// <summary>A payload, perhaps in an array of the pool.</summary>

@@ -11,7 +11,8 @@ internal sealed class StreamingReplies(SubjectRouter router)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
-    private readonly ConcurrentBag<InternalPublisher> _idle = [];
+    /// <summary>Not a bag: the threads that used one would keep it, and with it an account that was deleted.</summary>
+    private readonly ConcurrentQueue<InternalPublisher> _idle = [];
 
     public void Send(string replyTo, IMessage message) => Send(Encoding.UTF8.GetBytes(replyTo), replyTo: [], message.ToByteArray());
 
@@ -31,25 +32,20 @@ internal sealed class StreamingReplies(SubjectRouter router)
     }
 
     /// <summary>The same with headers, without a subject to reply to.</summary>
-    public void SendWithHeaders(string subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload)
+    public void SendWithHeaders(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload)
     {
         var publisher = Rent();
-        publisher.Publish(new PublishedMessage { Subject = Encoding.UTF8.GetBytes(subject), Headers = headers, Payload = payload });
+        publisher.Publish(new PublishedMessage { Subject = subject, Headers = headers, Payload = payload });
         publisher.Flush();
         Return(publisher);
     }
+
+    /// <inheritdoc cref="SendWithHeaders(ReadOnlySpan{byte}, ReadOnlySpan{byte}, ReadOnlySpan{byte})"/>
+    public void SendWithHeaders(string subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload) =>
+        SendWithHeaders(Encoding.UTF8.GetBytes(subject), headers, payload);
 
     /// <summary>Says how things stand, as NATS does it: by a line of headers.</summary>
     public void SendStatus(string subject, string status) => SendWithHeaders(subject, Encoding.ASCII.GetBytes($"NATS/1.0 {status}\r\n\r\n"), payload: []);
-
-    /// <summary>Publishes something that is no answer, and that streams may store.</summary>
-    public void Announce(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload)
-    {
-        var publisher = Rent();
-        publisher.Publish(new PublishedMessage { Subject = subject, Headers = headers, Payload = payload, IsNews = true });
-        publisher.Flush();
-        Return(publisher);
-    }
 
     /// <summary>Whether somebody listens there, as far as it can be known.</summary>
     public bool Reaches(string subject)
@@ -83,7 +79,7 @@ internal sealed class StreamingReplies(SubjectRouter router)
     }
 
     /// <summary>A publisher for the caller alone, until it is returned.</summary>
-    public InternalPublisher Rent() => _idle.TryTake(out var publisher) ? publisher : router.CreatePublisher();
+    public InternalPublisher Rent() => _idle.TryDequeue(out var publisher) ? publisher : router.CreatePublisher();
 
-    public void Return(InternalPublisher publisher) => _idle.Add(publisher);
+    public void Return(InternalPublisher publisher) => _idle.Enqueue(publisher);
 }

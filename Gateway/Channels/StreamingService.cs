@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
@@ -20,8 +21,7 @@ internal sealed class StreamingService : IDisposable
     private readonly TimeProvider _time;
     private readonly InterestScope _scope;
     private readonly Lock _gate = new();
-    private readonly List<Listener> _kept = [];
-    private readonly List<Listener> _offered = [];
+    private readonly Dictionary<SubjectRouter, List<Listener>> _listeners = [];
     private readonly TaskCompletionSource _serving = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ITimer _lateTimer;
     private CancellationTokenSource _withdrawal = new();
@@ -62,6 +62,10 @@ internal sealed class StreamingService : IDisposable
         }
     }
 
+    private List<Listener> Listeners => [.. _listeners.Values.SelectMany(static listeners => listeners)];
+
+    private List<Listener> Offered => Listeners.FindAll(static listener => listener.IsOffered);
+
     /// <summary>The time that a request gets.</summary>
     public RequestLimit NewLimit() => new(_options.RequestTimeout, _time, Withdrawn);
 
@@ -74,7 +78,7 @@ internal sealed class StreamingService : IDisposable
     {
         lock (_gate)
         {
-            Listen(_kept, subject, subscriber, predicate, scope ?? _scope, router, isOfUse: true);
+            Listen(subject, subscriber, predicate, scope ?? _scope, router, isOffered: false);
         }
     }
 
@@ -84,7 +88,19 @@ internal sealed class StreamingService : IDisposable
     {
         lock (_gate)
         {
-            Listen(_offered, subject, subscriber, predicate, scope ?? _scope, router, isOfUse: !Withdrawn.IsCancellationRequested);
+            Listen(subject, subscriber, predicate, scope ?? _scope, router, isOffered: true);
+        }
+    }
+
+    /// <summary>Ends all subscriptions in an account that was deleted.</summary>
+    public void Leave(SubjectRouter router)
+    {
+        lock (_gate)
+        {
+            if (_listeners.Remove(router, out var listeners))
+            {
+                listeners.ForEach(static listener => listener.End());
+            }
         }
     }
 
@@ -126,8 +142,7 @@ internal sealed class StreamingService : IDisposable
         lock (_gate)
         {
             _hasEnded = true;
-            _offered.ForEach(static listener => listener.End());
-            _kept.ForEach(static listener => listener.End());
+            Listeners.ForEach(static listener => listener.End());
         }
     }
 
@@ -165,7 +180,7 @@ internal sealed class StreamingService : IDisposable
 
         if (!isOfUse)
         {
-            _offered.ForEach(static listener => listener.End());
+            Offered.ForEach(static listener => listener.End());
             _withdrawal.Cancel();
             return;
         }
@@ -174,24 +189,22 @@ internal sealed class StreamingService : IDisposable
         Volatile.Write(ref _withdrawal, new CancellationTokenSource());
         if (!_hasEnded)
         {
-            _offered.ForEach(static listener => listener.Router.Add(listener.Subscription));
+            Offered.ForEach(static listener => listener.Router.Add(listener.Subscription));
         }
     }
 
-    private void Listen(
-        List<Listener> list, string subject, IInternalSubscriber subscriber, SubjectPredicate? predicate, InterestScope scope, SubjectRouter? router,
-        bool isOfUse)
+    private void Listen(string subject, IInternalSubscriber subscriber, SubjectPredicate? predicate, InterestScope scope, SubjectRouter? router, bool isOffered)
     {
         router ??= _router;
-        var listener = new Listener(router, router.Subscribe(Encoding.UTF8.GetBytes(subject), subscriber, predicate, scope));
-        list.Add(listener);
-        if (!isOfUse || _hasEnded)
+        var listener = new Listener(router, router.Subscribe(Encoding.UTF8.GetBytes(subject), subscriber, predicate, scope), isOffered);
+        (CollectionsMarshal.GetValueRefOrAddDefault(_listeners, router, out _) ??= []).Add(listener);
+        if (_hasEnded || (isOffered && Withdrawn.IsCancellationRequested))
         {
             listener.End();
         }
     }
 
-    private readonly record struct Listener(SubjectRouter Router, InternalSubscription Subscription)
+    private readonly record struct Listener(SubjectRouter Router, InternalSubscription Subscription, bool IsOffered)
     {
         public void End() => Router.Unsubscribe(Subscription);
     }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
+using Microsoft.AspNetCore.Connections;
 
 namespace Bayou.Gateway.Connections;
 
@@ -11,7 +12,7 @@ namespace Bayou.Gateway.Connections;
 /// Kestrel's own blocks are 4 KiB, which means a system call per few dozen small messages. A connection holds a block only while
 /// there is input, so that the size costs nothing on idle ones. Blocks beyond <see cref="MaxIdleCount"/> are left to the collector.
 /// </remarks>
-internal sealed class ReceiveBufferPool : MemoryPool<byte>
+public sealed class ReceiveBufferPool : MemoryPool<byte>, IMemoryPoolFactory<byte>
 {
     private const int BlockBytes = 64 * 1024;
     private const int MaxIdleCount = 256;
@@ -20,6 +21,9 @@ internal sealed class ReceiveBufferPool : MemoryPool<byte>
     private int _idleCount;
 
     public override int MaxBufferSize => BlockBytes;
+
+    /// <summary>All listeners of Kestrel share this pool.</summary>
+    public MemoryPool<byte> Create(MemoryPoolOptions? options = null) => this;
 
     public override IMemoryOwner<byte> Rent(int minBufferSize = -1)
     {
@@ -34,7 +38,16 @@ internal sealed class ReceiveBufferPool : MemoryPool<byte>
         return block;
     }
 
-    protected override void Dispose(bool disposing) => _idle.Clear();
+    /// <summary>Leaves the idle blocks to the collector. The pool stays in use.</summary>
+    public void Release()
+    {
+        while (_idle.TryDequeue(out _))
+        {
+            Interlocked.Decrement(ref _idleCount);
+        }
+    }
+
+    protected override void Dispose(bool disposing) => Release();
 
     private void Return(Block block)
     {

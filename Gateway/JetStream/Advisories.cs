@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Json.Serialization;
 using Bayou.Gateway.Channels;
 
@@ -21,7 +20,7 @@ internal sealed class Advisories(StreamingReplies replies, string? domain, TimeP
             Action = action,
             Domain = domain,
         };
-        replies.Announce(Encoding.UTF8.GetBytes($"$JS.EVENT.ADVISORY.{kind}.{what}.{name}"), headers: [], ApiJson.Write(advisory));
+        replies.SendWithHeaders($"$JS.EVENT.ADVISORY.{kind}.{what}.{name}", headers: [], ApiJson.Write(advisory));
     }
 }
 

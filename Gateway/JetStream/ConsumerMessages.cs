@@ -17,6 +17,10 @@ internal sealed record ConsumerInfo
 
     public required SequenceInfo Delivered { get; init; }
 
+    /// <summary>Where the consumer goes on after a restore.</summary>
+    [JsonIgnore]
+    public Backups.ConsumerPosition Position { get; init; }
+
     /// <summary>All up to it are acknowledged.</summary>
     public required SequenceInfo AckFloor { get; init; }
 

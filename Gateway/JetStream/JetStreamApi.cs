@@ -28,7 +28,7 @@ internal sealed partial class JetStreamApi
 
     public JetStreamApi(
         Account account, StreamCatalog catalog, GatewayOptions options, ServerIdentity identity, IGrainFactory grains, ChannelClient channels,
-        StoredPayloads payloads, ApiCounts counts, TimeProvider time, ILogger logger)
+        StoredMessages stored, ApiCounts counts, TimeProvider time, ILogger logger)
     {
         _router = account.Router;
         _grains = grains;
@@ -37,14 +37,14 @@ internal sealed partial class JetStreamApi
         _domain = options.JetStream.Domain;
         Counts = new ApiCounts(counts);
         Replies = new StreamingReplies(_router);
-        Receivers = new JetStreamReceivers(_router, payloads, _domain, time);
+        Receivers = new JetStreamReceivers(_router, stored, _domain, time);
         var advisories = new Advisories(Replies, _domain, time);
         Streams = new StreamRequests(
-            new AccountStreams(account, catalog, grains), grains, channels, payloads, options.JetStream, identity.Name, options.Cluster?.Name, time,
+            new AccountStreams(account, catalog, grains), grains, channels, stored, options.JetStream, identity.Name, options.Cluster?.Name, time,
             advisories, Counts);
         Consumers = new ConsumerRequests(Streams, grains, time, advisories);
-        _snapshots = new StreamSnapshots(Streams, Consumers, grains, payloads, Replies, time);
-        _restores = new StreamRestores(Streams, grains, payloads, Replies, time, logger);
+        _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, time);
+        _restores = new StreamRestores(Streams, grains, stored, Replies, time, logger);
     }
 
     public StreamRequests Streams { get; }
@@ -217,9 +217,12 @@ internal sealed partial class JetStreamApi
             var (stream, consumer) = (Encoding.UTF8.GetString(ack.Stream), Encoding.UTF8.GetString(ack.Consumer));
             var client = api.ClientOf(message);
             var replyTo = message.ReplyTo.IsEmpty ? null : Encoding.UTF8.GetString(message.ReplyTo);
+
+            // If the account imports the subject, the consumer may be one of another account, which answers itself.
+            var isOwn = replyTo is null || api.Streams.Account.TakeRequests(message.Subject);
             if (body.Kind == AckKind.Unknown)
             {
-                Confirm(client, replyTo, isTaken: true);
+                Confirm(client, replyTo, isOwn ? true : null);
                 return;
             }
 
@@ -240,12 +243,12 @@ internal sealed partial class JetStreamApi
             {
                 // A request that overtook its ack would bring the same message again.
                 var request = body.Argument.ToArray();
-                collector.Add(said, client, isTaken => _ = api.AnswerAsync(
+                collector.Add(said, client, isTaken => _ = !isOwn && isTaken != true ? null : api.AnswerAsync(
                     client, replyTo, () => api.HandleAsync($"{ApiSubject.Prefix}CONSUMER.MSG.NEXT.{stream}.{consumer}", request, replyTo)));
             }
             else
             {
-                collector.Add(said, client, isTaken => Confirm(client, replyTo, isTaken), isConfirmed: true);
+                collector.Add(said, client, isTaken => Confirm(client, replyTo, isOwn || isTaken == true ? isTaken : null), isConfirmed: true);
             }
 
             _touched.Enqueue(collector);

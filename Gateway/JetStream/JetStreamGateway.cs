@@ -1,4 +1,4 @@
-using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Routing;
@@ -15,8 +15,8 @@ public sealed class JetStreamGateway : IDisposable
 {
     private readonly AccountTable _accounts;
     private readonly StreamCatalog _catalog;
-    private readonly ConcurrentDictionary<string, JetStreamApi> _apis = new(StringComparer.Ordinal);
-    private readonly Func<string, JetStreamApi> _open;
+    private readonly ConditionalWeakTable<Account, JetStreamApi> _apis = [];
+    private readonly Func<Account, JetStreamApi> _open;
     private readonly bool _hasStandbys;
     private Task _following = Task.CompletedTask;
 
@@ -24,12 +24,12 @@ public sealed class JetStreamGateway : IDisposable
         GatewayOptions options, StreamingOptions streaming, ServerIdentity identity, AccountTable accounts, IGrainFactory grains, ChannelClient channels,
         PublishBacklog backlog, ClientGate gate, TimeProvider time, ILogger<JetStreamGateway> logger, PayloadCipher? cipher)
     {
-        var payloads = new StoredPayloads(cipher);
+        var stored = new StoredMessages(cipher, () => _catalog!.WantLevel(FormatLevels.EncryptedHeaders));
         var counts = new ApiCounts();
         _accounts = accounts;
         _hasStandbys = streaming.FaultToleranceGroup.Length > 0;
         _catalog = new StreamCatalog(accounts, grains, Listen, _hasStandbys ? InterestScope.Cluster : InterestScope.ThisServer, gate, time, logger);
-        _open = account => new JetStreamApi(accounts.GetOrAdd(account), _catalog, options, identity, grains, channels, payloads, counts, time, logger);
+        _open = account => new JetStreamApi(account, _catalog, options, identity, grains, channels, stored, counts, time, logger);
         Receivers = new AccountReceivers(Find);
         Page = new JetStreamPage(Find, _catalog, grains, options.JetStream, counts, identity, time);
 
@@ -41,6 +41,7 @@ public sealed class JetStreamGateway : IDisposable
                 options.JetStream.Domain,
                 isSilent: SettingsCodec.ConfigOf(stream).NoAck,
                 acks => new ChannelPublisher(new ChannelName(stream.Channel), channels, backlog, replies, acks, static _ => { }, logger, cipher),
+                stored,
                 backlog,
                 replies);
         }
@@ -54,8 +55,9 @@ public sealed class JetStreamGateway : IDisposable
     public void Dispose() => _catalog.Dispose();
 
     /// <summary>Takes requests and acks while the streaming side is there for clients.</summary>
-    internal void Offer(StreamingService service) =>
-        _accounts.Serve(account => Find(account.Name).Offer(service, _hasStandbys ? InterestScope.WithStandbys : InterestScope.OwnClients));
+    internal void Offer(StreamingService service) => _accounts.Serve(
+        account => Find(account.Name).Offer(service, _hasStandbys ? InterestScope.WithStandbys : InterestScope.OwnClients),
+        account => service.Leave(account.Router));
 
     /// <summary>Begins to store what is published to streams. The grains can be called.</summary>
     internal void Begin() => _following = _catalog.FollowAsync();
@@ -67,5 +69,5 @@ public sealed class JetStreamGateway : IDisposable
         await _following;
     }
 
-    private JetStreamApi Find(string account) => _apis.TryGetValue(account, out var known) ? known : _apis.GetOrAdd(account, _open);
+    private JetStreamApi Find(string account) => _apis.GetOrAdd(account == ChannelKey.Global ? _accounts.Global : _accounts.GetOrAdd(account), _open);
 }

@@ -12,7 +12,7 @@ namespace Bayou.Gateway.JetStream;
 /// <summary>
 /// Brings the messages of consumers to JetStream's clients: as they were published, with a reply subject that says which message it is.
 /// </summary>
-internal sealed class JetStreamReceivers(SubjectRouter router, StoredPayloads payloads, string? domain, TimeProvider time) : IReceiverProtocol
+internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages stored, string? domain, TimeProvider time) : IReceiverProtocol
 {
     /// <summary>A consumer sends more once a connection has less than this to write.</summary>
     private const long RoomBytes = 4 << 20;
@@ -26,7 +26,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredPayloads pa
 
     private readonly SubjectRouter _router = router;
     private readonly StreamingReplies _replies = new(router);
-    private readonly StoredPayloads _payloads = payloads;
+    private readonly StoredMessages _stored = stored;
     private long _questionCount;
 
     /// <summary>By which consumers name this protocol.</summary>
@@ -49,7 +49,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredPayloads pa
             Domain = domain,
         };
         var subject = Encoding.UTF8.GetBytes($"$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.{consumer.Stream}.{consumer.Name}");
-        _replies.Announce(subject, headers: [], ApiJson.Write(advisory));
+        _replies.SendWithHeaders(subject, headers: [], ApiJson.Write(advisory));
     }
 
     public void Sample(ConsumerSettings consumer, in AcknowledgedDelivery delivery)
@@ -66,19 +66,20 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredPayloads pa
             Deliveries = delivery.Deliveries,
             Domain = domain,
         };
-        _replies.Announce(Encoding.UTF8.GetBytes($"$JS.EVENT.METRIC.CONSUMER.ACK.{consumer.Stream}.{consumer.Name}"), headers: [], ApiJson.Write(metric));
+        _replies.SendWithHeaders($"$JS.EVENT.METRIC.CONSUMER.ACK.{consumer.Stream}.{consumer.Name}", headers: [], ApiJson.Write(metric));
     }
 
     public void Republish(StreamSettings stream, ReadOnlySpan<byte> subject, in Record message, ulong previous)
     {
-        using var payload = _payloads.Open(message);
+        using var payload = _stored.OpenPayload(message);
         var hasHeadersOnly = stream.Republish is { HasHeadersOnly: true };
         var others = string.Create(
             CultureInfo.InvariantCulture,
             $"Nats-Last-Sequence: {previous}\r\n{(hasHeadersOnly ? $"Nats-Msg-Size: {payload.Bytes.Length}\r\n" : "")}");
-        var stored = Encoding.UTF8.GetString(new MessageSubjects(stream.Channel).Of(message));
-        var headers = PlaceHeaders.Add(message.Headers, stream.Name, stored, message.Sequence, message.Timestamp, others);
-        _replies.Announce(subject, headers, hasHeadersOnly ? [] : payload.Bytes);
+        var original = Encoding.UTF8.GetString(new MessageSubjects(stream.Channel).Of(message));
+        using var own = _stored.OpenHeaders(message.Headers);
+        var headers = PlaceHeaders.Add(own.Bytes, stream.Name, original, message.Sequence, message.Timestamp, others);
+        _replies.SendWithHeaders(subject, headers, hasHeadersOnly ? [] : payload.Bytes);
     }
 
     private async ValueTask WaitForRoomAsync(Connection? connection, Question? question)
@@ -174,13 +175,14 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredPayloads pa
 
             Span<byte> reply = stackalloc byte[512];
             reply = WriteReply(reply, message, numbers);
-            using var payload = receivers._payloads.Open(message);
+            using var headers = receivers._stored.OpenHeaders(message.Headers);
+            using var payload = receivers._stored.OpenPayload(message);
             var outcome = Publisher.Publish(new PublishedMessage
             {
                 Subject = _inbox,
                 StoredSubject = _subjects.Of(message),
                 ReplyTo = reply,
-                Headers = _config.HeadersOnly ? HeadersOf(message, payload.Bytes.Length) : message.Headers,
+                Headers = _config.HeadersOnly ? HeadersOf(headers.Bytes, payload.Bytes.Length) : headers.Bytes,
                 Payload = _config.HeadersOnly ? [] : payload.Bytes,
             });
             if (outcome.ReceiverCount == 0)
@@ -189,7 +191,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredPayloads pa
             }
 
             _mostPending = outcome.MostPending ?? _mostPending;
-            _unanswered += message.Headers.Length + payload.Bytes.Length;
+            _unanswered += headers.Bytes.Length + payload.Bytes.Length;
             return true;
         }
 
@@ -197,9 +199,10 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredPayloads pa
         public long SizeOf(in Record message, in DeliveryNumbers numbers)
         {
             Span<byte> reply = stackalloc byte[512];
-            using var payload = receivers._payloads.Open(message);
+            using var headers = receivers._stored.OpenHeaders(message.Headers);
+            using var payload = receivers._stored.OpenPayload(message);
             return _subjects.Of(message).Length + WriteReply(reply, message, numbers).Length
-                + (_config.HeadersOnly ? HeadersOf(message, payload.Bytes.Length).Length : message.Headers.Length + payload.Bytes.Length);
+                + (_config.HeadersOnly ? HeadersOf(headers.Bytes, payload.Bytes.Length).Length : headers.Bytes.Length + payload.Bytes.Length);
         }
 
         /// <summary>A client that has not answered a question may not have got it, and is told where it can do so.</summary>
@@ -258,9 +261,9 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredPayloads pa
                 target, _acks, new AckNumbers(numbers.Deliveries, message.Sequence, numbers.Number, message.Timestamp, numbers.Pending))];
         }
 
-        private static byte[] HeadersOf(in Record message, int payloadLength)
+        private static byte[] HeadersOf(ReadOnlySpan<byte> own, int payloadLength)
         {
-            var headers = message.Headers.IsEmpty ? "NATS/1.0\r\n\r\n"u8 : message.Headers;
+            var headers = own.IsEmpty ? "NATS/1.0\r\n\r\n"u8 : own;
             return [.. headers[..^2], .. Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"Nats-Msg-Size: {payloadLength}\r\n\r\n"))];
         }
 

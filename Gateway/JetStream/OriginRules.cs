@@ -18,16 +18,20 @@ internal static class OriginRules
             _ when config.Subjects.Count > 0 => MirrorWithSubjects,
             _ when sources.Count > 0 => MirrorWithSources,
             { FilterSubject: not null, SubjectTransforms: not null } => MirrorMultipleFiltersNotAllowed,
-            _ when HasWrongFilter(mirror) => MirrorInvalidSubjectFilter,
+            { SubjectTransforms: not null } when HasWrongFilter(mirror) => MirrorInvalidSubjectFilter,
             _ when HasOverlap(mirror) => MirrorOverlappingSubjectFilters,
             { External: not null } => ClusterUnSupportFeature,
             _ when !IsStream(mirror.Name) => MirrorInvalidStreamName,
-            _ when HasWrongDestination(mirror) => SourceInvalidTransformDestination,
             _ => null,
         }
         ?? sources.Select(CheckSource).FirstOrDefault(static error => error is not null)
         ?? (sources.DistinctBy(static source => source.ToOrigin().Key).Count() < sources.Count ? SourceDuplicateDetected : null);
     }
+
+    /// <summary>The first wrong filter or transform that nats-server notices only when it sets the stream up; null for none.</summary>
+    public static string? FindWrongSubject(StreamConfig config) => config.Mirror is { } mirror
+        ? FindWrongSubject(mirror, "mirror", separator: "")
+        : config.Sources?.Select(static source => FindWrongSubject(source, "source", separator: ":")).FirstOrDefault(static problem => problem is not null);
 
     /// <summary>Rules for what the others say, as far as they are there.</summary>
     public static ApiError? CheckOthers(StreamConfig config, Func<string, StreamConfig?> find) =>
@@ -75,9 +79,9 @@ internal static class OriginRules
         _ when !IsStream(source.Name) => SourceInvalidStreamName,
         { External: not null } => ClusterUnSupportFeature,
         { FilterSubject: not null, SubjectTransforms: not null } => SourceMultipleFiltersNotAllowed,
-        _ when HasWrongFilter(source) => SourceInvalidSubjectFilter,
+        _ when source.ToOrigin().Mappings.Any(static mapping => IsMalformed(mapping.Destination)) => SourceInvalidTransformDestination,
+        { SubjectTransforms: not null } when HasWrongFilter(source) => SourceInvalidSubjectFilter,
         _ when HasOverlap(source) => SourceOverlappingSubjectFilters,
-        _ when HasWrongDestination(source) => SourceInvalidTransformDestination,
         _ => null,
     };
 
@@ -88,9 +92,20 @@ internal static class OriginRules
 
     private static bool HasOverlap(OriginConfig origin) => SubjectNames.FindOverlap(FiltersOf(origin)) is not null;
 
-    private static bool HasWrongDestination(OriginConfig origin) => origin.ToOrigin().Mappings.Any(static mapping =>
-        mapping.Destination.Length > 0 && SubjectNames.IsSubject(mapping.Source)
-        && SubjectTransform.Parse(mapping.Source, mapping.Destination, out _) is not null);
+    /// <summary>Whether a destination is wrong whatever its source is: no subject, or with a function that does not exist.</summary>
+    private static bool IsMalformed(string destination) => destination.Length > 0
+        && (destination.Split('.') is var tokens && (tokens.Contains("") || tokens.AsSpan(..^1).Contains(">"))
+            || SubjectTransform.Parse(destination.EndsWith(".>", StringComparison.Ordinal) ? ">" : "a", destination, out _)
+                ?.Contains("unknown function", StringComparison.Ordinal) == true);
+
+    private static string? FindWrongSubject(OriginConfig origin, string role, string separator) =>
+        origin.FilterSubject is { } filter && !SubjectNames.IsSubject(filter) ? $"subject filter '{filter}' for the {role}{separator} invalid subject"
+        : origin.ToOrigin().Mappings
+            .Where(static mapping => mapping.Destination.Length > 0)
+            .Select(mapping => SubjectTransform.Parse(mapping.Source, mapping.Destination, out _) is { } problem
+                ? $"subject transform from '{mapping.Source}' to '{mapping.Destination}' for the {role}: {problem}"
+                : null)
+            .FirstOrDefault(static problem => problem is not null);
 
     private static List<string> FiltersOf(OriginConfig origin) => [.. origin.ToOrigin().Mappings.Select(static mapping => mapping.Source)];
 }

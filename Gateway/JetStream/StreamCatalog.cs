@@ -23,6 +23,8 @@ internal sealed partial class StreamCatalog(
     private readonly CancellationTokenSource _stopping = new();
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ulong _version;
+    private volatile int _level;
+    private volatile int _wantedLevel;
 
     /// <summary>Accounts that have such streams, and the one of whoever has none.</summary>
     public int AccountCount => _streams.Keys.Select(static stream => ChannelKey.Parse(stream).Account).Append(ChannelKey.Global).Distinct().Count();
@@ -33,6 +35,17 @@ internal sealed partial class StreamCatalog(
     /// <summary>A stream of a name; null where this gateway knows of none.</summary>
     public StreamSettings? Find(string name) => _streams.TryGetValue(name, out var entry) ? entry.Stream : null;
 
+    /// <summary>Whether a format level is in force. If not, it comes into force within a second of all servers knowing it. Any thread.</summary>
+    public bool WantLevel(int level)
+    {
+        if (_level < level)
+        {
+            _wantedLevel = level;
+        }
+
+        return _level >= level;
+    }
+
     /// <summary>Follows the cluster's streams until it is disposed of.</summary>
     public async Task FollowAsync()
     {
@@ -41,7 +54,7 @@ internal sealed partial class StreamCatalog(
         {
             try
             {
-                Take(await grains.GetGrain<IStreamsGrain>(0).WatchAsync(_version, known).WaitAsync(stopping));
+                Take(await grains.GetGrain<IStreamsGrain>(0).WatchAsync(_version, known, _wantedLevel).WaitAsync(stopping));
                 gate.Open();
                 known = _streams.Count;
                 isFailing = false;
@@ -99,6 +112,7 @@ internal sealed partial class StreamCatalog(
 
     private void Take(StreamNews news)
     {
+        _level = Math.Max(_level, news.Level);
         foreach (var gone in news.IsComplete ? _streams.Keys.Except(news.Changed.Select(static stream => stream.Name)).ToList() : [])
         {
             Forget(gone);

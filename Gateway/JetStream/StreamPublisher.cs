@@ -11,8 +11,8 @@ namespace Bayou.Gateway.JetStream;
 
 /// <summary>Stores what is published on the subjects of one stream, and tells its publishers.</summary>
 internal sealed class StreamPublisher(
-    StreamSettings stream, string? domain, bool isSilent, Func<IPubAckWriter, ChannelPublisher> open, PublishBacklog backlog, StreamingReplies replies)
-    : IInternalSubscriber, IPubAckWriter
+    StreamSettings stream, string? domain, bool isSilent, Func<IPubAckWriter, ChannelPublisher> open, StoredMessages messages, PublishBacklog backlog,
+    StreamingReplies replies) : IInternalSubscriber, IPubAckWriter
 {
     private readonly PubAck _ack = new(stream.Name, domain);
     private readonly byte[] _name = Encoding.UTF8.GetBytes(stream.Name);
@@ -21,30 +21,35 @@ internal sealed class StreamPublisher(
     private readonly Lock _gate = new();
     private ChannelPublisher? _publisher;
 
+    public bool IsReceiver => true;
+
     public void OnMessage(in PublishedMessage message)
     {
-        if (message.Publisher is null && !message.IsNews)
-        {
-            // What this server itself sends to a stream's consumers is in the stream.
-            return;
-        }
-
         var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
         if (FindRefusal(message, headers) is { } refusal)
         {
+            if (isSilent || message.ReplyTo.IsEmpty)
+            {
+                backlog.CountRefused(new ChannelName(stream.Channel), 1, refusal.Description);
+            }
+
             Refuse(message.ReplyTo, refusal);
             return;
         }
 
         if (headers.Rollup == Rollup.Unknown)
         {
+            backlog.CountRefused(new ChannelName(stream.Channel), 1, "Nats-Rollup is neither sub nor all");
             return;
         }
 
         var connection = message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : _server;
         var channel = Open();
-        var subject = _transform?.TryApply(message.Subject, out var transformed) == true ? transformed : message.Subject;
-        var stored = new ChannelMessage { Subject = subject, MessageId = headers.MessageId, Headers = message.Headers, Payload = message.Payload };
+        var subject = _transform?.TryApply(message.ShownSubject, out var transformed) == true ? transformed : message.ShownSubject;
+        var stored = new ChannelMessage
+        {
+            Subject = subject, MessageId = headers.MessageId, Headers = messages.SealHeaders(message.Headers), Payload = message.Payload,
+        };
         connection.OnPublishIssued(stored.Cost);
         if (!channel.TryAdd(connection, stored, isSilent ? [] : message.ReplyTo))
         {
@@ -54,7 +59,7 @@ internal sealed class StreamPublisher(
         }
         else if (message.Publisher is null)
         {
-            channel.Send();
+            channel.SendSoon();
         }
         else if (!connection.TouchedChannels.Contains(channel))
         {

@@ -1,5 +1,4 @@
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
@@ -10,7 +9,7 @@ namespace Bayou.Gateway.JetStream;
 
 /// <summary>Answers what clients ask of streams and their messages.</summary>
 internal sealed class StreamRequests(
-    AccountStreams account, IGrainFactory grains, ChannelClient channels, StoredPayloads payloads, JetStreamOptions options, string serverName,
+    AccountStreams account, IGrainFactory grains, ChannelClient channels, StoredMessages stored, JetStreamOptions options, string serverName,
     string? clusterName, TimeProvider time, Advisories advisories, ApiCounts counts)
 {
     /// <summary>How long the answer to a change waits for this gateway to know of it.</summary>
@@ -118,8 +117,14 @@ internal sealed class StreamRequests(
     public async Task<(StreamConfig Config, ApiError? Error)> SettleAsync(string name, StreamConfig requested)
     {
         var error = StreamRules.Create(name, requested, Limits, out var config) ?? await CheckStorageAsync(config) ?? await CheckOthersAsync(config);
+        config = error is null ? await FollowOriginAsync(config) : config;
         return (config, error ?? (ChannelWishes.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null));
     }
+
+    /// <summary>A mirror has <c>mirror_direct</c> as its origin has <c>allow_direct</c>, whatever the client asks for.</summary>
+    private async Task<StreamConfig> FollowOriginAsync(StreamConfig config) => config.Mirror is { } mirror && await FindAsync(mirror.Name) is { } origin
+        ? config with { MirrorDirect = SettingsCodec.ConfigOf(origin).AllowDirect }
+        : config;
 
     private async Task<ApiError?> CheckStorageAsync(StreamConfig config)
     {
@@ -173,7 +178,7 @@ internal sealed class StreamRequests(
             return error;
         }
 
-        var change = await account.UpdateAsync(SettingsCodec.ToSettings(config, stream.Channel, stream.Created));
+        var change = await account.UpdateAsync(SettingsCodec.ToSettings(await FollowOriginAsync(config), stream.Channel, stream.Created));
         if (await FinishAsync(change) is { } refusal)
         {
             return refusal;
@@ -263,6 +268,12 @@ internal sealed class StreamRequests(
     public async Task<StreamInfo> DescribeAsync(StreamSettings stream, StreamQuestion? question = null)
     {
         var figures = await InspectAsync(stream, question ?? new StreamQuestion());
+        if (figures is { LastSequence: 0 })
+        {
+            // The entry that sets the first sequence of a new stream may still be on its way.
+            figures = figures with { FirstSequence = stream.FirstSequence, LastSequence = Math.Max(1, stream.FirstSequence) - 1 };
+        }
+
         var config = SettingsCodec.ConfigOf(stream) with { Replicas = Math.Max(1, stream.Replicas) };
         return new StreamInfo
         {
@@ -273,7 +284,7 @@ internal sealed class StreamRequests(
             {
                 Messages = (ulong)figures.Messages,
                 Bytes = figures.Bytes,
-                FirstSequence = figures.LastSequence == 0 ? 0 : figures.FirstSequence,
+                FirstSequence = figures.FirstSequence,
                 FirstTime = UnixTime.FromNanoseconds(figures.FirstTimestamp),
                 LastSequence = figures.LastSequence,
                 LastTime = UnixTime.FromNanoseconds(figures.LastTimestamp),
@@ -378,13 +389,7 @@ internal sealed class StreamRequests(
     public async Task<StoredMessage?> ReadAsync(StreamSettings stream, MessageGetRequest request)
     {
         var message = await channels.ReadAsync(new ChannelName(stream.Channel), request.ToQuery());
-        if (message is null or { Sequence: 0 })
-        {
-            return null;
-        }
-
-        using var payload = payloads.Open(message.Payload, message.IsEncrypted);
-        return message.IsEncrypted ? message with { Payload = payload.Bytes.ToArray() } : message;
+        return message is null or { Sequence: 0 } ? null : stored.Open(message);
     }
 
     private async Task<object> EraseAsync(StreamSettings stream, ReadOnlyMemory<byte> body)

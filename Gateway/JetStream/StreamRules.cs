@@ -33,6 +33,7 @@ internal static class StreamRules
             { Sealed: true } => StreamInvalidConfig("stream configuration for create can not be sealed"),
             { MirrorDirect: true, Mirror: null } => StreamInvalidConfig("stream has no mirror but does have mirror direct"),
             _ => Check(stored, limits)
+                ?? (OriginRules.FindWrongSubject(stored) is { } problem ? StreamCreate(problem) : null)
                 ?? (FindWrongTransform(stored) is { } reason ? StreamCreate($"stream subject transform {reason}") : null),
         };
     }
@@ -54,6 +55,7 @@ internal static class StreamRules
             : Check(changed, limits)
             ?? (HasSameMirror(current, changed) ? null : StreamMirrorNotUpdatable)
             ?? (FindForbiddenChange(current, changed) is { } reason ? StreamInvalidConfig(reason) : null)
+            ?? (OriginRules.FindWrongSubject(changed) is { } mistake ? StreamUpdate(mistake) : null)
             ?? (FindWrongTransform(changed) is { } problem ? StreamUpdate($"stream configuration for subject transform {problem}") : null)
             ?? (changed.ConsumerLimits != current.ConsumerLimits ? CheckConsumers(changed.ConsumerLimits, consumers) : null);
     }

@@ -73,7 +73,11 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         if (options.IsLoginRequired && !_describesClients)
         {
             _describesClients = true;
-            _accounts.Arrivals.Greet(account => account.Router.Subscribe(Encoding.UTF8.GetBytes(UserRequest), this, scope: InterestScope.OwnClients));
+            _accounts.Arrivals.Greet(account =>
+            {
+                var subscription = account.Router.Subscribe(Encoding.UTF8.GetBytes(UserRequest), this, scope: InterestScope.OwnClients);
+                return () => account.Router.Unsubscribe(subscription);
+            });
         }
 
         if (_timer is not null || !(options.Operator.IsUsed || options.Users.Any(user => user.Account == options.SystemAccount)))

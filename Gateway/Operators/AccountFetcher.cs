@@ -15,14 +15,13 @@ namespace Bayou.Gateway.Operators;
 internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore store, TimeProvider time, ILogger logger) : IDisposable
 {
     private const int MaxParallel = 16;
-    private const int MaxRemembered = 16 * 1024;
 
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly SemaphoreSlim _turns = new(MaxParallel, MaxParallel);
     private readonly SemaphoreSlim _changing = new(1, 1);
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, (Task Fetching, long Begun)> _fetches = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Task> _fetches = new(StringComparer.Ordinal);
     private List<SignedAccount> _found = [];
 
     /// <summary>Fetches an account with all that it imports from. False where that is of no use now.</summary>
@@ -36,30 +35,33 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
 
         lock (_gate)
         {
-            if (_fetches.TryGetValue(account, out var last) && !(last.Fetching.IsCompleted && time.GetElapsedTime(last.Begun) >= Pause))
+            if (_fetches.TryGetValue(account, out var last))
             {
-                search = last.Fetching;
+                search = last;
                 return !search.IsCompleted;
             }
 
-            if (_fetches.Count >= MaxRemembered)
-            {
-                foreach (var old in _fetches.Where(fetch => fetch.Value.Fetching.IsCompleted).Select(static fetch => fetch.Key).ToList())
-                {
-                    _fetches.Remove(old);
-                }
-            }
-
-            search = Task.Run(() => FetchAllAsync(account));
-            _fetches[account] = (search, time.GetTimestamp());
-            return true;
+            _fetches[account] = search = Task.Run(() => FetchAllAsync(account));
         }
+
+        _ = ForgetAsync(account, search);
+        return true;
     }
 
     public void Dispose()
     {
         _turns.Dispose();
         _changing.Dispose();
+    }
+
+    private async Task ForgetAsync(string account, Task search)
+    {
+        // The client that waits for the search hears how it has ended.
+        await Task.WhenAll(search, Task.Delay(Pause, time)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_gate)
+        {
+            _fetches.Remove(account);
+        }
     }
 
     private async Task FetchAllAsync(string account)

@@ -6,6 +6,9 @@ namespace Bayou.Gateway.Routing;
 /// <remarks>Both methods run on the read loop of the publisher and must neither block nor throw.</remarks>
 public interface IInternalSubscriber
 {
+    /// <summary>Whether consumers send to it as they do to a client that waits for messages. Default false.</summary>
+    bool IsReceiver => false;
+
     /// <summary>Takes one message. Its spans are valid only during the call.</summary>
     void OnMessage(in PublishedMessage message);
 

@@ -17,13 +17,14 @@ internal sealed class MatchCache(bool isOfClient)
     /// <summary>The match of a subject, from here or from the tree.</summary>
     public MatchResult Get(SubjectTree tree, ReadOnlySpan<byte> subject)
     {
-        if (_slots.Length == 0)
+        var slots = _slots;
+        if (slots.Length == 0)
         {
-            _slots = new Slot[MinSlotCount];
+            slots = Grow(tree, slots);
         }
 
         var hash = SubjectHash.Compute(subject);
-        ref var slot = ref _slots[hash & (uint)(_slots.Length - 1)];
+        ref var slot = ref slots[hash & (uint)(slots.Length - 1)];
         var generation = tree.Generation;
         var isCurrent = slot.Generation == generation && slot.Result is not null;
         if (isCurrent && slot.Hash == hash && subject.SequenceEqual(slot.Result!.Subject))
@@ -32,26 +33,32 @@ internal sealed class MatchCache(bool isOfClient)
         }
 
         var fresh = new Slot { Hash = hash, Generation = generation, Result = isOfClient ? tree.MatchPublished(subject) : tree.Match(subject) };
-        if (isCurrent && _slots.Length < MaxSlotCount)
+        if (isCurrent && slots.Length < MaxSlotCount)
         {
-            Grow();
+            slots = Grow(tree, slots);
         }
 
-        _slots[hash & (uint)(_slots.Length - 1)] = fresh;
+        slots[hash & (uint)(slots.Length - 1)] = fresh;
         return fresh.Result;
     }
 
-    private void Grow()
+    /// <summary>Forgets all matches. Any thread.</summary>
+    public void Clear() => _slots = [];
+
+    private Slot[] Grow(SubjectTree tree, Slot[] old)
     {
-        var old = _slots;
-        _slots = new Slot[old.Length * 2];
+        var slots = new Slot[Math.Max(MinSlotCount, old.Length * 2)];
         foreach (var slot in old)
         {
             if (slot.Result is not null)
             {
-                _slots[slot.Hash & (uint)(_slots.Length - 1)] = slot;
+                slots[slot.Hash & (uint)(slots.Length - 1)] = slot;
             }
         }
+
+        _slots = slots;
+        tree.Note(this);
+        return slots;
     }
 
     private struct Slot

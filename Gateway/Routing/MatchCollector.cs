@@ -33,9 +33,9 @@ internal sealed class MatchCollector
 
     public void AddInternals(List<InternalSubscription> subscriptions)
     {
-        if (subscriptions.Find(static own => own.Forwarder is not null) is { } forwarding)
+        if (subscriptions.Find(static own => own.Subscriber is null or { IsReceiver: true }) is { } receiver)
         {
-            Note(forwarding);
+            Note(receiver);
         }
 
         _internals.AddRange(subscriptions);

@@ -61,7 +61,6 @@ internal sealed partial class MessageDispatcher
         var forwarded = new PublishedMessage
         {
             Publisher = message.Publisher,
-            IsNews = message.IsNews,
             IsImported = true,
             Subject = subject,
             StoredSubject = message.StoredSubject,

@@ -8,9 +8,6 @@ public readonly ref struct PublishedMessage
     /// <summary>The connection over which the message came; null when the server itself published it.</summary>
     public Connection? Publisher { get; init; }
 
-    /// <summary>The server has something to say that a stream may store, other than what it brings from streams to their readers.</summary>
-    public bool IsNews { get; init; }
-
     /// <summary>Whether the message has come from another account, by way of a service; no stream takes it further.</summary>
     internal bool IsImported { get; init; }
 
@@ -45,7 +42,6 @@ public readonly ref struct PublishedMessage
     internal PublishedMessage As(ReadOnlySpan<byte> subject) => new()
     {
         Publisher = Publisher,
-        IsNews = IsNews,
         IsImported = IsImported,
         Subject = subject,
         StoredSubject = StoredSubject,
@@ -60,7 +56,6 @@ public readonly ref struct PublishedMessage
     internal PublishedMessage WithSizes(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> total) => new()
     {
         Publisher = Publisher,
-        IsNews = IsNews,
         IsImported = IsImported,
         Subject = Subject,
         StoredSubject = StoredSubject,

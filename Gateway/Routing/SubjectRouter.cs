@@ -39,6 +39,9 @@ public sealed class SubjectRouter
     /// <summary>The name of the account, as other servers are told it.</summary>
     internal byte[] Account { get; }
 
+    /// <summary>Keeps the account alive for those that refer to its router only.</summary>
+    internal object? Owner { get; set; }
+
     internal SubjectTree Tree { get; } = new();
 
     /// <summary>Subscribes a part of this server.</summary>

@@ -19,6 +19,7 @@ internal sealed class SubjectTree
     private readonly Dictionary<byte[], MatchResult> _cache = new(Utf8KeyComparer.Instance);
     private readonly Dictionary<byte[], MatchResult>.AlternateLookup<ReadOnlySpan<byte>> _cacheBySpan;
     private readonly MatchCollector _collector = new();
+    private HashSet<MatchCache>? _publishersCaches;
     private volatile SubjectMappings? _mappings;
     private long _generation;
     private long _insertCount;
@@ -124,6 +125,29 @@ internal sealed class SubjectTree
 
             _cache.Add(result.Subject, result);
             return result;
+        }
+    }
+
+    /// <summary>Notes a publisher's cache for <see cref="ClearPublishersCaches"/>.</summary>
+    public void Note(MatchCache cache)
+    {
+        lock (_gate)
+        {
+            (_publishersCaches ??= []).Add(cache);
+        }
+    }
+
+    /// <summary>Takes from publishers the matches that they keep.</summary>
+    public void ClearPublishersCaches()
+    {
+        lock (_gate)
+        {
+            foreach (var cache in _publishersCaches ?? [])
+            {
+                cache.Clear();
+            }
+
+            _publishersCaches = null;
         }
     }
 

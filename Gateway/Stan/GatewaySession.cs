@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Bayou.Grains.Interfaces.Identity;
 
 namespace Bayou.Gateway.Stan;
@@ -15,6 +14,6 @@ internal sealed class GatewaySession(ClientId client, SessionEpoch epoch, ConnId
     /// <summary>Whose it is: the name or key that its client logged in with; empty for nobody's.</summary>
     public string User { get; } = user;
 
-    /// <summary>Channels of which the session's grain knows that there are subscriptions.</summary>
-    public ConcurrentDictionary<ChannelName, bool> Channels { get; } = new();
+    /// <summary>Whether a user with restrictions may use the session; null stands for a user without any.</summary>
+    public bool IsOpenTo(string? restrictedUser) => restrictedUser is null || User.Length == 0 || User == restrictedUser;
 }

@@ -18,6 +18,10 @@ internal sealed class InboxRequests : IInternalSubscriber
     private readonly StreamingReplies _replies;
     private readonly TimeProvider _time;
     private readonly string _prefix;
+    private readonly SubjectRouter _router;
+    private readonly Lock _gate = new();
+    private InternalSubscription? _subscription;
+    private int _listenCount;
     private ulong _lastNumber;
 
     public InboxRequests(GatewayId gateway, StreamingReplies replies, SubjectRouter router, TimeProvider time)
@@ -25,9 +29,30 @@ internal sealed class InboxRequests : IInternalSubscriber
         _replies = replies;
         _time = time;
         _prefix = string.Create(CultureInfo.InvariantCulture, $"_INBOX.bayougw{gateway}.");
+        _router = router;
+    }
 
-        // Whoever answers may be a client of another server.
-        router.Subscribe(Encoding.UTF8.GetBytes(_prefix + "*"), this, scope: InterestScope.Cluster);
+    /// <summary>Stays subscribed to the replies until <see cref="StopListening"/> is called as often, instead of subscribing for each request.</summary>
+    public void Listen()
+    {
+        lock (_gate)
+        {
+            // The client that answers may be connected to another server.
+            _subscription ??= _router.Subscribe(Encoding.UTF8.GetBytes(_prefix + "*"), this, scope: InterestScope.Cluster);
+            _listenCount++;
+        }
+    }
+
+    public void StopListening()
+    {
+        lock (_gate)
+        {
+            if (--_listenCount == 0)
+            {
+                _router.Unsubscribe(_subscription!);
+                _subscription = null;
+            }
+        }
     }
 
     public async Task<RequestOutcome> RequestAsync(string inbox, TimeSpan timeout)
@@ -35,6 +60,7 @@ internal sealed class InboxRequests : IInternalSubscriber
         var number = Interlocked.Increment(ref _lastNumber);
         var reply = new TaskCompletionSource<RequestOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         _waiting[number] = reply;
+        Listen();
         try
         {
             var replyTo = Encoding.UTF8.GetBytes(_prefix + number.ToString(CultureInfo.InvariantCulture));
@@ -51,6 +77,7 @@ internal sealed class InboxRequests : IInternalSubscriber
         }
         finally
         {
+            StopListening();
             _waiting.TryRemove(number, out _);
         }
     }

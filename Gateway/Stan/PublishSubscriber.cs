@@ -63,9 +63,9 @@ internal sealed class PublishSubscriber(
         var sender = connection.Of(publish.ClientId);
         sender.OnPublishIssued(publish.Message.Cost);
         var removals = sessions.Removals;
-        if (sender.IsDeferring || !(isRepeated || sessions.TryFind(publish.ConnId, publish.ClientId, out _)))
+        if (sender.IsDeferring || !(isRepeated || IsKnown(publish, publisher)))
         {
-            var deferred = new DeferredPublish(message.Payload.ToArray(), message.ReplyTo.ToArray());
+            var deferred = new DeferredPublish(message.Payload.ToArray(), message.ReplyTo.ToArray(), RequestSender.Of(publisher).RestrictedUser);
             if (!service.TryHold(message.Payload.Length) || !sender.TryDefer(deferred, out var mustResolve))
             {
                 Refuse(sender, publish, message.ReplyTo, StanErrors.EnqueueTimedOut);
@@ -95,6 +95,10 @@ internal sealed class PublishSubscriber(
         connection.SendTouched(backlog);
     }
 
+    /// <summary>Whether the session that a publish names is known here, and open to the user of its connection.</summary>
+    private bool IsKnown(in PubMsg publish, Connection publisher) =>
+        sessions.TryFind(publish.ConnId, publish.ClientId, out var session) && RequestSender.Of(publisher).MayChange(session!);
+
     private void Trace(in PubMsg publish) => StreamingLog.Received(
         logger, Encoding.UTF8.GetString(publish.ClientId), Encoding.UTF8.GetString(publish.Channel), Encoding.UTF8.GetString(publish.Guid));
 
@@ -116,7 +120,7 @@ internal sealed class PublishSubscriber(
     {
         while (connection.TryTakeDeferred(out var deferred))
         {
-            var refusal = await CheckSenderAsync(deferred.Payload);
+            var refusal = await CheckSenderAsync(deferred);
             try
             {
                 AddDeferred(connection, deferred, refusal);
@@ -130,14 +134,15 @@ internal sealed class PublishSubscriber(
     }
 
     /// <summary>Why a publish is refused; null for one whose sender is known.</summary>
-    private async Task<string?> CheckSenderAsync(byte[] payload)
+    private async Task<string?> CheckSenderAsync(DeferredPublish deferred)
     {
-        var (connId, clientId) = SenderOf(payload);
+        var (connId, clientId) = SenderOf(deferred.Payload);
         try
         {
             var withdrawn = service.Withdrawn;
             await service.Serving.WaitAsync(withdrawn);
-            return await sessions.WaitForAsync(clientId, connId, withdrawn) is null ? StanErrors.InvalidPublish : null;
+            var session = await sessions.WaitForAsync(clientId, connId, withdrawn);
+            return session?.IsOpenTo(deferred.RestrictedUser) == true ? null : StanErrors.InvalidPublish;
         }
         catch (OperationCanceledException)
         {

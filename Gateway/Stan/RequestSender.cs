@@ -18,8 +18,11 @@ internal readonly record struct RequestSender(string User, ConnectionPermissions
     /// <summary>Whether sessions of other users are none of its business.</summary>
     public bool IsRestricted => Permissions is not null;
 
+    /// <summary>Its user if it <see cref="IsRestricted"/>; else null.</summary>
+    public string? RestrictedUser => IsRestricted ? User : null;
+
     /// <summary>Whether it may change a session: its own user's, or one that is nobody's.</summary>
-    public bool MayChange(GatewaySession session) => !IsRestricted || session.User.Length == 0 || session.User == User;
+    public bool MayChange(GatewaySession session) => session.IsOpenTo(RestrictedUser);
 
     /// <summary>Whether it may subscribe to a channel by a request to <paramref name="requestSubject"/>.</summary>
     public bool MaySubscribe(string requestSubject, string channel) =>

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.Accounts;
@@ -40,7 +40,7 @@ public sealed class StreamingGateway : ILocalGateway, IDisposable
     private static readonly TimeSpan DiscoveryTimeout = TimeSpan.FromSeconds(1);
 
     private readonly AccountTable _accounts;
-    private readonly ConcurrentDictionary<string, Lazy<StanAccount>> _served = new(StringComparer.Ordinal);
+    private readonly ConditionalWeakTable<Account, StanAccount> _served = [];
     private readonly SubjectRouter _router;
     private readonly PayloadCipher? _cipher;
     private readonly bool _takesWildcards;
@@ -160,10 +160,16 @@ public sealed class StreamingGateway : ILocalGateway, IDisposable
     /// Takes what clients send whose session is open: they may have come here from a server that was lost, before this one can serve.
     /// Publishes and acks wait until it can.
     /// </summary>
-    public void Accept() => _accounts.Serve(account => Accept(Find(account.Name)));
+    public void Accept() => _accounts.Serve(
+        account => Accept(Find(account)),
+        account =>
+        {
+            Leave(account);
+            Find(account).Requests.StopListening();
+        });
 
     /// <summary>Takes requests for something new, too. They wait until this server can serve.</summary>
-    public void Offer() => _accounts.Serve(account => Offer(Find(account.Name)));
+    public void Offer() => _accounts.Serve(account => Offer(Find(account)), Leave);
 
     /// <summary>
     /// Takes acks on inboxes that another server gave to clients whose sessions were brought here from it. Before <see cref="Serve"/>.
@@ -223,13 +229,16 @@ public sealed class StreamingGateway : ILocalGateway, IDisposable
 
     private StanAccount Find(ChannelName channel) => Find(ChannelKey.Parse(channel.Value).Account);
 
-    private StanAccount Find(string account) =>
-        (_served.TryGetValue(account, out var known) ? known : _served.GetOrAdd(account, name => new(() => Open(name)))).Value;
+    private StanAccount Find(string account) => Find(account == ChannelKey.Global ? _accounts.Global : _accounts.GetOrAdd(account));
 
-    private StanAccount Open(string account)
+    private StanAccount Find(Account account) => _served.GetOrAdd(account, static (known, self) => self.Open(known), this);
+
+    private void Leave(Account account) => _service.Leave(account.Router);
+
+    private StanAccount Open(Account account)
     {
-        var router = _accounts.GetOrAdd(account).Router;
-        var keys = new StanKeys(account);
+        var router = account.Router;
+        var keys = new StanKeys(account.Name);
         var replies = new StreamingReplies(router);
         return new StanAccount(
             keys,
@@ -242,14 +251,15 @@ public sealed class StreamingGateway : ILocalGateway, IDisposable
 
     private void ForgetSessions()
     {
-        foreach (var account in _served.Values)
+        foreach (var (_, account) in _served)
         {
-            account.Value.Sessions.Clear();
+            account.Sessions.Clear();
         }
     }
 
     private void Accept(StanAccount account)
     {
+        account.Requests.Listen();
         var session = CreateSessionRequests(account);
         var rights = new PublishRights(_subjects.PublishPrefix);
         var channels = new ChannelPublishers(_channels, _backlog, account.Replies, new StanPubAcks(_logger), _logger, _cipher, account.Keys.Prefix);

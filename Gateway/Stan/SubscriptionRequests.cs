@@ -54,7 +54,7 @@ internal sealed class SubscriptionRequests(
         }
 
         if (session is null || !request.Sender.MayChange(session)
-            || !(isWildcard || await KnowsChannelAsync(session, channel, request.GivenUp)))
+            || !(isWildcard || await AddChannelAsync(session, channel, request.GivenUp)))
         {
             Refuse(request, StanErrors.UnknownClient);
             return;
@@ -133,22 +133,9 @@ internal sealed class SubscriptionRequests(
         return BinaryPrimitives.ReadUInt64LittleEndian(bytes);
     }
 
-    private async Task<bool> KnowsChannelAsync(GatewaySession session, ChannelName channel, CancellationToken givenUp)
-    {
-        if (session.Channels.ContainsKey(channel))
-        {
-            return true;
-        }
-
-        var isKnown = await LeaderCalls.RetryAsync(
-            time, () => grains.GetGrain<IClientGrain>(session.Client.Value).AddChannelAsync(session.Epoch, channel), givenUp);
-        if (isKnown)
-        {
-            session.Channels.TryAdd(channel, true);
-        }
-
-        return isKnown;
-    }
+    /// <summary>Tells the session of a channel before it subscribes there, so that its end reaches the channel; false if it has ended.</summary>
+    private Task<bool> AddChannelAsync(GatewaySession session, ChannelName channel, CancellationToken givenUp) =>
+        LeaderCalls.RetryAsync(time, () => grains.GetGrain<IClientGrain>(session.Client.Value).AddChannelAsync(session.Epoch, channel), givenUp);
 
     private async Task EndAsync(StreamingRequest request, bool remove)
     {

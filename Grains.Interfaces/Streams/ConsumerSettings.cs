@@ -196,6 +196,12 @@ public sealed record ConsumerFigures
 
     /// <inheritdoc cref="StreamFigures.Lags"/>
     [Id(14)] public Dictionary<string, ulong> Lags { get; init; } = [];
+
+    /// <summary>The first message that reached its last delivery and stays for want of an ack; 0 for none.</summary>
+    [Id(15)] public ulong FirstGivenUp { get; init; }
+
+    /// <summary>The first delivery is not acknowledged yet, so <see cref="AckFloor"/> only says where the consumer begins.</summary>
+    [Id(16)] public bool IsBeforeFirstAck { get; init; }
 }
 
 /// <summary>A client's request for messages. Sizes and times of 0 mean no limit.</summary>

@@ -29,10 +29,11 @@ public interface IStreamsGrain : IGrainWithIntegerKey
 
     /// <summary>
     /// Watches the streams that store core messages. Answered when there is something that the caller does not know, or after some seconds. The caller
-    /// knows all up to a version, and so many streams; -1 if it knows nothing yet.
+    /// knows all up to a version, and so many streams; -1 if it knows nothing yet. <paramref name="wantedLevel"/> is a format level that comes into force
+    /// first, if all servers know it.
     /// </summary>
     [Alias("Watch")]
-    Task<StreamNews> WatchAsync(ulong version, int count);
+    Task<StreamNews> WatchAsync(ulong version, int count, int wantedLevel = 0);
 }
 
 /// <summary>Result of a change of a stream.</summary>
@@ -70,7 +71,8 @@ public enum StreamOutcome
 /// <param name="IsComplete">These are all that there are; others are gone.</param>
 /// <param name="Count">So many there are. Who knows another number has missed that some are gone, and asks for all.</param>
 /// <param name="ServerCount">Servers that can have replicas; 0 from an older one, which does not say.</param>
+/// <param name="Level">The format level in force; 0 from an older server.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamNews")]
 public sealed record StreamNews(
     [property: Id(0)] ulong Version, [property: Id(1)] StreamSettings[] Changed, [property: Id(2)] bool IsComplete, [property: Id(3)] int Count,
-    [property: Id(4)] int ServerCount = 0);
+    [property: Id(4)] int ServerCount = 0, [property: Id(5)] int Level = 0);

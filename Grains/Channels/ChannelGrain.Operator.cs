@@ -37,7 +37,9 @@ public sealed partial class ChannelGrain
         });
         if (!dryRun && change.Outcome == ChannelChangeOutcome.Done)
         {
-            await channel.ProposeAsync(new ChannelCommand { DeleteMessage = new DeleteMessage { Sequence = sequence } });
+            await (channel.Stream is null
+                ? channel.ProposeAsync(new ChannelCommand { DeleteMessage = new DeleteMessage { Sequence = sequence } })
+                : RemoveFromStreamAsync(channel, sequence, isErasure: false));
         }
 
         return change;

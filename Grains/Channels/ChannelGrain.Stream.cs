@@ -1,4 +1,6 @@
 using System.Text;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -14,6 +16,9 @@ public sealed partial class ChannelGrain : IStreamGrain
     /// <summary>Subjects, or runs of removed messages, in one answer.</summary>
     private const int MaxListed = 100_000;
 
+    /// <summary>A purge behind the end moves the next sequence by so much at most. Clients that name a larger one only mean all messages.</summary>
+    private const ulong MaxSkipped = 1UL << 36;
+
     /// <summary>A copy waits so long for another message.</summary>
     private static readonly TimeSpan StreamPatience = TimeSpan.FromSeconds(2);
 
@@ -21,6 +26,7 @@ public sealed partial class ChannelGrain : IStreamGrain
     {
         // The answer to a change of settings comes from here. By then nothing is removed because of the former ones.
         await host.Metadata.PassBarrierAsync();
+        await channel.WhenRemovedAsync();
         var figures = await channel.QueryAsync(machine => new StreamFigures
         {
             Messages = machine.MessageCount,
@@ -76,20 +82,14 @@ public sealed partial class ChannelGrain : IStreamGrain
     public Task<ulong?> PurgeAsync(StreamPurge purge) => AskStreamAsync(async channel =>
     {
         var filter = purge.Subject is { } subject ? new SubjectFilter(Encoding.UTF8.GetBytes(subject)) : SubjectFilter.All;
-        return (ulong?)await channel.RemoveAsync(stream => stream.Purge(filter, purge.Before, purge.Keep));
+        var next = purge.Subject is null or ChannelPattern.All && purge.Before <= channel.LastSequence + MaxSkipped ? purge.Before : 0;
+        var count = await channel.RemoveAsync(stream => stream.Purge(filter, purge.Before, purge.Keep), next);
+        await channel.ReachesAsync(Math.Max(next, 1) - 1, channel.Mirror == MirrorStage.Copying ? TimeSpan.Zero : StreamPatience);
+        return (ulong?)count;
     });
 
-    public Task<bool?> RemoveAsync(ulong sequence, bool isErasure) => AskStreamAsync(async channel =>
-    {
-        if (await channel.QueryAsync(machine => machine.Holds(sequence)) && MessageLookup.Read(channel, sequence) is { } message)
-        {
-            var subject = Encoding.UTF8.GetBytes(message.Subject);
-            return (bool?)(await channel.RemoveAsync(stream =>
-                (isErasure ? stream.Erase(subject, sequence) : stream.Remove(subject, sequence)) ? 1ul : 0) > 0);
-        }
-
-        return false;
-    });
+    public Task<bool?> RemoveAsync(ulong sequence, bool isErasure) =>
+        AskStreamAsync(async channel => (bool?)await RemoveFromStreamAsync(channel, sequence, isErasure));
 
     public Task<bool?> RestoreAsync(StoredMessage[] messages) => AskStreamAsync(async channel =>
     {
@@ -120,7 +120,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         static machine => machine.Subscriptions.Where(static subscription => subscription.IsDurable).Select(ToDurable).ToArray()));
 
     public Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent) => AskStreamAsync(async channel =>
-        consumer.IsVolatile || await host.RequireLevelAsync(StreamsGrain.Level) is not { } obstacle
+        consumer.IsVolatile || await host.RequireLevelAsync(FormatLevels.Streams) is not { } obstacle
             ? await deliveries.ConsumersOf(channel.Group)!.PutAsync(consumer, intent)
             : new ConsumerChange(ConsumerOutcome.Unavailable, Reason: obstacle));
 
@@ -140,6 +140,17 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<bool?> AcknowledgeAsync(string consumer, ConsumerAck[] acks, bool isConfirmed) =>
         AskConsumerAsync(consumer, delivery => delivery.AcknowledgeAsync(acks, isConfirmed));
+
+    private static async Task<bool> RemoveFromStreamAsync(ChannelReplica channel, ulong sequence, bool isErasure)
+    {
+        if (!await channel.QueryAsync(machine => machine.Holds(sequence)) || MessageLookup.Read(channel, sequence) is not { } message)
+        {
+            return false;
+        }
+
+        var subject = Encoding.UTF8.GetBytes(message.Subject);
+        return await channel.RemoveAsync(stream => (isErasure ? stream.Erase(subject, sequence) : stream.Remove(subject, sequence)) ? 1ul : 0) > 0;
+    }
 
     /// <summary>Messages of NATS Streaming's clients have the name of their channel, and are stored without a subject.</summary>
     private static StreamCopy CopyOf(ChannelReplica channel) =>

@@ -1,4 +1,5 @@
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Streams;
 using Google.Protobuf;
 
@@ -24,7 +25,7 @@ public sealed partial class ChannelReplica
     /// <summary>As the leader, from time to time: proposes the next one, if it is time for it and none is under way.</summary>
     private void ProposeCompaction()
     {
-        if (_services.Now < _compactionNext || _services.Level.InForce < StreamsGrain.Level || IsReading)
+        if (_services.Now < _compactionNext || _services.Level.InForce < FormatLevels.Streams || IsReading)
         {
             return;
         }

@@ -1,6 +1,7 @@
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Subscriptions;
 using Bayou.Storage.Subjects;
 using Google.Protobuf;
@@ -16,6 +17,9 @@ public sealed partial class ChannelReplica
 
     /// <summary>Subscriptions that are proposed, and perhaps not applied yet.</summary>
     private int _newSubscriptions;
+
+    /// <summary>Whether messages go once all subscriptions and consumers have acknowledged them. Any thread.</summary>
+    internal bool RemovesAcknowledged => _stream is { Retention: not StreamRetention.Limits } || Policy.Retention == Retention.Acknowledged;
 
     /// <summary>Whether the message under a sequence was taken out, by somebody or by a limit. Any thread.</summary>
     internal bool IsDeleted(ulong sequence) =>

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
+using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Storage;
 using Bayou.Storage.Subjects;
@@ -31,6 +32,7 @@ public sealed partial class ChannelReplica
     private StreamTail? _known;
 
     private ConcurrentQueue<(ulong Sequence, ulong Previous)>? _republished;
+    private Task _removal = Task.CompletedTask;
     private bool _isRemoving;
     private volatile StreamSettings? _stream;
     private volatile ChannelLimits _streamLimits = new();
@@ -152,12 +154,24 @@ public sealed partial class ChannelReplica
 
     /// <summary>Takes messages out of the stream, as <paramref name="remove"/> does; how many it says that they are.</summary>
     /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel, or it has ended.</exception>
-    internal Task<ulong> RemoveAsync(Func<StreamTail, ulong> remove)
+    internal Task<ulong> RemoveAsync(Func<StreamTail, ulong> remove, ulong next = 0)
     {
-        var proposal = new RemovalProposal(_replica, this, remove);
+        var proposal = new RemovalProposal(_replica, this, remove, next);
         _replica.Post(proposal);
         return proposal.Applied;
     }
+
+    /// <summary>As the leader: adds the batches that leave out all sequences before <paramref name="next"/>. A mirror has those of its origin.</summary>
+    internal void SkipTo(ulong next, ulong term, List<ReadOnlyMemory<byte>> commands)
+    {
+        while (!_tail!.IsMirror && _tail.NextSequence < next)
+        {
+            Prepare(RecordBatchBuilder.BuildGap((int)Math.Min(next - _tail.NextSequence, int.MaxValue)), term, commands);
+        }
+    }
+
+    /// <summary>Completes when the messages are gone that acks or lower limits have made due so far, as many as one entry takes. Any thread.</summary>
+    internal async Task WhenRemovedAsync() => await await _replica.QueryAsync(() => _removal);
 
     /// <summary>Keeps count of the messages that a filter finds, until it is released.</summary>
     internal Task<MatchCount> CountMatchesAsync(SubjectFilter filter) => QueryStreamAsync(stream =>
@@ -305,7 +319,7 @@ public sealed partial class ChannelReplica
         if (MustRemove)
         {
             _isRemoving = true;
-            _ = RemoveDoneAsync();
+            _removal = RemoveDoneAsync();
         }
     }
 

@@ -17,9 +17,6 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     /// <summary>Ticks between two looks for silos that have nothing left.</summary>
     private const int ForgetTicks = 10;
 
-    /// <summary>The level of formats that lets a channel have another number of replicas than it began with, and tells of silos that are away.</summary>
-    internal const int ResizeLevel = 3;
-
     private readonly CommandRouter _router;
     private readonly Action<MetadataStateMachine> _onPlacement;
     private readonly ReplicaServices _services;
@@ -135,7 +132,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         ProposeAsync(new MetadataCommand { UpdateStream = new UpdateStream { Stream = StreamCodec.ToRecord(stream) } });
 
     /// <summary>
-    /// Has a stream go on with other settings, and with as many replicas as they say. Needs <see cref="ResizeLevel"/>. It stays on the silo that
+    /// Has a stream go on with other settings, and with as many replicas as they say. Needs <see cref="FormatLevels.Resizing"/>. It stays on the silo that
     /// leads it.
     /// </summary>
     internal Task<MetadataResult> ResizeStreamAsync(StreamSettings stream, SiloNumber leader) =>
@@ -278,7 +275,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         silo != _services.Peers.Current.Own && !_services.Liveness.IsAlive(silo) && _replica.Membership.VoterOn(silo) is null;
 
     /// <summary>Silos that are away, for the replicas of all to choose alike: they are the last to be given something. Older formats do not tell.</summary>
-    private IEnumerable<ulong> Absent() => _services.Level.InForce < ResizeLevel
+    private IEnumerable<ulong> Absent() => _services.Level.InForce < FormatLevels.Resizing
         ? []
         : _services.Peers.Current.Silos.Keys
             .Where(silo => silo != _services.Peers.Current.Own && !_services.Liveness.IsAlive(silo))

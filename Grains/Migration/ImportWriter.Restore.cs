@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Grains.Backups;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata.Log;
@@ -71,7 +72,7 @@ public sealed partial class ImportWriter
         var name = command.Name;
         if (command.Stream is not null || ChannelKey.Parse(name).Account != ChannelKey.Global)
         {
-            Raise(StreamsGrain.Level);
+            Raise(FormatLevels.Streams);
         }
 
         var group = Create(command);
@@ -90,7 +91,7 @@ public sealed partial class ImportWriter
         var machine = ChannelStateMachine.Restore(part.Body);
         if (machine.Consumers.Count > 0)
         {
-            Raise(StreamsGrain.Level);
+            Raise(FormatLevels.Streams);
         }
 
         if (machine.CountMessages(log.LastSequence + 1, machine.LastSequence) == 0)
@@ -117,7 +118,7 @@ public sealed partial class ImportWriter
             }
 
             var first = log.LastSequence + 1;
-            foreach (var filler in _metadata.Level >= StreamsGrain.Level
+            foreach (var filler in _metadata.Level >= FormatLevels.Streams
                 ? ImportedBatches.EncodeGap(first, next, timestamp, Term)
                 : ImportedBatches.Encode(ChannelPlace.Missing(first, next, timestamp), Encoding.UTF8.GetByteCount(name), Term, cipher: null))
             {

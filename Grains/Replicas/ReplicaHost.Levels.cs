@@ -64,7 +64,7 @@ public sealed partial class ReplicaHost
     /// <summary>Older servers would hold the channels of one account against another, and come to other metadata.</summary>
     private async Task<MetadataResult> CreateInAccountAsync(ChannelName name, int maxChannels)
     {
-        if (await RequireLevelAsync(StreamsGrain.Level) is { } obstacle)
+        if (await RequireLevelAsync(FormatLevels.Streams) is { } obstacle)
         {
             return MetadataResult.Refused(obstacle);
         }
@@ -90,12 +90,12 @@ public sealed partial class ReplicaHost
     {
         await Metadata.PassBarrierAsync();
         var placement = _channels.PlacementOf(new ChannelName(StreamNames.ChannelOf(stream)));
-        if (placement is null || (Level < MetadataReplica.ResizeLevel && placement.Wanted == stream.Replicas))
+        if (placement is null || (Level < FormatLevels.Resizing && placement.Wanted == stream.Replicas))
         {
             return await Metadata.UpdateStreamAsync(stream);
         }
 
-        if (await RequireLevelAsync(MetadataReplica.ResizeLevel) is { } obstacle)
+        if (await RequireLevelAsync(FormatLevels.Resizing) is { } obstacle)
         {
             // Programs say at each start what they have said before. That it was not heeded then is no reason to refuse it during an upgrade.
             return placement.Stream is { } known && known.Config.AsSpan().SequenceEqual(stream.Config)

@@ -33,6 +33,9 @@ public sealed partial class ClientGrain(
     private static readonly TimeSpan GatewayPatience = TimeSpan.FromSeconds(10);
 
     private readonly SemaphoreSlim _changing = new(1, 1);
+
+    /// <summary>Channels of the session that did not exist at a heartbeat, and since when that is known.</summary>
+    private Dictionary<string, long> _missing = [];
     private IGrainTimer? _heartbeat;
     private int _failedHeartbeats;
 
@@ -145,6 +148,7 @@ public sealed partial class ClientGrain(
                 return false;
             }
 
+            _missing.Remove(channel.Value);
             if (State.Channels.Add(channel.Value))
             {
                 await session.WriteStateAsync();
@@ -231,6 +235,30 @@ public sealed partial class ClientGrain(
 
         // A gateway that told its client that it is subscribed may be lost since, and have said nothing of it here.
         await Task.WhenAll(_untold.Keys.ToList().Select(StartAsync));
+        await ForgetDeletedChannelsAsync();
+    }
+
+    /// <summary>
+    /// A client may live for months and use a new channel for each job. A channel has to be missing for longer than a request may take: it is added here before
+    /// the subscription creates it.
+    /// </summary>
+    private async Task ForgetDeletedChannelsAsync()
+    {
+        await _changing.WaitAsync();
+        try
+        {
+            var now = time.GetTimestamp();
+            _missing = (await channels.FindMissingAsync(State.Channels)).ToDictionary(
+                static channel => channel, channel => _missing.GetValueOrDefault(channel, now), StringComparer.Ordinal);
+            if (State.Channels.RemoveWhere(channel => _missing.TryGetValue(channel, out var since) && time.GetElapsedTime(since) > options.RequestTimeout) > 0)
+            {
+                await session.WriteStateAsync();
+            }
+        }
+        finally
+        {
+            _changing.Release();
+        }
     }
 
     private async Task OnMuteAsync(SessionEpoch epoch)

@@ -37,6 +37,19 @@ public sealed class WildcardChannels(ReplicaHost host, IGrainFactory grains, Tim
         });
     }
 
+    /// <summary>Those of these channels that do not exist now.</summary>
+    internal async Task<IEnumerable<string>> FindMissingAsync(IReadOnlyCollection<string> channels)
+    {
+        var missing = channels.Where(channel => host.Registry.PlacementOf(new ChannelName(channel)) is null);
+        if (missing.Any())
+        {
+            // This silo may not have heard of them yet.
+            await host.Metadata.PassBarrierAsync();
+        }
+
+        return missing;
+    }
+
     /// <summary>Subscribes on a channel. The member receives after <see cref="StartAsync"/>.</summary>
     internal Task<SubscribeResult> SubscribeAsync(string channel, SubscribeRequest request) =>
         CallAsync(() => grains.GetChannel(channel).SubscribeAsync(request));

@@ -35,7 +35,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     /// <summary>Those that end with the reign.</summary>
     private readonly ConcurrentDictionary<string, ConsumerDelivery> _volatile = new(StringComparer.Ordinal);
 
-    private volatile OrderedNames _names = new([], Change: -1);
+    private volatile OrderedNames? _names;
     private int _change;
     private volatile bool _isOver;
     private volatile bool _isClosed;
@@ -168,7 +168,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         delivery.Stop(ReceiverNotice.ConsumerDeleted);
         _deliveries.TryRemove(name, out _);
         _volatile.TryRemove(name, out _);
-        Interlocked.Increment(ref _change);
+        ForgetNames();
         return true;
     }
 
@@ -251,6 +251,12 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         return all;
     }
 
+    private void ForgetNames()
+    {
+        Interlocked.Increment(ref _change);
+        _names = null;
+    }
+
     /// <summary>The message up to which a durable of NATS Streaming has acknowledged all; null if there is none of this name.</summary>
     private Task<ulong?> PositionOfAsync(string durable) => channel.QueryAsync(machine => machine.Subscriptions
         .Where(subscription => subscription.IsDurable && $"{OwnerOf(subscription)}/{subscription.DurableName}" == durable)
@@ -309,7 +315,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
 
         var delivery = await BeginAsync(settings, origin, number);
         _deliveries[settings.Name] = new(Task.FromResult<ConsumerDelivery?>(delivery));
-        Interlocked.Increment(ref _change);
+        ForgetNames();
         if (settings is { IsVolatile: true, Address.Length: > 0 } && channel.Stream is not null)
         {
             services.Scheduler.RunLong(() => NoteAsync(delivery));

@@ -216,6 +216,8 @@ internal sealed class ConsumerDelivery : IDisposable
             LastDeliveryTime = _lastDeliveryTime,
             AckFloorCount = _plan.AckFloor.Deliveries,
             AckFloor = _plan.AckFloor.Sequence,
+            IsBeforeFirstAck = _plan.IsBeforeFirstAck,
+            FirstGivenUp = _plan.Failed.GivenUp.FirstOrDefault(),
             LastAckTime = _lastAckTime,
             AckPendingCount = _plan.PendingCount,
             RedeliveredCount = _plan.RedeliveredCount,
@@ -328,7 +330,7 @@ internal sealed class ConsumerDelivery : IDisposable
             GivenUp(sequence, _plan.Failed.CountOf(sequence));
 
             // Where messages stay until they are acknowledged, this one does, too: somebody may see to it.
-            if (_channel.Stream?.Retention is null or StreamRetention.Limits)
+            if (!_channel.RemovesAcknowledged)
             {
                 End(sequence);
             }

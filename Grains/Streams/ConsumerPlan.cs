@@ -86,6 +86,9 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         ? ((ulong)Math.Max(0, number - 1), sequence - 1)
         : (Deliveries, LastSent);
 
+    /// <summary>Whether nothing was delivered yet, or the first delivery waits for its ack.</summary>
+    public bool IsBeforeFirstAck => Deliveries == 0 || Deliveries == (ulong)_pending.Count || (_numbers.TryPeek(out var number, out _) && number == 1);
+
     /// <summary>
     /// Goes on with other settings. Messages that were given up, and may go out more often now, do so; a shorter wait holds for those that are out, too.
     /// </summary>

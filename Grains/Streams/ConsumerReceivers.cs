@@ -58,7 +58,8 @@ internal sealed class ConsumerReceivers(
     private int MaxRequests => _settings.MaxWaiting > 0 ? _settings.MaxWaiting : 512;
 
     /// <summary>When to look again whether somebody listens where somebody did. A consumer that ends without receivers has to know soon.</summary>
-    private long LookPause => _settings.InactiveThreshold > TimeSpan.Zero ? LongestLook : 10 * LongestLook;
+    private long LookPause =>
+        _settings.InactiveThreshold > TimeSpan.Zero ? Math.Clamp(_settings.InactiveThreshold.Ticks / 4, FirstLook, LongestLook) : 10 * LongestLook;
 
     /// <summary>The consumer has other settings, and perhaps another address.</summary>
     public void Change(ConsumerSettings settings)

@@ -3,8 +3,11 @@ using Bayou.Replication;
 
 namespace Bayou.Grains.Streams;
 
-/// <summary>A client's wish to take messages out of a stream: which ones that are is decided when it is proposed.</summary>
-internal sealed class RemovalProposal(Replica replica, ChannelReplica channel, Func<StreamTail, ulong> remove) : Proposal(replica)
+/// <summary>
+/// A client's wish to take messages out of a stream: which ones that are is decided when it is proposed. The sequence of the next message is at
+/// least <paramref name="next"/>.
+/// </summary>
+internal sealed class RemovalProposal(Replica replica, ChannelReplica channel, Func<StreamTail, ulong> remove, ulong next) : Proposal(replica)
 {
     private readonly TaskCompletionSource<ulong> _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ulong _count;
@@ -23,19 +26,24 @@ internal sealed class RemovalProposal(Replica replica, ChannelReplica channel, F
     public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
     {
         _count = remove(channel.StreamTail);
-        if (channel.TakeRemoved() is not { } entry)
+        if (channel.TakeRemoved() is { } entry)
         {
-            _applied.TrySetResult(0);
-            return false;
+            commands.Add(entry);
         }
 
-        commands.Add(entry);
-        return true;
+        channel.SkipTo(next, term, commands);
+        if (commands.Count == 0)
+        {
+            _applied.TrySetResult(0);
+        }
+
+        return commands.Count > 0;
     }
 
     public override void Complete(object? result)
     {
-        if (result is null)
+        // A batch gives its first sequence, a command nothing.
+        if (result is null or ulong)
         {
             _applied.TrySetResult(_count);
         }

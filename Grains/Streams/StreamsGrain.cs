@@ -16,9 +16,6 @@ namespace Bayou.Grains.Streams;
 public sealed class StreamsGrain(
     ReplicaHost host, IGrainFactory grains, StreamingOptions options, TimeProvider time, IHostApplicationLifetime application) : Grain, IStreamsGrain
 {
-    /// <summary>The level of formats that has streams.</summary>
-    internal const int Level = 2;
-
     /// <summary>How long a watcher waits for news: it asks again, and a connection that is lost is noticed.</summary>
     private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
 
@@ -31,7 +28,7 @@ public sealed class StreamsGrain(
             return new StreamChange(StreamOutcome.Exists, existing);
         }
 
-        return await ChangeAsync(stream, stream.IsCapturing ? host.CreateStreamAsync : created => host.CreateChannelAsync(new ChannelName(created.Channel)));
+        return await ChangeAsync(stream, stream.IsCapturing ? CreateStreamAsync : created => host.CreateChannelAsync(new ChannelName(created.Channel)));
     }
 
     public Task<StreamChange> UpdateAsync(StreamSettings stream) => ChangeAsync(stream, host.UpdateStreamAsync);
@@ -71,8 +68,9 @@ public sealed class StreamsGrain(
 
     public Task<StreamSettings[]> ListAsync() => Task.FromResult(All().OrderBy(static stream => stream.Name, StringComparer.Ordinal).ToArray());
 
-    public async Task<StreamNews> WatchAsync(ulong version, int count)
+    public async Task<StreamNews> WatchAsync(ulong version, int count, int wantedLevel = 0)
     {
+        var isRaised = wantedLevel > host.Level && await host.RequireLevelAsync(wantedLevel) is null;
         if (count < 0)
         {
             await host.Metadata.PassBarrierAsync();
@@ -87,7 +85,7 @@ public sealed class StreamsGrain(
             var changed = host.Registry.Changed;
             var streams = host.Registry.Placements.Select(static placement => placement.Value.Stream).OfType<StreamSettings>().ToList();
             var news = streams.Where(stream => stream.Version > version).ToArray();
-            if (news.Length > 0 || streams.Count != count || time.GetElapsedTime(begun) >= WatchTime || stopping.Task.IsCompleted)
+            if (isRaised || news.Length > 0 || streams.Count != count || time.GetElapsedTime(begun) >= WatchTime || stopping.Task.IsCompleted)
             {
                 var isComplete = news.Length == 0 && streams.Count != count;
 
@@ -95,18 +93,29 @@ public sealed class StreamsGrain(
                 stopping.TrySetResult();
                 return new StreamNews(
                     streams.Select(static stream => stream.Version).Append(version).Max(), isComplete ? [.. streams] : news, isComplete, streams.Count,
-                    host.Services.Peers.Current.Silos.Count);
+                    host.Services.Peers.Current.Silos.Count, host.Level);
             }
 
             await Task.WhenAny(changed, stopping.Task).EndsWithinAsync(WatchTime, time);
         }
     }
 
+    private async Task<MetadataResult> CreateStreamAsync(StreamSettings stream)
+    {
+        if (options.EncryptionKey.Length > 0)
+        {
+            // Before the first message. During an upgrade the stream is created anyway, and gateways ask for the level again.
+            await host.RequireLevelAsync(FormatLevels.EncryptedHeaders);
+        }
+
+        return await host.CreateStreamAsync(stream);
+    }
+
     private async Task<StreamChange> ChangeAsync(StreamSettings stream, Func<StreamSettings, Task<MetadataResult>> change)
     {
         try
         {
-            if (await host.RequireLevelAsync(Level) is { } obstacle)
+            if (await host.RequireLevelAsync(FormatLevels.Streams) is { } obstacle)
             {
                 return new StreamChange(StreamOutcome.Unavailable, Reason: obstacle);
             }

@@ -1,6 +1,7 @@
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Replication;
 
 namespace Bayou.Grains.Subscriptions;
@@ -16,6 +17,9 @@ internal sealed class ProgressReporter
     /// <summary>Acks reach the log this long after they arrive at the latest, unless something else takes them along.</summary>
     private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>The same where acks remove messages from a stream: clients look at the stream right afterwards, or publish into the room.</summary>
+    private static readonly TimeSpan RemovalDelay = TimeSpan.FromMilliseconds(2);
+
     /// <summary>
     /// Messages that a subscription far behind may be ahead of the log. After a change of the leader so many messages at most are flagged as redelivered
     /// although nobody had them.
@@ -30,7 +34,7 @@ internal sealed class ProgressReporter
     private readonly Action _onReserved;
     private readonly Action<Exception> _onFailed;
     private Task _underWay = Task.CompletedTask;
-    private bool _isDue;
+    private TimeSpan? _dueIn;
     private bool _isStopped;
     private ulong _reportedLastSent;
 
@@ -69,7 +73,7 @@ internal sealed class ProgressReporter
     public void Acknowledge(SequenceRange range)
     {
         _acknowledged.Add(range);
-        Schedule();
+        Schedule(_channel.Stream is { Retention: not StreamRetention.Limits } ? RemovalDelay : Delay);
     }
 
     /// <summary>Something may have been sent, or sent in vain, since the last report.</summary>
@@ -77,7 +81,7 @@ internal sealed class ProgressReporter
     {
         if (_plan.LastSent > _reportedLastSent || _plan.Failed.News.Count > 0)
         {
-            Schedule();
+            Schedule(Delay);
         }
     }
 
@@ -126,18 +130,18 @@ internal sealed class ProgressReporter
         _timer.Dispose();
     }
 
-    private void Schedule()
+    private void Schedule(TimeSpan delay)
     {
-        if (!_isDue && !_isStopped)
+        if (!(_dueIn <= delay) && !_isStopped)
         {
-            _isDue = true;
-            _timer.Change(Delay, Timeout.InfiniteTimeSpan);
+            _dueIn = delay;
+            _timer.Change(delay, Timeout.InfiniteTimeSpan);
         }
     }
 
     private void OnDue()
     {
-        _isDue = false;
+        _dueIn = null;
         if (_plan.CountTo(_channel.LastSequence) == 0)
         {
             _stride = 0;
@@ -219,7 +223,7 @@ internal sealed class ProgressReporter
                 _plan.Failed.Renew(message.Sequence);
             }
 
-            Schedule();
+            Schedule(Delay);
             return false;
         }
     }

@@ -74,7 +74,7 @@ internal static class RestoreCommand
         await NewStore.FillAsync(target, options, loaded, writer => restored = writer.Restore(backup, stream =>
         {
             guessed.Add(stream);
-            return GuessedSettings.Of(stream, Math.Min(options.Replicas, options.Gateway.JetStream.Limits.MaxReplicas), backup.TakenAt);
+            return GuessedSettings.Of(stream, Math.Min(options.Replicas, 1 + (options.Peers?.Peers.Count ?? 0)), backup.TakenAt);
         }));
         await output.WriteLineAsync($"Restored into {options.StoreLocation}. Channels: {restored.Channels}, messages: {restored.Messages}");
         foreach (var stream in guessed)

@@ -19,12 +19,17 @@ internal sealed class TailCache(long capacity)
     {
         _byAge.Enqueue((tail, last));
         Interlocked.Add(ref _bytes, bytes);
-        var count = Interlocked.Increment(ref _count);
+        Interlocked.Increment(ref _count);
+        ShrinkTo(capacity);
+    }
 
+    /// <summary>Lets the oldest batches go until no more than so many bytes are left. Must be called without a channel's lock.</summary>
+    public void ShrinkTo(long bytes)
+    {
         // Where trims keep the channels small, what is in the queue is mostly gone.
-        while ((Bytes > capacity || count > capacity / TailBatch.Overhead) && _byAge.TryDequeue(out var oldest))
+        while ((Bytes > bytes || Volatile.Read(ref _count) > bytes / TailBatch.Overhead) && _byAge.TryDequeue(out var oldest))
         {
-            count = Interlocked.Decrement(ref _count);
+            Interlocked.Decrement(ref _count);
             if (oldest.Tail.TryGetTarget(out var owner))
             {
                 owner.EvictThrough(oldest.Last);

@@ -62,7 +62,7 @@ internal sealed class BackupWriter : IDisposable
         var folder = $"obs/{consumer.Name}/";
         var head = $"""{HeadOf(consumer.Created)}"Name":{JsonSerializer.Serialize(consumer.Name)},""";
         AddDescription(folder, $"{_stream}/{consumer.Name}", head, ApiJson.Write(consumer.Config));
-        Add(folder + "o.dat", ConsumerPosition.Write(new ConsumerPosition(consumer.AckFloor.Consumer, consumer.AckFloor.Stream)));
+        Add(folder + "o.dat", ConsumerPosition.Write(consumer.Position));
     }
 
     public void Add(ArchivedChannel channel) => Add(ArchivedChannel.File, ApiJson.Write(channel));

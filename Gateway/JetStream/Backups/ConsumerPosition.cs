@@ -5,17 +5,21 @@ namespace Bayou.Gateway.JetStream.Backups;
 /// </summary>
 /// <param name="Deliveries">All of its deliveries up to this one are acknowledged.</param>
 /// <param name="Sequence">The same for messages of the stream.</param>
-internal readonly record struct ConsumerPosition(ulong Deliveries, ulong Sequence)
+/// <param name="FirstGivenUp">The first message up to there that reached its last delivery without an ack; 0 for none.</param>
+internal readonly record struct ConsumerPosition(ulong Deliveries, ulong Sequence, ulong FirstGivenUp = 0)
 {
     private const byte Magic = 22;
     private const byte Version = 2;
+
+    /// <summary>Where the consumer goes on in a stream that removes acknowledged messages: a message that was given up has to stay.</summary>
+    public ulong BeforeGivenUp => FirstGivenUp > 0 ? FirstGivenUp - 1 : Sequence;
 
     public static byte[] Write(ConsumerPosition position)
     {
         // The floor of acks, then the same for deliveries, and nothing that is out or was delivered again.
         var target = new MemoryStream();
         target.Write([Magic, Version]);
-        foreach (var number in (ulong[])[position.Deliveries, position.Sequence, position.Deliveries, position.Sequence, 0, 0])
+        foreach (var number in (ulong[])[position.Deliveries, position.BeforeGivenUp, position.Deliveries, position.BeforeGivenUp, 0, 0])
         {
             var rest = number;
             for (; rest >= 0x80; rest >>= 7)
@@ -32,12 +36,39 @@ internal readonly record struct ConsumerPosition(ulong Deliveries, ulong Sequenc
     /// <exception cref="InvalidDataException">It is none.</exception>
     public static ConsumerPosition Read(ReadOnlySpan<byte> file)
     {
-        if (file is not [Magic, _, .. var rest])
+        if (file is not [Magic, var version, .. var rest])
         {
             throw new InvalidDataException("the position of a consumer is damaged");
         }
 
-        return new ConsumerPosition(Take(ref rest), Take(ref rest));
+        var position = new ConsumerPosition(Take(ref rest), Take(ref rest));
+        return version == Version ? position with { FirstGivenUp = FindGivenUp(rest, position.Sequence) } : position;
+    }
+
+    /// <summary>nats-server counts a message's deliveries until it is acknowledged, so a count below the floor of acks marks one as given up.</summary>
+    private static ulong FindGivenUp(ReadOnlySpan<byte> rest, ulong floor)
+    {
+        // Two numbers for what was delivered; then a time, and three numbers for each pending message.
+        Skip(ref rest, 2);
+        var pending = Take(ref rest);
+        Skip(ref rest, pending == 0 ? 0 : 1 + (3 * pending));
+        var first = ulong.MaxValue;
+        for (var count = Take(ref rest); count > 0; count--)
+        {
+            // Sequences are relative to the floor, and wrap around below it.
+            first = Math.Min(first, unchecked(floor + Take(ref rest)));
+            Skip(ref rest, 1);
+        }
+
+        return first <= floor ? first : 0;
+    }
+
+    private static void Skip(ref ReadOnlySpan<byte> source, ulong count)
+    {
+        for (; count > 0; count--)
+        {
+            Take(ref source);
+        }
     }
 
     private static ulong Take(ref ReadOnlySpan<byte> source)

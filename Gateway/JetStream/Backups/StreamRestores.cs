@@ -15,7 +15,7 @@ namespace Bayou.Gateway.JetStream.Backups;
 /// itself once its messages are there, so that nothing new comes between them.
 /// </summary>
 internal sealed partial class StreamRestores(
-    StreamRequests streams, IGrainFactory grains, StoredPayloads payloads, StreamingReplies replies, TimeProvider time, ILogger logger) : IInternalSubscriber
+    StreamRequests streams, IGrainFactory grains, StoredMessages stored, StreamingReplies replies, TimeProvider time, ILogger logger) : IInternalSubscriber
 {
     private const string Prefix = "$JS.SNAPSHOT.RESTORE.";
 
@@ -194,8 +194,8 @@ internal sealed partial class StreamRestores(
         var grain = grains.GetStream(stream.Channel);
         foreach (var messages in backup.ReadMessages(restore.State.FirstSequence).SelectMany(static block => Split(block)))
         {
-            StoredMessage[] stored = [.. messages.Select(payloads.Seal)];
-            await LeaderCalls.RetryAsync(time, () => grain.RestoreAsync(stored));
+            StoredMessage[] part = [.. messages.Select(stored.Seal)];
+            await LeaderCalls.RetryAsync(time, () => grain.RestoreAsync(part));
             restore.HasBegun = true;
         }
 
@@ -203,7 +203,7 @@ internal sealed partial class StreamRestores(
         if (backup.Channel is { } channel)
         {
             // A channel may keep only what somebody has yet to read: all come before it gives anything up.
-            await PutConsumersAsync(backup, stream);
+            await PutConsumersAsync(backup, stream, restore.Config.Retention);
             await LeaderCalls.RetryAsync(time, () => grain.EndChannelRestoreAsync(last, lastTime, channel.Durables));
             return;
         }
@@ -213,17 +213,17 @@ internal sealed partial class StreamRestores(
             await LeaderCalls.RetryAsync(time, () => grain.EndRestoreAsync(last, lastTime));
         }
 
-        await PutConsumersAsync(backup, stream);
+        await PutConsumersAsync(backup, stream, restore.Config.Retention);
     }
 
-    private async Task PutConsumersAsync(BackupReader backup, StreamSettings stream)
+    private async Task PutConsumersAsync(BackupReader backup, StreamSettings stream, RetentionPolicy retention)
     {
         foreach (var (name, consumer) in backup.Consumers)
         {
             var settings = SettingsCodec.ToSettings(consumer.Config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(consumer.Created)) with
             {
                 Start = ConsumerStart.Sequence,
-                StartAfter = consumer.Position.Sequence,
+                StartAfter = retention == RetentionPolicy.Limits ? consumer.Position.Sequence : consumer.Position.BeforeGivenUp,
                 StartDeliveries = consumer.Position.Deliveries,
                 TakesOver = string.Empty,
                 IsVolatile = false,

@@ -15,7 +15,7 @@ namespace Bayou.Gateway.JetStream.Backups;
 /// Sends backups of streams, chunk by chunk, to whoever asks for one. Each chunk is answered by its receiver, so that no more is under way than it can take.
 /// </summary>
 internal sealed class StreamSnapshots(
-    StreamRequests streams, ConsumerRequests consumers, IGrainFactory grains, StoredPayloads payloads, StreamingReplies replies, TimeProvider time)
+    StreamRequests streams, ConsumerRequests consumers, IGrainFactory grains, StoredMessages stored, StreamingReplies replies, TimeProvider time)
     : IInternalSubscriber
 {
     private const int DefaultChunkBytes = 128 * 1024;
@@ -102,7 +102,8 @@ internal sealed class StreamSnapshots(
                     time, () => grains.GetStream(stream.Channel).CopyAsync(new ExcerptRequest(after, Since: 0, Filters: [], Copier: string.Empty)));
                 foreach (var message in (excerpt?.Messages ?? []).Where(message => message.Sequence <= last))
                 {
-                    backup.Add(Open(message));
+                    // A backup can be read without the server's key.
+                    backup.Add(stored.Open(message));
                     newest = message.Sequence;
                 }
 
@@ -143,13 +144,6 @@ internal sealed class StreamSnapshots(
     };
 
     private static long UnixTimeOf(DateTimeOffset moment) => moment == default ? 0 : UnixTime.ToNanoseconds(moment);
-
-    /// <summary>A backup can be read without the server's key.</summary>
-    private StoredMessage Open(StoredMessage message)
-    {
-        using var payload = payloads.Open(message.Payload, message.IsEncrypted);
-        return message.IsEncrypted ? message with { Payload = payload.Bytes.ToArray(), IsEncrypted = false } : message;
-    }
 
     /// <summary>Chunks that are under way, and unanswered.</summary>
     private sealed class Flow(TimeProvider time)

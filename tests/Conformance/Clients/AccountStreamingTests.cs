@@ -41,6 +41,8 @@ public sealed class AccountStreamingTests(AccountStreamingTests.Server server, N
               WEST { jetstream: enabled, users: [ { user: west, password: p } ] }
               SOUTH { jetstream: enabled, users: [ { user: south, password: p } ]
                 exports: [ { service: "$JS.API.>", response_type: stream }, { service: "$JS.ACK.>" } ] }
+              MIDDLE { jetstream: enabled, users: [ { user: middle, password: p } ]
+                imports: [ { service: { account: SOUTH, subject: "$JS.API.>" }, to: "south.API.>" }, { service: { account: SOUTH, subject: "$JS.ACK.>" } } ] }
               $SYS { users: [ { user: admin, password: p } ] }
               NORTH { users: [ { user: north, password: p } ]
                 imports: [ { service: { account: SOUTH, subject: "$JS.API.>" } }, { service: { account: SOUTH, subject: "$JS.ACK.>" } } ] }

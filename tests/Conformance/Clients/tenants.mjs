@@ -90,6 +90,16 @@ await run({
     const message = await (await jetstream(borrower).consumers.get("LENT", "worker")).next({ expires: 5_000 });
     assert.deepEqual([message.seq, message.string(), await message.ackAck()], [1, "a", true]);
     await borrower.close();
+
+    // An account with JetStream of its own leaves the answer to the owner of the consumer.
+    const both = await connect({ port, user: "middle", pass: "p" });
+    const lent = await jetstream(both, { apiPrefix: "south.API" }).consumers.get("LENT", "worker");
+    for (const i of range(2, 6)) {
+      await jetstream(owner).publish("lent", "b");
+      const next = await lent.next({ expires: 5_000 });
+      assert.deepEqual([next.seq, await next.ackAck()], [i, true]);
+    }
+    await both.close();
     await owner.close();
 
     // For the administrator they are the owner's.

@@ -179,6 +179,13 @@ await run({
     assert.match(decoder.decode(answer.data), /stan: unknown clientID$/);
     await publish(victim, unique("orders.x"), "x");
 
+    // Nor may it publish in the name of that session, to a channel of its own.
+    const impostor = await session(port, "neighbour");
+    const own = { clientID: impostor.clientID, connId: impostor.connId };
+    Object.assign(impostor, { clientID: id, connId: victim.connId });
+    await assert.rejects(publish(impostor, unique("parcels.x"), "x"), (error) => String(error).includes("stan: invalid publish request"));
+    await close(Object.assign(impostor, own));
+
     // Its client does not answer any more, and yet its id is not there for everybody.
     victim.nc.unsubscribe(victim.hbSubscription);
     assert.match(String(await once(connect(port, "neighbour", id), "error")), /stan: clientID already registered/);

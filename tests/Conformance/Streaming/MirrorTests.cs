@@ -61,6 +61,21 @@ public sealed class MirrorTests : IAsyncLifetime
         Assert.Equal(Range(122, 130), await CompareAsync(wanted, found, 9));
     }
 
+    [Fact]
+    public async Task J3_Streams_of_another_Bayou_do_not_keep_the_copy_from_being_finished()
+    {
+        await StartSourceAsync("bayou", "-js");
+        await using var connection = await NatsConnection.ConnectAsync(_source.Port);
+        await connection.AskJetStreamAsync("STREAM.CREATE.ORDERS", """{"name":"ORDERS"}""");
+        await connection.RequestAsync("ORDERS", "x"u8);
+        await _there.PublishAsync(Channel, "1");
+        await _there.CloseAsync();
+        var copy = await StartCopyAsync();
+        await WaitForLagAsync(copy, 1);
+        (var exitCode, var text) = await AdministerAsync(copy, "finish");
+        Assert.True(exitCode == 0, text);
+    }
+
     [Theory]
     [MemberData(nameof(Sources))]
     [Trait("Stage", "long")]

@@ -10,6 +10,7 @@ public sealed class PolicyServer : StreamingServer
 {
     protected override string Configuration =>
         """
+        jetstream: enabled
         streaming { store_limits { max_channels: 0 } }
         bayou {
           duplicate_clients: replace

@@ -32,6 +32,35 @@ public sealed class EncryptedStoreTests
     }
 
     [Fact]
+    public async Task Disk_and_backup_do_not_show_headers_and_clients_get_them_after_a_restart()
+    {
+        const string Headers = $"NATS/1.0\r\nNats-Msg-Id: 1\r\nPatient: {Plain}\r\n\r\n";
+        using var directory = new TemporaryDirectory();
+        var launch = Launch(directory, "-js", "-encryption_key", "right");
+        await using (var server = await ServerProcess.StartAsync(launch))
+        {
+            await using var connection = await NatsConnection.ConnectAsync(server.Port);
+            await connection.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S","allow_direct":true}""");
+            await connection.AskJetStreamAsync("STREAM.CREATE.COPY", """{"name":"COPY","sources":[{"name":"S"}]}""");
+            var inbox = connection.Subscribe(UniqueName.Inbox());
+            connection.Send(Operations.PublishWithHeaders("S " + inbox.Subject, Headers, "x"u8));
+            await inbox.NextAsync();
+            await server.AdministerAsync("backup " + directory.File("backup"));
+            await server.KillAsync();
+        }
+
+        Assert.False(await ShowsAsync(directory, Plain));
+        await using var again = await ServerProcess.StartAsync(launch);
+        await using var reader = await NatsConnection.ConnectAsync(again.Port);
+        var stored = await reader.AskJetStreamAsync("STREAM.MSG.GET.S", """{"seq":1}""");
+        Assert.Equal(Headers, System.Text.Encoding.UTF8.GetString(stored.GetProperty("message").GetProperty("hdrs").GetBytesFromBase64()));
+        Assert.Contains($"Patient: {Plain}\r\n", (await reader.RequestAsync("$JS.API.DIRECT.GET.S.S", [])).Headers, StringComparison.Ordinal);
+        var pushed = reader.Subscribe("copies");
+        await reader.AskJetStreamAsync("CONSUMER.CREATE.COPY", """{"stream_name":"COPY","config":{"deliver_subject":"copies"}}""");
+        Assert.StartsWith(Headers[..^2] + "Nats-Stream-Source: S 1", (await pushed.NextAsync()).Headers, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task S6_Server_without_the_right_key_does_not_start()
     {
         using var directory = new TemporaryDirectory();

@@ -1,51 +1,77 @@
+using System.Diagnostics;
 using Bayou.TestKit;
-using Bayou.TestKit.Nats;
-using Bayou.TestKit.Stan;
 using Xunit;
 
 namespace Bayou.ProcessTests.Leftovers;
 
-/// <summary>Things that end leave nothing behind, neither in a server nor in a gateway process in front of it.</summary>
+/// <summary>Things that end leave nothing behind, neither in a server alone nor in a gateway process and the server behind it.</summary>
 public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
 {
-    private const int Warming = 10;
-    private const int Count = 100;
+    private const int Warming = 20;
+    private const int Count = 2000;
 
-    /// <summary>Parts of the names of types that are kept on purpose, up to a limit.</summary>
-    private static readonly string[] Limited =
-    [
-        "Bayou.Gateway.Routing.", "Bayou.Gateway.Routes.RouteConnection", // Who gets the messages of recent subjects.
-        "Orleans.Runtime.GrainAddress", "Orleans.Runtime.GrainId", // Where grains are.
-        "Orleans.Serialization.Invocation.ResponseCompletionSource", "Orleans.Runtime.Messaging.ClientOutboundConnection", // Orleans' pools.
-        "Orleans.Runtime.MembershipService.", // What it has seen lately.
-        "System.WeakReference`1[Bayou.Storage.Segments.ITail]", // Whose the recent batches are.
-    ];
+    /// <summary>A process at rest has a few objects more or less from one moment to the next: timers, heartbeats, calls under way.</summary>
+    private const int Noise = 20;
 
-    /// <summary>Types that outlive what they were made for, which they should not: those of acks go with the connection, those of publishes never.</summary>
-    private static readonly string[] Outstanding =
+    /// <summary>Parts of the names of types that are kept on purpose, with how many objects of a type there may be.</summary>
+    private static readonly (string Name, int Limit)[] Limited =
     [
-        "Bayou.Gateway.Stan.AckCollector", "AckRoute", "AckBatch", "SequenceRange", "ISubscriptionGrain",
-        "ChannelPublisher", "OpenBatch", "RecordBatchBuilder", "ChannelRoute", "IChannelGrain", "ChannelName", "PublishResult",
+        // The 1,024 matches that an account keeps of the last subjects, with those subjects.
+        ("Routing.MatchResult", 2 * 1024), ("System.Byte[]", 2 * 1024), ("Subscription[]", 2 * 1024), ("Routes.RouteConnection[]", 2 * 1024),
+
+        // Pools of Orleans and .NET, which grow to the most calls that were ever under way at once.
+        ("Orleans.Serialization.Invocation.ResponseCompletionSource", 1000), ("Orleans.Networking.Shared.MemoryPool", 5000), ("CallbackNode", 5000),
+        ("Pipelines.BufferSegment", 1000),
+
+        // A concurrent dictionary that has been large keeps up to 1,024 locks.
+        ("System.Object", 4 * 1024),
+
+        // The client of Orleans has 8,192 slots for the ways to grains, and a silo keeps ten minutes of its own health.
+        ("System.WeakReference", 8192), ("LocalSiloHealthEvent", 600), ("Generic.List", 600), ("System.TimeSpan", 600),
+
+        // .NET notes types and methods when they are first used, and metrics their first hundred sets of labels.
+        ("System.Reflection.", 1000), ("System.RuntimeType", 1000), ("System.Signature", 1000), ("System.Threading.ContextCallback", 100),
+        ("System.String", 1000), ("TagStorage", 200), ("Generic.KeyValuePair", 200),
     ];
 
     private readonly TemporaryDirectory _directory = new();
-    private readonly int _routePort = FreePort.Find();
+    private readonly Tenants _tenants = new();
 
+    /// <summary>Both at once, since most of the time goes by waiting.</summary>
     [Fact]
-    public async Task Nothing_that_can_end_is_kept_by_accident()
+    public async Task Nothing_is_kept_by_accident()
     {
-        await using var server = await StartAsync("server", $"cluster {{ listen: \"127.0.0.1:{_routePort}\" }}", $$"""
-            store: file, dir: "{{_directory.File("data")}}", cluster { node_id: one, bootstrap: true }
-            store_limits { max_channels: 0, channels { "brief.*": { max_inactivity: "2s" } } }
-            """);
+        var routes = FreePort.Find();
+        await using var alone = await StartAsync("alone", "", "");
+        await using var server = await StartAsync("server", $"cluster {{ listen: \"127.0.0.1:{routes}\" }}", "cluster { node_id: one, bootstrap: true }");
         await using var gateway = await StartAsync(
-            "gateway", $"cluster {{ listen: \"127.0.0.1:-1\", routes: [ \"nats-route://127.0.0.1:{_routePort}\" ] }}\nbayou {{ role: gateway }}", "");
-        await UseAsync(server, static things => things.PrepareAsync());
-        ServerProcess[] processes = [server, gateway];
-        await MakeAndEndAsync(processes, Warming);
+            "gateway", $"cluster {{ listen: \"127.0.0.1:-1\", routes: [ \"nats-route://127.0.0.1:{routes}\" ] }}\nbayou {{ role: gateway }}", streaming: null);
+        await Task.WhenAll(MakeAndEndAllAsync(alone), MakeAndEndAllAsync(gateway, server));
+    }
+
+    public void Dispose()
+    {
+        _tenants.Dispose();
+        _directory.Dispose();
+    }
+
+    /// <summary>Types of which there are more than before.</summary>
+    private static IEnumerable<string> Grown(LiveObjects live, Dictionary<string, int> before) =>
+        from type in live.Count()
+        let growth = type.Value - before.GetValueOrDefault(type.Key)
+        let name = type.Key.Split('<', '`')[0]
+        where growth > Limited.Where(known => name.Contains(known.Name, StringComparison.Ordinal)).Select(static known => known.Limit).Append(Noise).Max()
+        orderby growth descending
+        select $"{growth} {type.Key}";
+
+    /// <summary>Clients connect to the first process.</summary>
+    private async Task MakeAndEndAllAsync(params ServerProcess[] processes)
+    {
+        await using var things = await Things.PrepareAsync(processes[0].Port, _tenants);
+        await MakeAndEndAsync(things, Warming);
         var objects = processes.Select(static process => new LiveObjects(process.ProcessId)).ToList();
-        var before = objects.Select(static live => live.Count()).ToList();
-        await MakeAndEndAsync(processes, Count);
+        var before = objects.ConvertAll(static live => live.Count());
+        await MakeAndEndAsync(things, Count);
 
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         List<string> left;
@@ -60,52 +86,33 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
         Assert.Empty(left);
     }
 
-    public void Dispose() => _directory.Dispose();
-
-    /// <summary>Types of Bayou and Orleans of which there are more by about the number of things that were made.</summary>
-    private static IEnumerable<string> Grown(LiveObjects live, Dictionary<string, int> before) => live.Count()
-        .Select(type => (type.Key, Growth: type.Value - before.GetValueOrDefault(type.Key)))
-        .Where(static type => type.Growth >= Count / 2 && (Has(type.Key, "Bayou.") || Has(type.Key, "Orleans.")))
-        .Where(static type => !Limited.Concat(Outstanding).Any(known => Has(type.Key, known)))
-        .Select(static type => $"{type.Growth} {type.Key}");
-
-    private static bool Has(string type, string part) => type.Contains(part, StringComparison.Ordinal);
-
-    private static async Task MakeAndEndAsync(ServerProcess[] processes, int count)
+    private async Task MakeAndEndAsync(Things things, int count)
     {
-        foreach (var process in processes)
+        foreach (var (name, makeAndEnd) in Things.All)
         {
-            await UseAsync(process, async things =>
-            {
-                foreach (var (_, makeAndEnd) in Things.All)
-                {
-                    await Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = 20 }, async (i, _) => await makeAndEnd(things, i));
-                }
-            });
+            var begun = Stopwatch.GetTimestamp();
+            await Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = 50 }, async (i, _) => await makeAndEnd(things, i));
+            output.WriteLine($"{count} {name}: {Stopwatch.GetElapsedTime(begun).TotalSeconds:0.0} s");
         }
     }
 
-    private static async Task UseAsync(ServerProcess process, Func<Things, Task> use)
-    {
-        await using var nats = await NatsConnection.ConnectAsync(process.Port);
-        var stan = await StanClient.ConnectAsync(nats);
-        await use(new Things(process.Port, nats, stan));
-        await stan.CloseAsync();
-    }
-
-    private async Task<ServerProcess> StartAsync(string name, string settings, string streaming)
+    /// <summary>Without <paramref name="streaming"/> the process has no store.</summary>
+    private async Task<ServerProcess> StartAsync(string name, string settings, string? streaming)
     {
         var launch = new ServerLaunch { Directory = _directory.Path, ConfigurationFile = _directory.File(name + ".conf") };
+        var store = streaming is null ? "" : $$"""
+            dir: "{{_directory.File(name)}}", hb_interval: "5s"
+            store_limits { max_channels: 0, max_subs: 0, channels { "brief.*": { max_inactivity: "1s" } } }
+            {{streaming}}
+            """;
         await File.WriteAllTextAsync(launch.ConfigurationFile, $$"""
             listen: 127.0.0.1:{{launch.Port}}
             http: 127.0.0.1:{{launch.MonitoringPort}}
             jetstream: enabled
             max_closed_clients: 10
+            {{_tenants.Configure(_directory.File(name + "-accounts"))}}
             {{settings}}
-            streaming {
-              id: {{StanClient.Cluster}}
-              {{streaming}}
-            }
+            streaming { {{store}} }
             """);
         return await ServerProcess.StartAsync(launch);
     }

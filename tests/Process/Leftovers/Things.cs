@@ -7,7 +7,7 @@ using Bayou.TestKit.Stan;
 namespace Bayou.ProcessTests.Leftovers;
 
 /// <summary>Each thing that clients can make, and how they end it. What is new in Bayou joins <see cref="All"/>.</summary>
-internal sealed class Things(int port, NatsConnection nats, StanClient stan)
+internal sealed class Things(int port, Tenants tenants, NatsConnection system, NatsConnection nats, StanClient stan) : IAsyncDisposable
 {
     /// <summary>A stream and a channel that stay, for what is made on them.</summary>
     private const string Stream = "STAYS";
@@ -28,28 +28,41 @@ internal sealed class Things(int port, NatsConnection nats, StanClient stan)
         ("sessions", static (things, _) => things.OpenSessionAsync()),
         ("subscriptions to channels", static (things, _) => things.SubscribeToChannelAsync(durable: null, queue: null)),
         ("durables", static (things, _) => things.SubscribeToChannelAsync(UniqueName.Next("durable"), queue: null)),
-        ("durable queue groups", static (things, _) => things.SubscribeToChannelAsync("durable", UniqueName.Next("group"))),
+        ("queue groups", static (things, i) => things.SubscribeToChannelAsync(i % 2 == 0 ? "durable" : null, UniqueName.Next("group"))),
         ("channels", static (things, _) => things.MakeChannelAsync()),
-        ("streams", static (things, _) => things.MakeStreamAsync()),
+        ("streams", static (things, i) => things.MakeStreamAsync(isCopy: i % 10 == 0)),
         ("buckets", static (things, _) => things.MakeBucketAsync()),
-        ("durable consumers", static (things, _) => things.ConsumeAsync(UniqueName.Next("c"), "\"durable_name\":\"{0}\"")),
-        ("named consumers", static (things, _) => things.ConsumeAsync(UniqueName.Next("c"), "\"name\":\"{0}\",\"inactive_threshold\":9000000000")),
-        ("consumers in memory", static (things, _) => things.ConsumeAsync(UniqueName.Next("c"), "\"name\":\"{0}\",\"mem_storage\":true,\"num_replicas\":1")),
+        ("durable consumers", static (things, _) => things.ConsumeAsync(static name => $"\"durable_name\":\"{name}\"")),
+        ("consumers in memory", static (things, _) => things.ConsumeAsync(static name => $"\"name\":\"{name}\",\"mem_storage\":true,\"num_replicas\":1")),
+        ("consumers that expire",
+            static (things, _) => things.ConsumeAsync(static name => $"\"name\":\"{name}\",\"inactive_threshold\":9000000000", isDeleted: false)),
         ("push consumers", static (things, _) => things.ReceiveAsync()),
-        ("requests", static (things, i) => things.AskAsync(Requests[i % Requests.Length].Subject, Requests[i % Requests.Length].Body, mayFail: true)),
+        ("requests", static (things, i) => things.RequestAsync("$JS.API." + Requests[i % Requests.Length].Subject, Requests[i % Requests.Length].Body)),
+        ("accounts", static (things, _) => things.MakeAccountAsync()),
     ];
 
-    /// <summary>Makes what stays.</summary>
-    public async Task PrepareAsync()
+    /// <summary>Connects, and makes what stays.</summary>
+    public static async Task<Things> PrepareAsync(int port, Tenants tenants)
     {
-        await AskAsync("STREAM.CREATE." + Stream, $$"""{"name":"{{Stream}}","subjects":["{{Stream}}"]}""");
-        await RequestAsync(Stream, "x");
+        var nats = await tenants.ConnectAsync(port);
+        var stan = await StanClient.ConnectAsync(nats);
+        await nats.AskJetStreamAsync("STREAM.CREATE." + Stream, $$"""{"name":"{{Stream}}"}""");
+        await nats.RequestAsync(Stream, "x"u8);
         await stan.PublishAsync(Channel, "x");
+        return new Things(port, tenants, await tenants.ConnectToSystemAsync(port), nats, stan);
     }
+
+    public async ValueTask DisposeAsync()
+    {
+        await nats.DisposeAsync();
+        await system.DisposeAsync();
+    }
+
+    private Task MakeAccountAsync() => tenants.MakeAndEndAsync(port, system);
 
     private async Task ConnectAsync(bool isOrderly)
     {
-        var connection = await NatsConnection.ConnectAsync(port);
+        var connection = await tenants.ConnectAsync(port);
         var subject = UniqueName.Next("subject");
         var inbox = connection.Subscribe(subject);
         connection.Publish(subject, "x"u8);
@@ -67,8 +80,9 @@ internal sealed class Things(int port, NatsConnection nats, StanClient stan)
 
     private async Task OpenSessionAsync()
     {
-        var client = await StanClient.ConnectAsync(nats);
-        await client.PublishAsync(Channel, "x");
+        await using var connection = await tenants.ConnectAsync(port);
+        var client = await StanClient.ConnectAsync(connection);
+        await client.PublishAsync(Channel + ".too", "x");
         var subscription = await client.SubscribeAsync(Channel, static request => request.MaxInFlight = 1);
         await subscription.TakeAndAckAsync(1);
         await client.CloseAsync();
@@ -80,21 +94,23 @@ internal sealed class Things(int port, NatsConnection nats, StanClient stan)
             Channel, request => (request.DurableName, request.QGroup, request.MaxInFlight) = (durable ?? "", queue ?? "", 1));
         await subscription.TakeAndAckAsync(1);
         await subscription.UnsubscribeAsync();
+        subscription.LeaveInbox();
     }
 
     private async Task MakeChannelAsync()
     {
         var channel = UniqueName.Next("brief.channel");
-        await stan.PublishAsync(channel, "x");
         var subscription = await stan.SubscribeAsync(channel);
+        await stan.PublishAsync(channel, "x");
         await subscription.TakeAndAckAsync(1);
         await subscription.UnsubscribeAsync();
+        subscription.LeaveInbox();
     }
 
-    private async Task MakeStreamAsync()
+    private async Task MakeStreamAsync(bool isCopy)
     {
-        var name = UniqueName.Next("stream");
-        await AskAsync("STREAM.CREATE." + name, $$"""{"name":"{{name}}","subjects":["{{name}}.>"]}""");
+        var (name, sources) = (UniqueName.Next("stream"), isCopy ? $$"""{"name":"{{Stream}}"}""" : "");
+        await AskAsync("STREAM.CREATE." + name, $$"""{"name":"{{name}}","subjects":["{{name}}.>"],"sources":[{{sources}}]}""");
         await RequestAsync(name + ".a", "x");
         await AskAsync("STREAM.DELETE." + name, "");
     }
@@ -109,16 +125,19 @@ internal sealed class Things(int port, NatsConnection nats, StanClient stan)
         await AskAsync("STREAM.DELETE.KV_" + name, "");
     }
 
-    /// <summary>A consumer whose messages are asked for. One of three is left to end by itself, if it does.</summary>
-    private async Task ConsumeAsync(string name, string settings)
+    /// <summary>A consumer whose messages are asked for.</summary>
+    private async Task ConsumeAsync(Func<string, string> settings, bool isDeleted = true)
     {
-        settings = settings.Replace("{0}", name, StringComparison.Ordinal);
-        await AskAsync($"CONSUMER.CREATE.{Stream}.{name}", $$"""{"stream_name":"{{Stream}}","config":{"ack_policy":"explicit",{{settings}} } }""");
+        var name = UniqueName.Next("c");
+        await AskAsync($"CONSUMER.CREATE.{Stream}.{name}", $$"""{"stream_name":"{{Stream}}","config":{"ack_policy":"explicit",{{settings(name)}} } }""");
         var inbox = nats.Subscribe(UniqueName.Inbox());
         nats.Publish($"$JS.API.CONSUMER.MSG.NEXT.{Stream}.{name}", "1"u8, inbox.Subject);
         await nats.RequestAsync((await inbox.NextAsync()).ReplyTo, "+ACK"u8);
         nats.Unsubscribe(inbox);
-        await AskAsync($"CONSUMER.DELETE.{Stream}.{name}", "");
+        if (isDeleted)
+        {
+            await AskAsync($"CONSUMER.DELETE.{Stream}.{name}", "");
+        }
     }
 
     private async Task ReceiveAsync()
@@ -134,25 +153,13 @@ internal sealed class Things(int port, NatsConnection nats, StanClient stan)
         await AskAsync($"CONSUMER.DELETE.{Stream}.{name}", "");
     }
 
-    private async Task AskAsync(string subject, string body, bool mayFail = false)
-    {
-        var answer = JsonElement.Parse((await RequestAsync("$JS.API." + subject, body)).Payload);
-        if (!mayFail && answer.TryGetProperty("error", out var error))
-        {
-            throw new InvalidOperationException($"{subject}: {error}");
-        }
-    }
+    private Task<JsonElement> AskAsync(string request, string body) => nats.AskJetStreamAsync(request, body);
 
-    private async Task<NatsMessage> RequestAsync(string subject, string body)
+    private async Task RequestAsync(string subject, string body)
     {
-        try
+        if ((await nats.RequestAsync(subject, Encoding.UTF8.GetBytes(body))).IsNoResponders)
         {
-            var answer = await nats.RequestAsync(subject, Encoding.UTF8.GetBytes(body), TimeSpan.FromSeconds(20));
-            return answer.IsNoResponders ? throw new InvalidOperationException("Nobody listens to " + subject) : answer;
-        }
-        catch (TimeoutException e)
-        {
-            throw new TimeoutException("No answer: " + subject, e);
+            throw new InvalidOperationException("No responders on " + subject);
         }
     }
 }

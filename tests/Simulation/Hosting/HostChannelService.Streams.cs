@@ -40,7 +40,7 @@ internal sealed partial class HostChannelService
     {
         try
         {
-            return await _host.RequireLevelAsync(StreamsGrain.Level) is null && (await change()).Error is null
+            return await _host.RequireLevelAsync(FormatLevels.Streams) is null && (await change()).Error is null
                 ? ServiceReply.Served
                 : ServiceReply.Elsewhere(null);
         }

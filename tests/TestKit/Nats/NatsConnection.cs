@@ -37,10 +37,9 @@ public sealed class NatsConnection : IAsyncDisposable
     private int _lastRequest;
     private int _opened;
 
-    private NatsConnection(IReadOnlyList<IPEndPoint> servers, bool reconnects, string? user)
+    private NatsConnection(IReadOnlyList<IPEndPoint> servers, bool reconnects, string login)
     {
-        (_servers, _reconnects) = (servers, reconnects);
-        _login = user is null ? "" : $",\"user\":\"{user}\",\"pass\":\"{user}\"";
+        (_servers, _reconnects, _login) = (servers, reconnects, login);
         (_socket, _frames) = (null!, null!);
     }
 
@@ -60,9 +59,15 @@ public sealed class NatsConnection : IAsyncDisposable
         ConnectAsync([new IPEndPoint(IPAddress.Loopback, port)], reconnects, user);
 
     /// <summary>Connects to the first of several servers, which must be there; reconnects to the others in turn. The password of a user is his name.</summary>
-    public static async Task<NatsConnection> ConnectAsync(IReadOnlyList<IPEndPoint> servers, bool reconnects = false, string? user = null)
+    public static Task<NatsConnection> ConnectAsync(IReadOnlyList<IPEndPoint> servers, bool reconnects = false, string? user = null) =>
+        StartAsync(new NatsConnection(servers, reconnects, user is null ? "" : $",\"user\":\"{user}\",\"pass\":\"{user}\""));
+
+    /// <summary>Connects with the JWT of a user that needs no signature.</summary>
+    public static Task<NatsConnection> ConnectAsBearerAsync(int port, string jwt) =>
+        StartAsync(new NatsConnection([new IPEndPoint(IPAddress.Loopback, port)], reconnects: false, $",\"jwt\":\"{jwt}\""));
+
+    private static async Task<NatsConnection> StartAsync(NatsConnection connection)
     {
-        var connection = new NatsConnection(servers, reconnects, user);
         await connection.OpenAsync();
         connection.Subscribe(connection._replyPrefix + ".*", connection.OnReply);
         connection._receiving = connection.ReceiveAsync();

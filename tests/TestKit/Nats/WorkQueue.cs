@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using System.Text.Json;
 
@@ -62,12 +61,8 @@ public sealed class WorkQueue
         }
     }
 
-    private async Task<JsonElement> AskAsync(string subject, object? request)
-    {
-        var body = request is null ? [] : JsonSerializer.SerializeToUtf8Bytes(request);
-        return Read(await _connection.RequestAsync("$JS.API." + subject, body))
-            ?? throw new InvalidOperationException(string.Create(CultureInfo.InvariantCulture, $"{subject} was refused."));
-    }
+    private Task<JsonElement> AskAsync(string subject, object? request) =>
+        _connection.AskJetStreamAsync(subject, request is null ? "" : JsonSerializer.Serialize(request));
 
     /// <summary>Null for an error.</summary>
     private static JsonElement? Read(NatsMessage answer)

@@ -29,6 +29,9 @@ public sealed class StanSubscription
     /// <summary>Place of the answer among all messages of the connection.</summary>
     public long ResponseOrder { get; }
 
+    /// <summary>Ends the NATS subscription to its inbox, which otherwise stays to show what comes too late.</summary>
+    public void LeaveInbox() => Client.Nats.Unsubscribe(_inbox);
+
     /// <summary>Waits for the next message as NATS delivered it.</summary>
     public Task<NatsMessage> NextFrameAsync() => _inbox.NextAsync();
 

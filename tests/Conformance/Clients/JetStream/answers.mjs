@@ -136,4 +136,10 @@ await check({
       [`CONSUMER.LIST.${name}`, undefined, [...error, ...page, "consumers"]],
     ]);
   },
+
+  async what_has_no_body({ nc }) {
+    const name = unique("S");
+    await ask(nc, `STREAM.CREATE.${name}`, { name });
+    assert.equal((await ask(nc, `STREAM.MSG.GET.${name}`)).error.err_code, 10003);
+  },
 });

@@ -1,7 +1,7 @@
 // Backups of streams over the API, as `nats stream backup` and `restore` make them.
 import assert from "node:assert/strict";
 import { range, unique } from "../support.mjs";
-import { AckPolicy, check, refused, sequences, stream, take, texts } from "./shared.mjs";
+import { AckPolicy, check, milliseconds, refused, sequences, stream, take, texts } from "./shared.mjs";
 
 const ask = async (nc, subject, body) => (await nc.request(subject, JSON.stringify(body), { timeout: 30_000 })).json();
 
@@ -73,5 +73,21 @@ await check({
     for (const message of await take(await (await js.consumers.get(name, "c")).fetch({ max_messages: 3 }))) await message.ackAck();
     await js.publish(`${name}.a`, "4");
     assert.deepEqual(range(4, 4), [(await jsm.streams.info(name)).state.first_seq]);
+  },
+
+  async message_that_was_given_up_comes_back({ nc, js, jsm }) {
+    const name = await stream({ js, jsm }, 3, { retention: "workqueue" });
+    await jsm.consumers.add(name, { durable_name: "c", ack_policy: AckPolicy.Explicit, max_deliver: 1, ack_wait: milliseconds(100) });
+    const givenUp = nc.subscribe(`$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.${name}.c`);
+    const reader = await js.consumers.get(name, "c");
+    await reader.next();
+    for (const message of await take(await reader.fetch({ max_messages: 3, expires: 1000 }), 2)) await message.ackAck();
+    await take(givenUp, 1);
+
+    const archive = await backup(nc, name);
+    await jsm.streams.delete(name);
+    assert.equal((await restore(nc, name, archive)).error, undefined);
+    await js.publish(`${name}.a`, "4");
+    assert.equal((await jsm.streams.info(name)).state.first_seq, 1);
   },
 });

@@ -101,4 +101,15 @@ await check({
     await js.publish(`${name}.a`, "x");
     assert.deepEqual((await take(subscription)).map((message) => message.string()), ["x"]);
   },
+
+  async message_that_only_asks_for_its_way({ nc, js, jsm }) {
+    // As nats-server has it from 2.11 on.
+    const name = await stream({ js, jsm });
+    const listener = nc.subscribe(`${name}.a`);
+    const trace = withHeader("Nats-Trace-Only", "true");
+    trace.headers.set("Nats-Trace-Dest", `${name}-trace`);
+    nc.publish(`${name}.a`, "probe", trace);
+    assert.equal((await js.publish(`${name}.a`, "real")).seq, 1);
+    assert.deepEqual(texts(await take(listener, 1)), ["real"]);
+  },
 });

@@ -404,4 +404,46 @@ await check({
     await fill(js, name, 7, 7);
     assert.equal((await reader.next()).seq, 7);
   },
+
+  async reply_subject_counts_for_max_bytes({ nc, js, jsm }) {
+    const name = await stream({ js, jsm }, 3);
+    await consumer({ js, jsm }, name);
+    // Subject and payload have 17 bytes, the reply subject 52.
+    assert.deepEqual(await ask(nc, name, { batch: 3, max_bytes: 100, expires: seconds(1) }, 2), ["1", "409 Message Size Exceeds MaxBytes"]);
+  },
+
+  async stream_is_deleted_under_a_request({ nc, js, jsm }) {
+    const name = await stream({ js, jsm });
+    const reader = await consumer({ js, jsm }, name);
+    const request = ask(nc, name, { batch: 1, expires: seconds(20) }, 1);
+    await until(async () => (await reader.info()).num_waiting === 1, "the request");
+    await jsm.streams.delete(name);
+    assert.deepEqual(await request, ["409 Consumer Deleted"]);
+  },
+
+  async ack_for_a_consumer_without_acks({ nc, js, jsm }) {
+    const name = await stream({ js, jsm }, 1);
+    const [message] = await fetch(await consumer({ js, jsm }, name, { ack_policy: AckPolicy.None }), 1);
+    await assert.rejects(nc.request(message.msg.reply, "+ACK"), /no responders/i);
+  },
+
+  async floor_of_acks_begins_with_the_first_ack({ js, jsm }) {
+    const name = await stream({ js, jsm }, 6);
+    const reader = await consumer({ js, jsm }, name, { deliver_policy: DeliverPolicy.StartSequence, opt_start_seq: 5 });
+    const floors = [(await reader.info()).ack_floor.stream_seq];
+    const [first] = await fetch(reader, 2);
+    floors.push((await reader.info()).ack_floor.stream_seq);
+    await first.ackAck();
+    assert.deepEqual([...floors, (await reader.info()).ack_floor.stream_seq], [0, 0, 5]);
+  },
+
+  async work_queue_has_room_after_an_ack({ js, jsm }) {
+    const name = await stream({ js, jsm }, 0, { retention: "workqueue" });
+    const reader = await consumer({ js, jsm }, name);
+    for (const i of range(1, 20)) {
+      await js.publish(`${name}.a`, `${i}`);
+      await (await reader.next()).ackAck();
+      assert.equal((await jsm.streams.info(name)).state.messages, 0);
+    }
+  },
 });

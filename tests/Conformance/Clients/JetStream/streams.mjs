@@ -205,7 +205,9 @@ await check({
   },
 
   async begins_at_another_sequence({ js, jsm }) {
-    const name = await stream({ js, jsm }, 0, { first_seq: 1000 });
+    const name = unique("S");
+    const { state } = await jsm.streams.add({ name, subjects: [`${name}.>`], first_seq: 1000 });
+    assert.deepEqual([state.first_seq, state.last_seq], [1000, 999]);
     assert.equal((await js.publish(`${name}.a`, "x")).seq, 1000);
     assert.deepEqual(await stored(jsm, name), [1, 1000, 1000]);
   },
@@ -233,5 +235,51 @@ await check({
     assert.deepEqual([raw.headers.get("Nats-Stream"), raw.headers.get("Nats-Sequence"), raw.string()], [name, "9", "9"]);
     const closed = await stream({ js, jsm }, 1);
     await assert.rejects(jsm.direct.getMessage(closed, { seq: 1 }), /no.responders|503/i);
+  },
+
+  async purge_behind_the_end({ js, jsm }) {
+    const name = await stream({ js, jsm }, 10);
+    assert.equal((await jsm.streams.purge(name, { seq: 101 })).purged, 10);
+    assert.deepEqual(await stored(jsm, name), [0, 101, 100]);
+    assert.equal((await js.publish(`${name}.a`, "x")).seq, 101);
+    assert.equal((await jsm.streams.purge(name, { seq: 5_000_000_000 })).purged, 1);
+    assert.equal((await js.publish(`${name}.a`, "y")).seq, 5_000_000_000);
+    assert.deepEqual(texts(await take(await (await js.consumers.get(name)).fetch({ max_messages: 1 }))), ["y"]);
+  },
+
+  async mirror_is_as_direct_as_its_origin({ js, jsm }) {
+    for (const allow_direct of [true, false]) {
+      const name = await stream({ js, jsm }, 0, { allow_direct });
+      const { config } = await jsm.streams.add({ name: unique("M"), mirror: { name }, mirror_direct: !allow_direct });
+      assert.equal(config.mirror_direct, allow_direct);
+    }
+  },
+
+  async wrong_subjects_of_origins({ js, jsm }) {
+    const name = await stream({ js, jsm });
+    const add = (settings) => jsm.streams.add({ name: unique("M"), ...settings });
+    const transformed = (src, dest) => ({ name, subject_transforms: [{ src, dest }] });
+    await refused(add({ mirror: { name, filter_subject: "a..b" } }), 10049, "subject filter 'a..b' for the mirror invalid subject");
+    await refused(add({ sources: [{ name, filter_subject: "a..b" }] }), 10049, "subject filter 'a..b' for the source: invalid subject");
+    await refused(add({ mirror: transformed("a.>", "b") }), 10049, "subject transform from 'a.>' to 'b' for the mirror: invalid subject");
+    await refused(add({ sources: [transformed("a.>", "b")] }), 10049, "subject transform from 'a.>' to 'b' for the source: invalid subject");
+    await refused(add({ sources: [transformed("a", "b..c")] }), 10146, "source transform destination is invalid");
+  },
+
+  async answers_of_the_server_are_stored({ nc, js, jsm }) {
+    const [name, answers] = [await stream({ js, jsm }, 1), await stream({ js, jsm })];
+    await jsm.consumers.add(name, { durable_name: "c", ack_policy: "none" });
+    const answer = async (seq, subject, body) => {
+      nc.publish(subject, body, { reply: `${answers}.${seq}` });
+      await until(async () => (await stored(jsm, answers))[2] === seq, `the answer to ${subject}`);
+      return await jsm.streams.getMessage(answers, { seq });
+    };
+    assert.equal((await answer(1, `$JS.API.STREAM.INFO.${name}`, "")).json().config.name, name);
+    assert.equal((await answer(2, `${name}.a`, "2")).json().seq, 2);
+    const pulled = await answer(3, `$JS.API.CONSUMER.MSG.NEXT.${name}.c`, "1");
+    assert.deepEqual([pulled.subject, pulled.string()], [`${name}.a`, "1"]);
+
+    // The answer to a publish is stored in the same stream, and has no answer of its own.
+    assert.equal((await answer(5, `${answers}.a`, "4")).json().seq, 4);
   },
 });

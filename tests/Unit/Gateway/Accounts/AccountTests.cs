@@ -47,7 +47,7 @@ public sealed class AccountTests : IDisposable
     {
         var accounts = new AccountTable(new SubjectRouter()) { HasRemoteClients = hasRemoteClients };
         var served = new List<string>();
-        accounts.Serve(account => served.Add(account.Name));
+        accounts.Serve(account => served.Add(account.Name), account => served.Remove(account.Name));
         accounts.Apply(GatewaySettings.Of(new GatewayOptions { Accounts = [new AccountOptions { Name = "NORTH" }] }));
         Assert.Equal(expected, string.Join(' ', served));
     }

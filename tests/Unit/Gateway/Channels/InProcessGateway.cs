@@ -39,9 +39,11 @@ internal sealed class InProcessGateway : IAsyncDisposable
         var router = _services.GetRequiredService<SubjectRouter>();
         var channels = ChannelPublisherTests.ClientOf(Channel);
         var replies = new StreamingReplies(router);
+        var stored = new StoredMessages(cipher: null, static () => false);
         router.Subscribe("s"u8, new StreamPublisher(
             new StreamSettings { Name = "S", Channel = "*S" }, domain: null, isSilent: false,
-            acks => new ChannelPublisher(new ChannelName("*S"), channels, Backlog, replies, acks, static _ => { }, NullLogger.Instance), Backlog, replies));
+            acks => new ChannelPublisher(new ChannelName("*S"), channels, Backlog, replies, acks, static _ => { }, NullLogger.Instance),
+            stored, Backlog, replies));
 
         var service = new StreamingService(router, new StreamingOptions(), TimeProvider.System);
         var sessions = new SessionCache(DispatchProxy.Create<IGrainFactory, ChannelPublisherTests.NoGrains>(), static () => true, TimeProvider.System);
@@ -59,7 +61,7 @@ internal sealed class InProcessGateway : IAsyncDisposable
             TimeProvider.System, NullLogger.Instance);
         new JetStreamApi(
             accounts.Global, catalog, new GatewayOptions(), _services.GetRequiredService<ServerIdentity>(), grains, channels,
-            new StoredPayloads(cipher: null), new ApiCounts(), TimeProvider.System, NullLogger.Instance).Offer(service, InterestScope.OwnClients);
+            stored, new ApiCounts(), TimeProvider.System, NullLogger.Instance).Offer(service, InterestScope.OwnClients);
     }
 
     public SlowChannel Channel { get; } = new();

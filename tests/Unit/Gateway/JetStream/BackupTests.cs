@@ -42,6 +42,14 @@ public sealed class BackupTests
         Assert.Equal(["4 old.b four"], backup.ReadMessages(first: 4).SelectMany(static block => block).Select(Describe));
     }
 
+    /// <summary>Floor 5; message 6 is pending; 6 was delivered twice, and 3, whose distance to the floor wraps around, four times.</summary>
+    [Fact]
+    public void MessageThatNatsServerGaveUp_IsFoundBelowTheFloorOfAcks()
+    {
+        byte[] file = [22, 2, 9, 5, 11, 6, 1, 0xD0, 0x0F, 1, 2, 0, 2, 1, 2, 0xFE, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0x01, 4];
+        Assert.Equal(new ConsumerPosition(9, 5, FirstGivenUp: 3), ConsumerPosition.Read(file));
+    }
+
     /// <summary>The hash counts, too: nats-server drops a message with a wrong one.</summary>
     [Fact]
     public void AMessage_IsWrittenAsNatsServerDoes()

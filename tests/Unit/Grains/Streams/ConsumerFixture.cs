@@ -56,7 +56,7 @@ internal sealed class ConsumerFixture : IAsyncDisposable
         var fixture = new ConsumerFixture();
         fixture._host.Start();
         await fixture._host.ReadyAsync(Cancellation);
-        Assert.Null(await fixture._host.RequireLevelAsync(StreamsGrain.Level));
+        Assert.Null(await fixture._host.RequireLevelAsync(FormatLevels.Streams));
         var stream = new StreamSettings { Name = "S", Channel = "*S", Subjects = ["s.>"], Retention = retention, Replicas = 1 };
         Assert.Null((await fixture._host.CreateStreamAsync(stream)).Error);
         fixture._channel = (await fixture._host.OpenChannelAsync(new ChannelName("*S"), maxChannels: 0)).Channel!;

@@ -1,0 +1,99 @@
+using System.Buffers;
+using System.Buffers.Text;
+using Bayou.Records.Encryption;
+
+namespace Bayou.Gateway.JetStream;
+
+/// <summary>
+/// Headers in an encrypted store. The lines that instruct the server stay readable, since the leader of a stream acts on them. All others become the one line
+/// <c>Bayou-Encrypted: base64</c>, so the block is still a header block to everything that passes it on.
+/// </summary>
+internal static class EncryptedHeaders
+{
+    private static ReadOnlySpan<byte> Name => "\r\nBayou-Encrypted: "u8;
+
+    private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
+
+    /// <summary>Whether a block has lines that <see cref="Encrypt"/> would hide.</summary>
+    public static bool HaveSecrets(ReadOnlySpan<byte> headers)
+    {
+        for (var rest = LinesOf(headers); TryTakeLine(ref rest, out var line);)
+        {
+            if (!StaysReadable(line))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Writes a block that <see cref="HaveSecrets"/> as it is stored.</summary>
+    public static void Encrypt(ReadOnlySpan<byte> headers, PayloadCipher cipher, ArrayBufferWriter<byte> target)
+    {
+        var scratch = ArrayPool<byte>.Shared.Rent((2 * headers.Length) + PayloadCipher.OverheadBytes);
+        var secretBytes = 0;
+        target.Write(headers[..headers.IndexOf(LineEnd)]);
+        for (var rest = LinesOf(headers); TryTakeLine(ref rest, out var line);)
+        {
+            if (StaysReadable(line))
+            {
+                target.Write(line);
+            }
+            else
+            {
+                line.CopyTo(scratch.AsSpan(secretBytes));
+                secretBytes += line.Length;
+            }
+        }
+
+        var encrypted = scratch.AsSpan(secretBytes, secretBytes + PayloadCipher.OverheadBytes);
+        cipher.Encrypt(scratch.AsSpan(0, secretBytes), encrypted);
+        target.Write(Name);
+        Base64.EncodeToUtf8(encrypted, target.GetSpan(2 * encrypted.Length), out _, out var written);
+        target.Advance(written);
+        target.Write("\r\n\r\n"u8);
+        ArrayPool<byte>.Shared.Return(scratch);
+    }
+
+    /// <summary>Writes a stored block with its lines decrypted into a target of the same length. False if nothing in it is encrypted with this key.</summary>
+    public static bool TryDecrypt(ReadOnlySpan<byte> stored, PayloadCipher cipher, Span<byte> target, out int length)
+    {
+        length = 0;
+        var start = stored.IndexOf(Name);
+        var text = start < 0 ? default : stored[(start + Name.Length)..];
+        if (text.IndexOf(LineEnd) is not (> 0 and var end))
+        {
+            return false;
+        }
+
+        var encrypted = ArrayPool<byte>.Shared.Rent(end);
+        var isRead = Base64.DecodeFromUtf8(text[..end], encrypted, out _, out var count) == OperationStatus.Done
+            && count > PayloadCipher.OverheadBytes
+            && cipher.TryDecrypt(encrypted.AsSpan(0, count), target.Slice(start, count - PayloadCipher.OverheadBytes));
+        ArrayPool<byte>.Shared.Return(encrypted);
+        if (isRead)
+        {
+            length = start + count - PayloadCipher.OverheadBytes;
+            stored[..start].CopyTo(target);
+            text[end..].CopyTo(target[length..]);
+            length += text.Length - end;
+        }
+
+        return isRead;
+    }
+
+    private static bool StaysReadable(ReadOnlySpan<byte> line) => line.StartsWith("\r\nNats-"u8) || line.StartsWith("\r\nKV-Operation:"u8);
+
+    /// <summary>The lines between the version and the blank line, each with the line end before it.</summary>
+    private static ReadOnlySpan<byte> LinesOf(ReadOnlySpan<byte> headers) =>
+        headers.EndsWith("\r\n\r\n"u8) ? headers[headers.IndexOf(LineEnd)..^4] : default;
+
+    private static bool TryTakeLine(ref ReadOnlySpan<byte> rest, out ReadOnlySpan<byte> line)
+    {
+        var length = rest.Length > 2 && rest[2..].IndexOf(LineEnd) is >= 0 and var end ? end + 2 : rest.Length;
+        line = rest[..length];
+        rest = rest[length..];
+        return length > 0;
+    }
+}

@@ -1,0 +1,73 @@
+using System.Buffers;
+using Bayou.Gateway.Channels;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+using Bayou.Records.Encryption;
+
+namespace Bayou.Gateway.JetStream;
+
+/// <summary>Converts messages of streams between what clients see and what is stored, which differ where the store is encrypted. Any thread.</summary>
+/// <param name="cipher">Null for a store without encryption.</param>
+/// <param name="mayEncryptHeaders">Whether all servers can read encrypted headers.</param>
+internal sealed class StoredMessages(PayloadCipher? cipher, Func<bool> mayEncryptHeaders)
+{
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? _encrypted;
+
+    private readonly StoredPayloads _payloads = new(cipher);
+
+    /// <inheritdoc cref="StoredPayloads.Open(in Record)"/>
+    public StoredPayloads.Payload OpenPayload(in Record message) => _payloads.Open(message);
+
+    /// <summary>The headers as their publisher wrote them. Dispose of them once they were read.</summary>
+    public StoredPayloads.Payload OpenHeaders(ReadOnlySpan<byte> stored)
+    {
+        if (cipher is null || stored.IsEmpty)
+        {
+            return new(stored, rented: null, isReadable: true);
+        }
+
+        var plain = ArrayPool<byte>.Shared.Rent(stored.Length);
+        return new(EncryptedHeaders.TryDecrypt(stored, cipher, plain, out var length) ? plain.AsSpan(0, length) : stored, plain, isReadable: true);
+    }
+
+    /// <summary>A message as its publisher wrote it.</summary>
+    public StoredMessage Open(StoredMessage message)
+    {
+        if (!message.IsEncrypted)
+        {
+            return message;
+        }
+
+        using var headers = OpenHeaders(message.Headers);
+        using var payload = _payloads.Open(message.Payload, isEncrypted: true);
+        return message with { Headers = headers.Bytes.ToArray(), Payload = payload.Bytes.ToArray(), IsEncrypted = false };
+    }
+
+    /// <summary>The headers as they are stored; valid until the next call on this thread.</summary>
+    public ReadOnlySpan<byte> SealHeaders(ReadOnlySpan<byte> headers)
+    {
+        if (cipher is null || !EncryptedHeaders.HaveSecrets(headers) || !mayEncryptHeaders())
+        {
+            return headers;
+        }
+
+        var target = _encrypted ??= new ArrayBufferWriter<byte>();
+        target.ResetWrittenCount();
+        EncryptedHeaders.Encrypt(headers, cipher, target);
+        return target.WrittenSpan;
+    }
+
+    /// <summary>A message as it is stored.</summary>
+    public StoredMessage Seal(StoredMessage message)
+    {
+        if (cipher is null)
+        {
+            return message;
+        }
+
+        var payload = new byte[message.Payload.Length + PayloadCipher.OverheadBytes];
+        cipher.Encrypt(message.Payload, payload);
+        return message with { Headers = SealHeaders(message.Headers).ToArray(), Payload = payload, IsEncrypted = true };
+    }
+}

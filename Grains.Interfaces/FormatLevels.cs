@@ -1,0 +1,14 @@
+namespace Bayou.Grains.Interfaces;
+
+/// <summary>The format level that each feature needs. Servers that do not know a level cannot read what the feature writes.</summary>
+public static class FormatLevels
+{
+    /// <summary>Streams, consumers, channels in accounts, compacted segments.</summary>
+    public const int Streams = 2;
+
+    /// <summary>Streams that change their number of replicas; new channels that avoid silos which are down.</summary>
+    public const int Resizing = 3;
+
+    /// <summary>Headers of messages that are encrypted like their payloads.</summary>
+    public const int EncryptedHeaders = 3;
+}

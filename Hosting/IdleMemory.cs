@@ -1,0 +1,65 @@
+using System.Runtime.InteropServices;
+using Bayou.Gateway.Connections;
+using Bayou.Storage;
+using Microsoft.Extensions.Hosting;
+
+namespace Bayou.Hosting;
+
+/// <summary>
+/// Gives memory back to the system once the server has come to rest. The collector runs only when somebody allocates, so without this a server would keep the
+/// memory of its busiest hour.
+/// </summary>
+internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, ISiloStore? store = null) : BackgroundService
+{
+    /// <summary>A server that allocates less in an <see cref="Interval"/> is at rest: heartbeats and a few messages a second.</summary>
+    private const long RestBytes = 8 << 20;
+
+    /// <summary>Growth of the process that is worth a collection.</summary>
+    private const long GrowthBytes = 16 << 20;
+
+    /// <summary>To compact a larger heap would stop the server for so long that others could suspect it.</summary>
+    private const long MaxCompactedBytes = 96 << 20;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        using var timer = new PeriodicTimer(Interval, time);
+        var (allocated, settled, steps) = (0L, 0L, 0);
+        while (await timer.WaitForNextTickAsync(stoppingToken))
+        {
+            var before = allocated;
+            allocated = GC.GetTotalAllocatedBytes();
+            if (allocated - before > RestBytes)
+            {
+                steps = 0;
+            }
+            else if (steps++ == 0)
+            {
+                store?.ReleaseCache();
+                buffers.Release();
+                GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+            }
+            else if (steps is 2 or 4 || Environment.WorkingSet > settled + GrowthBytes)
+            {
+                // Twice after work: grains and caches of what has ended go within half a minute.
+                Compact();
+                settled = Environment.WorkingSet;
+            }
+        }
+    }
+
+    private static unsafe void Compact()
+    {
+        if (GC.GetTotalMemory(forceFullCollection: false) <= MaxCompactedBytes)
+        {
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        }
+
+        // The C library of most Linux systems keeps what the compiler has freed.
+        if (OperatingSystem.IsLinux() && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out var trim))
+        {
+            ((delegate* unmanaged<nuint, int>)trim)(0);
+        }
+    }
+}

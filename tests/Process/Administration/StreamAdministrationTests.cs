@@ -1,0 +1,33 @@
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Xunit;
+
+namespace Bayou.ProcessTests.Administration;
+
+/// <summary>Commands for channels on a stream, and what its clients see afterwards.</summary>
+public sealed class StreamAdministrationTests
+{
+    [Fact]
+    public async Task Deleted_message_is_not_counted_any_more_and_limits_of_the_server_hold()
+    {
+        using var directory = new TemporaryDirectory();
+        await File.WriteAllTextAsync(directory.File("server.conf"), "jetstream { max_file_store: 1MB }", TestContext.Current.CancellationToken);
+        await using var server = await ServerProcess.StartAsync(
+            new ServerLaunch { Directory = directory.File("data"), Flags = ["-c", directory.File("server.conf")] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+        await nats.AskJetStreamAsync("CONSUMER.CREATE.S.c", """{"stream_name":"S","config":{"durable_name":"c","filter_subject":"S"}}""");
+        for (var i = 0; i < 3; i++)
+        {
+            await nats.RequestAsync("S", "x"u8);
+        }
+
+        await server.AdministerAsync("channel delete-message *S 2");
+        Assert.Equal(2, (await nats.AskJetStreamAsync("STREAM.INFO.S")).GetProperty("state").GetProperty("messages").GetInt32());
+        Assert.Equal(2, (await nats.AskJetStreamAsync("CONSUMER.INFO.S.c")).GetProperty("num_pending").GetInt32());
+
+        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => nats.AskJetStreamAsync("STREAM.CREATE.LARGE", """{"name":"LARGE","max_bytes":2000000}"""));
+        Assert.Contains("10047", refusal.Message, StringComparison.Ordinal);
+    }
+}
