@@ -46,7 +46,9 @@ internal sealed class ChaosCluster : IAsyncDisposable
         : !Programs.Have("ip") || !Programs.Have("nsenter") ? "ip or nsenter is not installed"
         : scope == FaultScope.Disks ? LossyDisk.ReasonWhyNot : null;
 
-    public static async Task<ChaosCluster> StartAsync(IChaosTarget target, FaultScope scope, Random random)
+    /// <summary>Starts three nodes, whose files <paramref name="prepare"/> writes as <see cref="IChaosTarget.Prepare"/> does.</summary>
+    public static async Task<ChaosCluster> StartAsync(
+        Func<string, NodeSettings, IReadOnlyList<NodeSettings>, ClusterNode> prepare, FaultScope scope, Random random)
     {
         var cluster = new ChaosCluster();
         try
@@ -55,7 +57,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
             cluster._settings = scope == FaultScope.Processes
                 ? [.. names.Select(static name => new NodeSettings { Name = name })]
                 : await cluster.BuildAsync(names, hasDisks: scope == FaultScope.Disks, random);
-            cluster.Nodes = [.. cluster._settings.Select(node => target.Prepare(cluster._directory.Path, node, cluster._settings))];
+            cluster.Nodes = [.. cluster._settings.Select(node => prepare(cluster._directory.Path, node, cluster._settings))];
             await cluster.RestoreAsync();
             return cluster;
         }

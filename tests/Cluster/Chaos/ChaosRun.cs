@@ -36,7 +36,7 @@ internal sealed class ChaosRun(IChaosTarget target, Fault fault, TimeSpan durati
 
     public async Task<ChaosResult> ExecuteAsync(CancellationToken cancellation = default)
     {
-        await using var cluster = await ChaosCluster.StartAsync(target, fault.Scope, _random);
+        await using var cluster = await ChaosCluster.StartAsync(target.Prepare, fault.Scope, _random);
         try
         {
             foreach (var node in cluster.Nodes)
@@ -132,11 +132,7 @@ internal sealed class ChaosRun(IChaosTarget target, Fault fault, TimeSpan durati
     /// <summary>Starts the clients that judge by themselves what they see. The history has their findings under their names.</summary>
     private async Task StartWorkloadsAsync(ChaosCluster cluster)
     {
-        _workloads.AddRange(
-        [
-            new ReaderWorkload(), new QueueWorkload(), new OrderedWorkload(), new KeyWorkload(), new ObjectWorkload(), new SnapshotWorkload(),
-            new BackupWorkload(),
-        ]);
+        _workloads.AddRange(Workload.OneOfEach());
         foreach (var workload in _workloads)
         {
             await workload.StartAsync(

@@ -94,7 +94,7 @@ internal static class ChaosVerb
                 Keep(logs, $"{target.Name}-{fault.Name}-{seed}.log", result.Logs);
             }
 
-            return result.Report.IsGood;
+            return result.Report.IsGood && result.Deaths.Count == 0;
         }
         catch (InvalidOperationException e)
         {

@@ -43,6 +43,9 @@ public sealed record NodeSettings
     /// <summary>More settings in <c>streaming</c>.</summary>
     public string MoreStreaming { get; init; } = "";
 
+    /// <summary>By default the log says who leads which channel.</summary>
+    public IReadOnlyList<string> Flags { get; init; } = ["-SD"];
+
     /// <summary>Programs that start the server in turn, such as one that enters a network namespace.</summary>
     public IReadOnlyList<string> Wrapper { get; init; } = [];
 

@@ -38,7 +38,7 @@ public sealed class ServerCluster : IAsyncDisposable
             Port = node.ClientPort,
             MonitoringPort = node.MonitoringPort,
             ConfigurationFile = file,
-            Flags = ["-SD"],
+            Flags = node.Flags,
             Wrapper = node.Wrapper,
         };
         return new ClusterNode(node.Name, node.Endpoint, launch, node.Data);

@@ -17,6 +17,9 @@ internal sealed record Surroundings(ChaosCluster Cluster, Tally Tally, ChaosHist
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>The pause between two rounds of a workload.</summary>
+    public TimeSpan Rest { get; init; }
+
     public Calm Calm => History.Calm;
 
     public IReadOnlyList<IPEndPoint> Servers(int first) => Cluster.Servers(first);

@@ -16,6 +16,11 @@ internal abstract class Workload(string name) : IAsyncDisposable
 
     protected Surroundings Surroundings { get; private set; } = null!;
 
+    public static Workload[] OneOfEach() =>
+    [
+        new ReaderWorkload(), new QueueWorkload(), new OrderedWorkload(), new KeyWorkload(), new ObjectWorkload(), new SnapshotWorkload(), new BackupWorkload(),
+    ];
+
     /// <summary>Connects to all servers, which must be there, and begins.</summary>
     public async Task StartAsync(Surroundings surroundings, Random random)
     {
@@ -71,6 +76,7 @@ internal abstract class Workload(string name) : IAsyncDisposable
                 await RoundAsync(random);
                 Surroundings.Tally.Add(Name);
             });
+            await RestAsync(Surroundings.Rest);
         }
 
         await TryAsync(FinishAsync);
