@@ -1,11 +1,12 @@
+using System.Diagnostics;
 using Bayou.Gateway;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Silos;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Orleans.Dashboard;
 
 namespace Bayou.Dashboard;
@@ -19,22 +20,30 @@ internal static class DashboardPages
     public const string Path = "/dashboard";
 
     /// <summary>The pages.</summary>
-    public static ServerFeature Feature { get; } = new(ServerFeature.Dashboard, AddDashboardPages, MapDashboardPages);
+    public static ServerFeature Feature { get; } = new(ServerFeature.Dashboard, AddDashboardPages, MapDashboardPages, AddToSilo: AddToSilo);
 
-    /// <summary>Collects what the pages show. Every silo of a cluster has to, or the pages cannot show it.</summary>
+    /// <summary>Collects what the server's own page shows.</summary>
     private static void AddDashboardPages(WebApplicationBuilder builder, ServerOptions options)
     {
         if (options.Gateway.Dashboard is not null)
         {
-            // Orleans warns at each start that its page is not ready yet.
-            builder.Logging.AddFilter("Orleans.Dashboard.DashboardHost", LogLevel.Error);
-
-            // Its live log would show every line of this server to whoever looks.
-            builder.Host.UseOrleans(static silo => silo.AddDashboard(static dashboard => dashboard.HideTrace = true));
             builder.Services.AddSingleton(static provider => new RateHistory(
                 async () => (await provider.GetRequiredService<IGrainFactory>().GetGrain<IMonitoringGrain>(0).GetTotalsAsync()).Stored,
                 provider.GetRequiredService<TimeProvider>()));
             builder.Services.AddHostedService(static provider => provider.GetRequiredService<RateHistory>());
+        }
+    }
+
+    /// <summary>Collects what Orleans' pages show. Every silo of a cluster has to, or the pages cannot show it.</summary>
+    private static void AddToSilo(ISiloBuilder silo, IServiceProvider server, ServerOptions options)
+    {
+        if (options.Gateway.Dashboard is not null)
+        {
+            // Its live log would show every line of this server to each visitor.
+            silo.AddDashboard(static dashboard => dashboard.HideTrace = true);
+            silo.Services.AddRouting().AddSingleton(server.GetRequiredService<DiagnosticListener>());
+            silo.Services.AddSingleton(static provider =>
+                new OrleansPages(new ApplicationBuilder(provider).UseRouting().UseEndpoints(static pages => pages.MapOrleansDashboard(Path)).Build()));
         }
     }
 
@@ -45,7 +54,26 @@ internal static class DashboardPages
         {
             app.Use(new DashboardAccess(app.Services.GetRequiredService<CurrentSettings>()).InvokeAsync);
             app.MapGet(BayouPage.Rates, static (RateHistory history) => history.Rates);
-            app.MapOrleansDashboard(Path);
+            app.Map(Path + "/{**page}", AnswerFromSiloAsync);
         }
     }
+
+    /// <summary>Orleans' pages use the services of the silo, and end with it.</summary>
+    private static Task AnswerFromSiloAsync(HttpContext context)
+    {
+        try
+        {
+            context.RequestServices = context.RequestServices.GetRequiredService<SiloHost>().Services;
+        }
+        catch (SiloUnavailableException exception)
+        {
+            return Results.Text(exception.Message, statusCode: StatusCodes.Status503ServiceUnavailable).ExecuteAsync(context);
+        }
+
+        context.SetEndpoint(endpoint: null);
+        context.Request.RouteValues.Clear();
+        return context.RequestServices.GetRequiredService<OrleansPages>().Answer(context);
+    }
+
+    private sealed record OrleansPages(RequestDelegate Answer);
 }

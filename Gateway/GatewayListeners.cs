@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Bayou.Gateway.Routes;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -12,7 +13,7 @@ namespace Bayou.Gateway;
 /// </summary>
 internal sealed class GatewayListeners(
     ConfiguredEndpoints configured, SocketTransportFactory sockets, ConnectionRoom room, TimeProvider time, ILogger<PatientListener> logger,
-    ClientGate? gate = null)
+    ClientGate? gate = null, IRoutePort? routePort = null)
     : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private readonly TaskCompletionSource<IConnectionListener> _client = NewSource();
@@ -93,7 +94,7 @@ internal sealed class GatewayListeners(
         {
             try
             {
-                return await sockets.BindAsync(new IPEndPoint(IPAddress.IPv6Any, port), cancellationToken);
+                return await OpenAtAsync(new IPEndPoint(IPAddress.IPv6Any, port));
             }
             catch (SocketException)
             {
@@ -101,7 +102,11 @@ internal sealed class GatewayListeners(
             }
         }
 
-        return await sockets.BindAsync(endpoint, cancellationToken);
+        return await OpenAtAsync(endpoint);
+
+        ValueTask<IConnectionListener> OpenAtAsync(EndPoint address) => routePort is not null && ReferenceEquals(endpoint, configured.Cluster)
+            ? new(routePort.Open((IPEndPoint)address))
+            : sockets.BindAsync(address, cancellationToken);
     }
 
     private TaskCompletionSource<IConnectionListener>? Find(EndPoint endpoint) =>

@@ -35,7 +35,7 @@ public static class StreamingServices
     }
 
     /// <summary>Adds what serves clients of JetStream, who wait at a <see cref="ClientGate"/> until streams are known.</summary>
-    public static IServiceCollection AddJetStream(this IServiceCollection services) => services
+    public static IServiceCollection AddJetStreamGateway(this IServiceCollection services) => services
         .AddSingleton(static provider => new JetStreamGateway(
             provider.GetRequiredService<GatewayOptions>(),
             provider.GetRequiredService<StreamingOptions>(),

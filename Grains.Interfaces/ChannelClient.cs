@@ -18,12 +18,12 @@ public sealed partial class ChannelClient(IGrainFactory grains, ILocalChannels l
     public TimeProvider Time => time;
 
     /// <summary>The way to one channel, for somebody who sends it many batches.</summary>
-    public ChannelRoute RouteTo(ChannelName channel) => new(channel, grains.GetChannel(channel.Value), locals);
+    public ChannelRoute RouteTo(ChannelName channel) => new(channel, grains, locals);
 
     /// <summary>The way to a subscription; to all that one by wildcard has on <paramref name="channel"/>, where that is named.</summary>
     public AckRoute RouteTo(SubscriptionId subscription, ChannelName? channel) => channel is { } name
-        ? new(subscription, grains.GetChannel(name.Value).AckAsync, locals: null, time)
-        : new(subscription, grains.GetGrain<ISubscriptionGrain>(subscription.ToGrainKey()).AckAsync, locals, time);
+        ? new(subscription, acks => grains.GetChannel(name.Value).AckAsync(acks), locals: null, time)
+        : new(subscription, acks => grains.GetGrain<ISubscriptionGrain>(subscription.ToGrainKey()).AckAsync(acks), locals, time);
 
     /// <summary>Appends one batch. It is not sent again: the leader stamps it in place, so whoever sends it again needs another copy.</summary>
     public async Task<PublishResult> AppendAsync(ChannelName channel, BatchBytes batch)

@@ -10,15 +10,15 @@ namespace Bayou.Grains.Interfaces;
 public sealed class ChannelRoute
 {
     private readonly ChannelName _channel;
-    private readonly IChannelGrain _grain;
+    private readonly IGrainFactory _grains;
     private readonly ILocalChannels _locals;
     private ILocalChannel? _local;
     private Task<PublishResult?>? _creation;
 
-    internal ChannelRoute(ChannelName channel, IChannelGrain grain, ILocalChannels locals)
+    internal ChannelRoute(ChannelName channel, IGrainFactory grains, ILocalChannels locals)
     {
         _channel = channel;
-        _grain = grain;
+        _grains = grains;
         _locals = locals;
     }
 
@@ -54,5 +54,5 @@ public sealed class ChannelRoute
     /// decided on in the order in which it published to them.
     /// </summary>
     private async Task<PublishResult> CreateAndAppendAsync(BatchBytes batch) =>
-        await (_creation ??= _locals.CreateAsync(_channel)) ?? await _grain.PublishAsync(batch);
+        await (_creation ??= _locals.CreateAsync(_channel)) ?? await _grains.GetChannel(_channel.Value).PublishAsync(batch);
 }

@@ -11,4 +11,7 @@ public static class FormatLevels
 
     /// <summary>Headers of messages that are encrypted like their payloads.</summary>
     public const int EncryptedHeaders = 3;
+
+    /// <summary>A store that began alone takes in other servers; servers change their names.</summary>
+    public const int Growth = 3;
 }

@@ -9,6 +9,9 @@ namespace Bayou.Grains.Interfaces;
 /// </summary>
 public interface IClusterAdministration
 {
+    /// <summary>Names the servers that are down, as far as this one knows without asking; null if none is.</summary>
+    string? Absent => null;
+
     /// <summary>How the cluster is. Silos have two seconds to answer.</summary>
     Task<ClusterSummary> DescribeAsync();
 

@@ -24,22 +24,25 @@ namespace Bayou.Grains;
 /// <summary>Registers what the grains need.</summary>
 public static class GrainServices
 {
+    /// <summary>Services of the server that grains use.</summary>
+    private static readonly Type[] Shared =
+    [
+        typeof(StreamingOptions), typeof(TimeProvider), typeof(ReplicaHost), typeof(Deliveries), typeof(GatewayDirectory), typeof(SessionCount),
+        typeof(SiloDirectory), typeof(SiloCalls), typeof(ChannelReader), typeof(ReplicaReader),
+    ];
+
     /// <summary>
-    /// Adds the replica host over <paramref name="openStore"/> and the grain storage in the metadata group.
-    /// <paramref name="fail"/> is called when this process must not go on; it does not return in the server. The network to other
-    /// silos is a registered <see cref="IPeerNetwork"/>; a server alone has none.
+    /// Adds the replicas on a store. <paramref name="fail"/> is called when this process must not go on; it does not return in the server. The network to
+    /// other silos is a registered <see cref="IPeerNetwork"/>; a server alone has none.
     /// </summary>
-    public static IServiceCollection AddBayouGrains(
-        this IServiceCollection services,
-        StreamingOptions options,
-        ReplicationOptions replication,
-        ClusterSettings cluster,
-        Func<IServiceProvider, ISiloStore> openStore,
-        Action<Exception> fail)
+    public static IServiceCollection AddReplicas(
+        this IServiceCollection services, StreamingOptions options, ReplicationOptions replication, Func<IServiceProvider, ClusterSettings> cluster,
+        ISiloStore store, Action<Exception> fail)
     {
         services.AddSingleton(options);
-        services.AddSingleton(TimeProvider.System);
-        services.AddSingleton(openStore);
+
+        // Made by the container, so that the container disposes of it.
+        services.AddSingleton(_ => store);
         services.TryAddSingleton<LimitCounts>();
         services.AddSingleton(static provider => new StorageRooms(
             provider.GetRequiredService<IGrainFactory>,
@@ -51,20 +54,23 @@ public static class GrainServices
             provider.GetRequiredService<ISiloStore>(),
             options,
             replication,
-            cluster,
+            cluster(provider),
             ReplicaEnvironment.Of(provider.GetService<IPeerNetwork>(), provider.GetRequiredService<TimeProvider>()),
             provider.GetRequiredService<ILogger<ReplicaHost>>(),
             fail)
         {
             Rooms = provider.GetRequiredService<StorageRooms>(),
         });
-        services.AddSingleton<ILocalChannels>(provider => provider.GetRequiredService<ReplicaHost>());
+        return services.AddSingleton<ILocalChannels>(provider => provider.GetRequiredService<ReplicaHost>());
+    }
+
+    /// <summary>Adds deliveries, monitoring and administration of channels. They outlive a silo, and call grains through <see cref="CurrentSilo"/>.</summary>
+    public static IServiceCollection AddChannelServices(this IServiceCollection services)
+    {
+        services.AddSingleton<CurrentSilo>();
+        services.AddSingleton<IGrainFactory>(static provider => provider.GetRequiredService<CurrentSilo>());
         services.AddSingleton<GatewayDirectory>();
-        services.AddSingleton<SessionDirectory>();
-        services.AddSingleton<SessionRecovery>();
         services.AddSingleton<SessionCount>();
-        services.AddSingleton<WildcardChannels>();
-        services.AddSingleton<WildcardDurables>();
         services.AddSingleton<IDeliveryPort, GatewayPort>();
         services.AddSingleton<IPublishPort, ChannelPort>();
         services.AddSingleton<Deliveries>();
@@ -82,7 +88,22 @@ public static class GrainServices
         services.AddSingleton<IBucketAdministration, BucketAdministration>();
         services.AddSingleton<IObjectAdministration, ObjectAdministration>();
         services.AddSingleton<IMirrorAdministration, MirrorAdministration>();
-        services.AddSingleton<IBackupAdministration, BackupAdministration>();
+        return services.AddSingleton<IBackupAdministration, BackupAdministration>();
+    }
+
+    /// <summary>Adds to the container of a silo what its grains need. <paramref name="server"/> has the services that outlive the silo.</summary>
+    public static IServiceCollection AddGrainServices(this IServiceCollection services, IServiceProvider server)
+    {
+        foreach (var type in Shared)
+        {
+            // As instances, which a container does not dispose of.
+            services.AddSingleton(type, server.GetRequiredService(type));
+        }
+
+        services.AddSingleton<SessionDirectory>();
+        services.AddSingleton<SessionRecovery>();
+        services.AddSingleton<WildcardChannels>();
+        services.AddSingleton<WildcardDurables>();
         services.AddPlacementDirector<LeaderPlacement, LeaderPlacementDirector>();
         services.AddPlacementDirector<NamedSiloPlacement, NamedSiloPlacementDirector>();
         services.AddSingleton<ISessionRows, MetadataSessionRows>();

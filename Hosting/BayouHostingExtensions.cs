@@ -34,6 +34,13 @@ public static class BayouHostingExtensions
             throw new ArgumentException($"No server can be started with these arguments. {loaded.ErrorOutput}{loaded.Output}".TrimEnd(), nameof(arguments));
         }
 
+        if (options.Peers is { ByRoutes: true })
+        {
+            options = options with { Peers = null };
+            const string warning = "a server in an application does not share its JetStream with those on its routes";
+            loaded = loaded with { Options = options, Warnings = [.. loaded.Warnings, warning] };
+        }
+
         if (options.Peers is not null || options.Role == ServerRole.Gateway || options.Streaming.FaultToleranceGroup.Length > 0)
         {
             throw new ArgumentException("A server of a cluster may have to start its process anew, so it is none for another application.", nameof(arguments));

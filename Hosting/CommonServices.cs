@@ -20,8 +20,11 @@ namespace Bayou.Hosting;
 /// <summary>Services of every server, whatever its role: a listener for clients, monitoring pages, a log, signals.</summary>
 internal static class CommonServices
 {
-    /// <summary>Begins a host with a NATS server.</summary>
-    public static WebApplicationBuilder CreateBuilder(ServerOptions options, IConfiguration configuration, ConfigSource source)
+    /// <summary>How long new clients wait for the streams where other servers can take them in.</summary>
+    public static readonly TimeSpan PatienceInCluster = TimeSpan.FromSeconds(10);
+
+    /// <summary>Begins a host with a log.</summary>
+    public static WebApplicationBuilder CreateBuilder(ServerOptions options, IConfiguration configuration)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "bayou" });
         builder.Configuration.AddConfiguration(configuration);
@@ -30,8 +33,8 @@ internal static class CommonServices
         // It reports a start that failed with the whole stack; ServerProcess says it in one line.
         builder.Logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.Critical);
 
-        // Whoever knocks without a certificate would have it write a stack trace; the links of the same silos say who was refused.
-        builder.Logging.AddFilter("Orleans.Connections.Security", LogLevel.Error);
+        // The same holds for the silo, which also recommends the server GC; the workstation GC measured as fast here, and keeps a small server small.
+        builder.Logging.AddFilter("Orleans.Runtime.Silo", LogLevel.Critical).AddFilter("Orleans.Runtime.SiloLifecycleSubject", LogLevel.Critical);
         builder.WebHost.UseKestrelCore();
         builder.Services.AddRoutingCore();
         builder.Services.Configure<HostOptions>(host =>
@@ -39,36 +42,36 @@ internal static class CommonServices
             host.ServicesStartConcurrently = true;
             host.ShutdownTimeout = TimeSpan.FromSeconds(6);
         });
-        builder.Services.AddGateway(options.Gateway);
         builder.Services.AddKeyedSingleton<TimeProvider, SteadyTime>(KeyedService.AnyKey);
-        builder.Services.AddSingleton(source);
-        builder.Services.AddSingleton<ConfigReloader>();
-        builder.Services.AddSingleton<IConfigurationReload>(static provider => provider.GetRequiredService<ConfigReloader>());
         return builder;
     }
 
-    /// <summary>Adds what serves clients of NATS Streaming, who is told what of it, and what says how it does.</summary>
-    public static void AddStreamingSide(this WebApplicationBuilder builder, ServerOptions options)
+    /// <summary>Adds core NATS: listeners, accounts, routes, and the reload of their configuration.</summary>
+    public static IServiceCollection AddNatsServer(this IServiceCollection services, ServerOptions options, ConfigSource source) => services
+        .AddGateway(options.Gateway)
+        .AddSingleton(source)
+        .AddSingleton<ConfigReloader>()
+        .AddSingleton<IConfigurationReload>(static provider => provider.GetRequiredService<ConfigReloader>());
+
+    /// <summary>Adds what serves clients of NATS Streaming.</summary>
+    public static IServiceCollection AddStan(this IServiceCollection services, ServerOptions options)
     {
-        builder.Services.AddNatsStreaming();
-        if (options.Gateway.JetStream.IsEnabled)
-        {
-            // A client has nowhere else to go where a server is alone; others of a cluster take it in.
-            var patience = options is { Peers: null, Role: ServerRole.Server } ? TimeSpan.FromMinutes(1) : TimeSpan.FromSeconds(10);
-            builder.Services.AddSingleton(provider => new ClientGate(patience, provider.GetRequiredService<TimeProvider>()));
-            builder.Services.AddJetStream();
-        }
+        services.AddNatsStreaming().AddSingleton<EncryptionGuard>();
+        return options.Streaming.CreateCipher() is { } cipher ? services.AddSingleton(cipher) : services;
+    }
 
-        builder.Services.AddHostedService(provider => ActivatorUtilities.CreateInstance<ReadinessAnnouncer>(provider, options));
-        builder.Services.AddSingleton<EncryptionGuard>();
-        if (options.Streaming.CreateCipher() is { } cipher)
-        {
-            builder.Services.AddSingleton(cipher);
-        }
+    /// <summary>Adds what serves clients of JetStream, if that is enabled. New clients wait for <paramref name="patience"/> until streams are known.</summary>
+    public static IServiceCollection AddJetStream(this IServiceCollection services, ServerOptions options, TimeSpan patience) =>
+        options.Gateway.JetStream.IsEnabled
+            ? services.AddSingleton(provider => new ClientGate(patience, provider.GetRequiredService<TimeProvider>())).AddJetStreamGateway()
+            : services;
 
-        builder.Services.AddMetrics();
-        builder.Services.AddSingleton<StorageMetrics>();
-        builder.Services.AddHealthPages();
+    /// <summary>Adds what says how the server does: probes, metrics, and the lines of the log that say that it is ready.</summary>
+    public static IServiceCollection AddPages(this IServiceCollection services, ServerOptions options)
+    {
+        services.AddHostedService(provider => ActivatorUtilities.CreateInstance<ReadinessAnnouncer>(provider, options));
+        services.AddMetrics().AddSingleton<StorageMetrics>().AddHealthPages();
+        return services;
     }
 
     /// <summary>Makes the host, with what the program adds. Pages are answered off the threads that read their requests.</summary>

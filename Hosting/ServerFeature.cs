@@ -12,9 +12,10 @@ namespace Bayou.Hosting;
 /// <param name="Add">Adds its services, or has the last word about those that are there.</param>
 /// <param name="Map">Adds its pages, ahead of the server's own.</param>
 /// <param name="Databases">What it knows of databases.</param>
+/// <param name="AddToSilo">Adds to each silo that the server runs; it is given the server's services.</param>
 internal sealed record ServerFeature(
     string Name, Action<WebApplicationBuilder, ServerOptions>? Add = null, Action<WebApplication, ServerOptions>? Map = null,
-    IDatabaseDriver? Databases = null)
+    IDatabaseDriver? Databases = null, Action<ISiloBuilder, IServiceProvider, ServerOptions>? AddToSilo = null)
 {
     public const string Dashboard = "Dashboard";
     public const string Postgres = "Postgres";

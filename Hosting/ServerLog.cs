@@ -35,8 +35,8 @@ internal static partial class ServerLog
     [LoggerMessage(5008, LogLevel.Critical, "{Reason}")]
     public static partial void StartFailed(ILogger logger, string reason);
 
-    [LoggerMessage(5024, LogLevel.Warning, "Cluster became unreachable while this server was starting, restarting: {Reason}")]
-    public static partial void StartsAnew(ILogger logger, string reason);
+    [LoggerMessage(5024, LogLevel.Warning, "Server {Peer} belongs to another JetStream cluster, and this one has no streams: restarting to join it")]
+    public static partial void JoinsOtherCluster(ILogger logger, string peer);
 
     [LoggerMessage(5009, LogLevel.Information, "Store is {Store} in {Location}, cluster id {ClusterId}")]
     public static partial void StoreOpened(ILogger logger, string store, string location, string clusterId);
@@ -57,14 +57,11 @@ internal static partial class ServerLog
     [LoggerMessage(5019, LogLevel.Information, "Server was removed from its cluster and stops; with an empty data directory it can join again")]
     public static partial void Removed(ILogger logger);
 
-    [LoggerMessage(5020, LogLevel.Warning, "Removing the lost peer {Peer} from the membership failed, retrying")]
-    public static partial void NotReported(ILogger logger, Exception exception, string peer);
-
     [LoggerMessage(5021, LogLevel.Error, "Unobserved exception in a background task")]
     public static partial void Unobserved(ILogger logger, Exception exception);
 
-    [LoggerMessage(5022, LogLevel.Warning, "Cluster has no majority (quorum lost): streaming requests get no responders until it is back")]
-    public static partial void MajorityLost(ILogger logger);
+    [LoggerMessage(5022, LogLevel.Warning, "Cluster has no majority (quorum lost): {Absent}. Nothing can be stored, and requests get no responders")]
+    public static partial void MajorityLost(ILogger logger, string absent);
 
     [LoggerMessage(5023, LogLevel.Information, "Cluster has a majority again: streaming clients are served")]
     public static partial void MajorityFound(ILogger logger);

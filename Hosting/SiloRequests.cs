@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces;
+using Bayou.Replication;
 
 namespace Bayou.Hosting;
 
@@ -19,7 +20,8 @@ internal static class SiloRequests
             {
                 return await ask();
             }
-            catch (Exception exception) when (exception is TimeoutException or OrleansException or LeaderMovedException)
+            catch (Exception exception) when (exception is TimeoutException or OrleansException or LeaderMovedException
+                || exception.GetBaseException() is ReplicaUnavailableException or ObjectDisposedException)
             {
                 onFailure?.Invoke(exception);
                 await Task.Delay(Pause, cancellationToken);

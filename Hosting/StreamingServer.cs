@@ -1,3 +1,4 @@
+using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Replicas;
@@ -5,54 +6,57 @@ using Bayou.Grains.Sessions;
 using Bayou.Grains.Subscriptions;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Silos;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting;
 
-/// <summary>
-/// Brings up the streaming side once the silo is active, and takes it down before the silo stops. Core NATS does not
-/// wait for it.
-/// </summary>
+/// <summary>Starts the silo and brings up the streaming side, and takes both down in the opposite order. Core NATS does not wait for it.</summary>
 internal sealed class StreamingServer(
+    SiloHost silo,
     ReplicaHost replicas,
     StreamingGateway gateway,
-    SessionRecovery recovery,
-    SessionDirectory sessions,
     Deliveries deliveries,
     EncryptionGuard encryption,
     ServerOptions options,
     ILoggerFactory loggers,
     PartitionGuard? partition = null,
-    IForeignTurn? turn = null) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    IForeignTurn? turn = null,
+    JetStreamGateway? jetStream = null) : IHostedLifecycleService, IDisposable
 {
     /// <summary>Category of log lines of the streaming server as a whole; its lines begin with <c>STREAM:</c>.</summary>
     public const string LogCategory = "Bayou.Streaming";
 
     private readonly CancellationTokenSource _stopping = new();
-    private Task _rehearsing = Task.CompletedTask;
-    private Task _watching = Task.CompletedTask;
     private readonly ILogger _logger = loggers.CreateLogger(LogCategory);
+    private TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Task _following = Task.CompletedTask;
 
-    public void Participate(ISiloLifecycle lifecycle)
+    private SessionRecovery Recovery => silo.Services.GetRequiredService<SessionRecovery>();
+
+    public Task StartingAsync(CancellationToken cancellationToken)
     {
+        silo.Replaced += () => Volatile.Read(ref _replaced).TrySetResult();
         gateway.Accept();
+        if (options.Peers is { ByRoutes: true })
+        {
+            jetStream?.RefuseForNow();
+        }
+
         if (!gateway.SharesClients)
         {
             gateway.Offer();
         }
 
-        // On a processor that has little to do while the silo starts.
-        _rehearsing = Task.Run(sessions.Rehearse);
-        lifecycle.Subscribe(nameof(StreamingServer), ServiceLifecycleStage.Active, StartAsync, StopAsync);
+        return Task.CompletedTask;
     }
 
-    private async Task StartAsync(CancellationToken cancellationToken)
+    public async Task StartAsync(CancellationToken cancellationToken)
     {
-        ServerLog.StoreOpened(
-            _logger,
-            options.Streaming.Store.ToString().ToUpperInvariant(),
-            options.StoreLocation,
-            options.Streaming.ClusterId);
+        await silo.StartAsync(cancellationToken);
+        ServerLog.StoreOpened(_logger, options.Streaming.Store.ToString().ToUpperInvariant(), options.StoreLocation, options.Streaming.ClusterId);
         if (partition is not null)
         {
             await partition.RequireUniqueAsync(cancellationToken);
@@ -72,24 +76,47 @@ internal sealed class StreamingServer(
         await replicas.LeaveOutLostAsync(cancellationToken);
         await SiloRequests.InsistAsync(encryption.RequireKeyAsync, cancellationToken);
         await SiloRequests.InsistAsync(gateway.RegisterAsync, cancellationToken);
-        gateway.Adopt(await SiloRequests.InsistAsync(sessions.ListAdoptedInboxesAsync, cancellationToken));
-        var (clients, subscriptions) = await SiloRequests.InsistAsync(recovery.ResumeAsync, cancellationToken);
+        gateway.Adopt(await SiloRequests.InsistAsync(() => silo.Services.GetRequiredService<SessionDirectory>().ListAdoptedInboxesAsync(), cancellationToken));
+        var (clients, subscriptions) = await SiloRequests.InsistAsync(() => Recovery.ResumeAsync(), cancellationToken);
         ServerLog.Recovered(_logger, clients, subscriptions, replicas.Channels.Count);
         deliveries.Start();
-        _watching = recovery.WatchAsync(_stopping.Token);
+        _following = FollowAsync(_stopping.Token);
         gateway.Serve();
         partition?.Watch();
         replicas.AcceptLeaders();
-        await _rehearsing;
     }
 
-    private async Task StopAsync(CancellationToken cancellationToken)
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public async Task StopAsync(CancellationToken cancellationToken)
     {
         await _stopping.CancelAsync();
-        await _watching;
+        await _following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await gateway.StopAsync();
         await deliveries.EndAsync();
+        await silo.StopAsync(cancellationToken);
     }
 
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
     public void Dispose() => _stopping.Dispose();
+
+    /// <summary>Resumes the sessions of silos that are lost. A new silo of this server needs to know the gateway again, too.</summary>
+    private async Task FollowAsync(CancellationToken stopping)
+    {
+        while (true)
+        {
+            using var life = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+            var recovery = await SiloRequests.InsistAsync(() => Task.FromResult(Recovery), stopping);
+            var watching = recovery.WatchAsync(life.Token);
+            await _replaced.Task.WaitAsync(stopping);
+            Volatile.Write(ref _replaced, new(TaskCreationOptions.RunContinuationsAsynchronously));
+            await life.CancelAsync();
+            await SiloRequests.InsistAsync(gateway.RegisterAsync, stopping);
+            await SiloRequests.InsistAsync(() => Recovery.ResumeAsync(), stopping);
+            watching.Ignore();
+        }
+    }
 }

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Microsoft.Extensions.Logging;
@@ -10,7 +9,7 @@ namespace Bayou.Links;
 /// connection breaks. A peer that refuses a call after a connection broke is no longer running, which is said at once.
 /// </summary>
 internal sealed partial class LinkLane(
-    string peer, PeerLane lane, LinkOptions options, Func<EndPoint?> address, TimeProvider time, Action<long> onRefused, Action<long> onConnected,
+    string peer, PeerLane lane, LinkOptions options, Func<LinkAddress?> address, TimeProvider time, Action<long> onRefused, Action<long> onConnected,
     ILogger logger, IAnswerReceiver? receiver = null)
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
@@ -22,6 +21,9 @@ internal sealed partial class LinkLane(
     private bool _wasConnected;
 
     public bool IsConnected => _isConnected;
+
+    /// <summary>Why the last call failed; null after a call that was taken.</summary>
+    public string? Failure => Volatile.Read(ref _lastReason);
 
     /// <summary>Drops the frame while there is no connection, and when too much waits.</summary>
     public void Send(ReadOnlySpan<byte> frame)
@@ -88,13 +90,12 @@ internal sealed partial class LinkLane(
     private async Task<Stream> ConnectAsync(CancellationToken cancellation)
     {
         var target = address() ?? throw new IOException("its address is not known yet");
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        limited.CancelAfter(options.ConnectTimeout);
+        var socket = await target.ConnectAsync(PortUse.Link, limited.Token);
         try
         {
-            LinkSocket.SetUp(socket);
-            using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            limited.CancelAfter(options.ConnectTimeout);
-            await socket.ConnectAsync(target, limited.Token);
+            limited.CancelAfter(options.GreetingTimeout);
             var stream = await LinkEncryption.CallAsync(options.Encryption, socket, limited.Token);
             await stream.WriteAsync(_greeting, limited.Token);
             if (await LinkGreeting.ReadAnswerAsync(stream, limited.Token) is { } refusal)

@@ -8,19 +8,15 @@ namespace Bayou.Links;
 /// <summary>Takes the calls of other silos and hands on the frames that they send.</summary>
 internal sealed partial class LinkListener : IAsyncDisposable
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
-
     private readonly LinkOptions _options;
     private readonly Action<string, ReadOnlyMemory<byte>> _onFrame;
     private readonly Action<OutboundFrames, ReadOnlyMemory<byte>> _onRequest;
-    private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly Socket _socket;
+    private readonly PeerPort? _port;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Lock _gate = new();
     private readonly HashSet<Task> _calls = [];
-    private Task _accepting = Task.CompletedTask;
+    private bool _isOpen;
 
     /// <summary>Listens from here on; calls are taken after <see cref="Start"/>.</summary>
     public LinkListener(
@@ -30,80 +26,54 @@ internal sealed partial class LinkListener : IAsyncDisposable
         _options = options;
         _onFrame = onFrame;
         _onRequest = onRequest;
-        _time = time;
         _logger = logger;
-        _socket = new Socket(options.Listen.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        if (options.Listen.Address.Equals(IPAddress.IPv6Any))
-        {
-            _socket.DualMode = true;
-        }
-
-        try
-        {
-            _socket.Bind(options.Listen);
-            _socket.Listen();
-        }
-        catch (SocketException exception)
-        {
-            _socket.Dispose();
-            throw new IOException($"Cannot listen for peers on {options.Listen}: {exception.Message}", exception);
-        }
+        _port = options.Listen is { } address ? PeerPort.Open("peers", address, time, logger) : null;
     }
 
-    /// <summary>With the port that was taken.</summary>
-    public IPEndPoint Endpoint => (IPEndPoint)_socket.LocalEndPoint!;
+    /// <summary>With the port that was taken; null without a port of its own.</summary>
+    public IPEndPoint? Endpoint => _port?.Endpoint;
 
-    public void Start() => _accepting = AcceptAsync();
+    public void Start()
+    {
+        lock (_gate)
+        {
+            _isOpen = true;
+        }
+
+        _port?.Start(Take);
+    }
+
+    /// <summary>Serves a call. Before the start and after the end it hangs up.</summary>
+    public void Take(Socket caller)
+    {
+        Task call;
+        lock (_gate)
+        {
+            if (!_isOpen)
+            {
+                caller.Dispose();
+                return;
+            }
+
+            _calls.Add(call = Task.Run(() => ServeAsync(caller)));
+        }
+
+        _ = call.ContinueWith(Forget, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+    }
 
     public async ValueTask DisposeAsync()
     {
-        await _stopping.CancelAsync();
-        _socket.Dispose();
-        await _accepting;
         Task[] calls;
         lock (_gate)
         {
+            _isOpen = false;
             calls = [.. _calls];
         }
 
+        await _stopping.CancelAsync();
+        await (_port?.DisposeAsync() ?? ValueTask.CompletedTask);
         await Task.WhenAll(calls);
         _stopping.Dispose();
-    }
-
-    private async Task AcceptAsync()
-    {
-        var pause = FirstPause;
-        while (!_stopping.IsCancellationRequested)
-        {
-            Socket caller;
-            try
-            {
-                caller = await _socket.AcceptAsync(_stopping.Token);
-                pause = FirstPause;
-            }
-            catch (Exception exception) when (_stopping.IsCancellationRequested
-                && exception is SocketException or OperationCanceledException or ObjectDisposedException)
-            {
-                return;
-            }
-            catch (SocketException exception)
-            {
-                // A call that broke off while it was taken, or no descriptor for it. It fails as often as it is tried then, at once, and on
-                // the thread that hears of sockets; so it is tried after a pause, as NATS servers do.
-                LogNotAccepted(exception.Message, (int)pause.TotalMilliseconds);
-                await Task.Delay(pause, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
-                continue;
-            }
-
-            var call = ServeAsync(caller);
-            lock (_gate)
-            {
-                _calls.Add(call);
-            }
-
-            _ = call.ContinueWith(Forget, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-        }
     }
 
     private void Forget(Task call)
@@ -116,9 +86,11 @@ internal sealed partial class LinkListener : IAsyncDisposable
 
     private async Task ServeAsync(Socket caller)
     {
-        var name = caller.RemoteEndPoint?.ToString();
+        using var owned = caller;
+        string? name = null;
         try
         {
+            name = caller.RemoteEndPoint?.ToString();
             LinkSocket.SetUp(caller);
             await using var stream = await OpenAsync(caller);
             var greeting = await GreetAsync(stream);
@@ -164,7 +136,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
     private CancellationTokenSource LimitConnecting()
     {
         var limited = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        limited.CancelAfter(_options.ConnectTimeout);
+        limited.CancelAfter(_options.GreetingTimeout);
         return limited;
     }
 
@@ -196,9 +168,6 @@ internal sealed partial class LinkListener : IAsyncDisposable
             await over.CancelAsync();
         }
     }
-
-    [LoggerMessage(2305, LogLevel.Error, "Temporary Link Accept Error ({Reason}), sleeping {Milliseconds}ms")]
-    private partial void LogNotAccepted(string reason, int milliseconds);
 
     [LoggerMessage(2306, LogLevel.Error, "Link from peer {Peer} failed, waiting for it to reconnect")]
     private partial void LogBroken(Exception exception, string? peer);

@@ -11,8 +11,8 @@ public sealed record LinkOptions
     /// <summary>This silo's name among its peers.</summary>
     public required string Name { get; init; }
 
-    /// <summary>Where to listen, for a process that does. Port 0 takes a free one.</summary>
-    public IPEndPoint Listen { get; init; } = new(IPAddress.Loopback, 0);
+    /// <summary>Where to listen, for a process that does. Port 0 takes a free one; null where all calls come over the port of the routes.</summary>
+    public IPEndPoint? Listen { get; init; } = new(IPAddress.Loopback, 0);
 
     /// <summary>How links are encrypted; null for not at all.</summary>
     public LinkEncryption? Encryption { get; init; }
@@ -23,8 +23,11 @@ public sealed record LinkOptions
     /// <summary>Largest frame that is taken, in bytes. A snapshot of the metadata must fit. Default 256 MiB.</summary>
     public int MaxFrameBytes { get; init; } = 256 << 20;
 
-    /// <summary>How long a connection attempt, and the greeting after it, may take. Default 1 s.</summary>
+    /// <summary>How long a connection attempt may take. Default 1 s.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long the handshake and the greeting may take. A busy machine is late with them. Default 10 s.</summary>
+    public TimeSpan GreetingTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The longest pause between two attempts to reach a peer. Default 500 ms.</summary>
     public TimeSpan MaxPause { get; init; } = TimeSpan.FromMilliseconds(500);

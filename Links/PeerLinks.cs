@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Links;
@@ -31,8 +32,15 @@ public sealed class PeerLinks : IPeerNetwork, IAsyncDisposable
             options, (peer, frame) => _receiver!.Receive(peer, frame), (answers, frame) => _receiver!.OnRequest(answers, frame), time, logger);
     }
 
-    /// <summary>Where this silo is listening.</summary>
-    public IPEndPoint Endpoint => _listener.Endpoint;
+    /// <summary>Where this silo is listening; null without a port of its own.</summary>
+    public IPEndPoint? Endpoint => _listener.Endpoint;
+
+    /// <summary>Serves a call that came over the port of the routes.</summary>
+    public void Take(Socket caller) => _listener.Take(caller);
+
+    /// <summary>Where a peer is called in vain, and why; null if it takes calls, or was not called yet. Any thread.</summary>
+    public string? FailureOf(string peer) =>
+        _peers.TryGetValue(peer, out var known) && known.Lanes[(int)PeerLane.Control].Failure is { } failure ? $"{known.Address}: {failure}" : null;
 
     /// <summary>Begins to take calls, for <paramref name="receiver"/>.</summary>
     public void Start(ILinkReceiver receiver)
@@ -46,7 +54,7 @@ public sealed class PeerLinks : IPeerNetwork, IAsyncDisposable
     }
 
     /// <summary>A peer is to be found at <paramref name="address"/>, from now on and until another is told. Any thread.</summary>
-    public void SetAddress(string peer, EndPoint address)
+    public void SetAddress(string peer, LinkAddress address)
     {
         var entry = _peers.GetOrAdd(peer, static (name, links) => new Peer(name, links), this);
         entry.Address = address;
@@ -83,7 +91,7 @@ public sealed class PeerLinks : IPeerNetwork, IAsyncDisposable
     {
         private readonly PeerLinks _links;
         private readonly Lock _gate = new();
-        private EndPoint? _address;
+        private LinkAddress? _address;
         private readonly PeerPresence _presence = new();
 
         public Peer(string name, PeerLinks links)
@@ -101,7 +109,7 @@ public sealed class PeerLinks : IPeerNetwork, IAsyncDisposable
 
         public Task Running { get; private set; } = Task.CompletedTask;
 
-        public EndPoint? Address
+        public LinkAddress? Address
         {
             get => Volatile.Read(ref _address);
             set => Volatile.Write(ref _address, value);

@@ -1,4 +1,3 @@
-using System.Net;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Links;
@@ -13,7 +12,7 @@ public sealed class RequestLink : IAsyncDisposable
     private readonly Task _running;
 
     /// <summary>Begins to call the silo, and goes on until it is disposed.</summary>
-    public RequestLink(string silo, EndPoint address, IAnswerReceiver receiver, LinkOptions options, TimeProvider time, ILogger logger)
+    public RequestLink(string silo, LinkAddress address, IAnswerReceiver receiver, LinkOptions options, TimeProvider time, ILogger logger)
     {
         _lane = new LinkLane(silo, PeerLane.Requests, options, () => address, time, static _ => { }, static _ => { }, logger, receiver);
         _running = Task.Run(() => _lane.RunAsync(_stopping.Token));

@@ -168,7 +168,8 @@ public sealed class RecordBatchBuilder(bool isKept = true)
     /// </summary>
     private int NextCapacity() => _buffer.Length == 0
         ? Math.Max(SmallestArray, Math.Min(_lastLength + (_lastLength / 8), LargestGuess))
-        : Math.Min(_buffer.Length * 2, Math.Max(_buffer.Length, LargestGuess));
+        : _buffer.Length < LargestGuess ? Math.Min(_buffer.Length * 2, LargestGuess)
+        : _buffer.Length + (_buffer.Length / 4);
 
     private Span<byte> Reserve(int recordBytes)
     {

@@ -239,7 +239,10 @@ internal sealed partial class AwakeReplica
     /// The state for a checkpoint whose journal file has begun. What the journal holds beyond that state goes into the new file
     /// once more, since the old ones are about to be reused.
     /// </summary>
-    public void JournalAgain()
+    public void JournalAgain() => _journal.WriteAgain(Unapplied().Span);
+
+    /// <inheritdoc cref="Replica.Unapplied"/>
+    public ReadOnlyMemory<Entry> Unapplied()
     {
         ReadOnlyMemory<Entry> unapplied = default;
         if (_log.LastIndex > _position.AppliedIndex)
@@ -247,7 +250,7 @@ internal sealed partial class AwakeReplica
             _log.TryGetEntries(_position.AppliedIndex + 1, _log.LastIndex + 1, ulong.MaxValue, out unapplied);
         }
 
-        _journal.WriteAgain(unapplied.Span);
+        return unapplied;
     }
 
     /// <summary>Nobody will be answered any more.</summary>

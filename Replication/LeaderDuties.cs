@@ -84,7 +84,8 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
         {
             if (member.Id == id)
             {
-                return member.IsRecentlyActive && member.MatchIndex + CaughtUpEntries >= node.CommitIndex;
+                // A new member counts as active before it has said a word, and a short log is never far ahead of it.
+                return member is { IsRecentlyActive: true, MatchIndex: > 0 } && member.MatchIndex + CaughtUpEntries >= node.CommitIndex;
             }
         }
 

@@ -183,6 +183,15 @@ internal sealed partial class Replica
         return positions;
     }
 
+    /// <summary>The durable entries that are not applied yet.</summary>
+    public ReadOnlyMemory<Entry> Unapplied() => _driver?.Unapplied() ?? _unapplied.ToArray();
+
+    /// <summary>The machine's commands that are stored here and wait for a leader, as after a start; none while the group has one.</summary>
+    public List<ReadOnlyMemory<byte>> CommandsWithoutLeader() => !HasUnapplied && _driver?.Node.Leader != 0 ? []
+        : [.. Unapplied().ToArray()
+            .Where(static entry => !entry.IsConfChange && !entry.Data.IsEmpty && !LogDigest.IsMark(entry.Data.Span))
+            .Select(static entry => entry.Data)];
+
     /// <summary>Queues a task for the group's worker. Any thread.</summary>
     public void Post(WorkerTask task) => _worker.Post(task);
 

@@ -18,6 +18,15 @@ public sealed record ReplicationOptions
     /// <summary>A silo that was silent for so long is taken for dead by the groups that it leads. Default 500 ms.</summary>
     public TimeSpan SuspectAfter { get; init; } = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>A silo whose own tick comes so late gives away what it leads, and takes nothing for <see cref="LatePause"/>. Default 2 s.</summary>
+    public TimeSpan LateAfter { get; init; } = TimeSpan.FromSeconds(2);
+
+    /// <summary>See <see cref="LateAfter"/>. Default 15 s.</summary>
+    public TimeSpan LatePause { get; init; } = TimeSpan.FromSeconds(15);
+
+    /// <summary>A silo that the leader of the metadata has not heard for so long loses its grains. Default 7 s.</summary>
+    public TimeSpan GiveUpAfter { get; init; } = TimeSpan.FromSeconds(7);
+
     /// <summary>Ticks without work after which a group goes to sleep. Default 50.</summary>
     public int HibernateTicks { get; init; } = 50;
 

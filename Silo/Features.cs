@@ -16,7 +16,7 @@ namespace Bayou.Silo;
 internal static class Features
 {
     private static readonly ServerFeature Lifetime = new(nameof(Lifetime), AddLifetime);
-    private static readonly ServerFeature Metadata = new(nameof(Metadata), PostgresServices.AddPostgres);
+    private static readonly ServerFeature Metadata = new(nameof(Metadata), PostgresServices.AddPostgres, AddToSilo: PostgresServices.AddToSilo);
 
     public static IReadOnlyList<ServerFeature> OfApplication { get; } = [TelemetryServices.Feature, DashboardPages.Feature, PostgresDriver.Feature];
 

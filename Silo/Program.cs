@@ -31,6 +31,11 @@ if (args is [RestoreCommand.Name, ..])
     return await RestoreCommand.RunAsync(args[1..], environment, Console.Out, Console.Error);
 }
 
+if (args is [RecoverCommand.Name, ..])
+{
+    return await RecoverCommand.RunAsync(args[1..], environment, Console.Out, Console.Error);
+}
+
 if (WindowsServiceHelpers.IsWindowsService())
 {
     // Services begin in a folder of the system, which is no place for data.

@@ -88,14 +88,6 @@ internal static class ServerProcess
             // Told to stop while it waited for the rest of its cluster.
             return await LeaveAsync(server, exitCode: 0);
         }
-        catch (Exception exception) when (options.Peers is not null && IsOutOfReach(exception))
-        {
-            // The cluster got out of reach just when this server was joining it. It waits for it like any other that starts.
-            ServerLog.StartsAnew(logger, exception.GetBaseException().Message);
-            server.Services.FlushLogs();
-            ServerLog.StartFailed(logger, $"Restart failed: {ProcessImage.StartAnew()}");
-            return await LeaveAsync(server, Failed);
-        }
         catch (Exception exception)
         {
             // An address that is in use, above all; whatever it is, one line says it.

@@ -77,8 +77,8 @@ internal static class Standby
 
     private static WebApplication Build(ServerOptions options, IConfiguration configuration, ConfigSource source)
     {
-        var builder = CommonServices.CreateBuilder(options, configuration, source);
-        builder.Services.AddSingleton(options.Streaming);
+        var builder = CommonServices.CreateBuilder(options, configuration);
+        builder.Services.AddNatsServer(options, source).AddSingleton(options.Streaming);
         builder.Services.AddHostedService(provider => ActivatorUtilities.CreateInstance<ReadinessAnnouncer>(provider, options, true));
         var app = builder.Build(options, Features.OfStandby);
         app.MapMonitoring();

@@ -144,6 +144,9 @@ public interface ISiloStore : IDisposable
     /// <summary>Records the cluster that the silo belongs to, and the level that is in force there.</summary>
     void JoinCluster(Guid cluster, int level = 1);
 
+    /// <summary>Gives up the store with all that is in it: the next start finds an empty one, with another identity. The process has to end then.</summary>
+    void Abandon() => throw new NotSupportedException("This store belongs to no cluster of several servers.");
+
     /// <summary>From here on only servers that know this level open the store. Blocks until that is durable; one call at a time.</summary>
     void RequireLevel(int level);
 

@@ -48,6 +48,7 @@ public sealed partial class SiloStore : ISiloStore
     /// <summary>The checkpoint under way sees to that.</summary>
     private bool _isErasing;
     private bool _isBlank;
+    private volatile bool _isAbandoned;
 
     private SiloStore(GuardedDisk disk, StorageOptions options, DamagePolicy policy, Action<string> log, TimeProvider time)
     {
@@ -55,9 +56,9 @@ public sealed partial class SiloStore : ISiloStore
         _options = options = options.For(disk.CapacityBytes);
         _log = log;
         _files = new JournalFiles(disk, options);
-        _segments = new SegmentServices(disk, options, policy, group => FaultFound?.Invoke(group));
-
         var identity = IdentityFile.Read(disk, log) is { IsFormatted: true } found ? found : Format();
+        policy = identity.Level < options.ReportsDamageFrom ? DamagePolicy.Refuse : policy;
+        _segments = new SegmentServices(disk, options, policy, group => FaultFound?.Invoke(group));
         if (identity.Level > options.Level)
         {
             throw new IOException(
@@ -369,6 +370,13 @@ public sealed partial class SiloStore : ISiloStore
         WriteIdentity();
     }
 
+    /// <inheritdoc/>
+    public void Abandon()
+    {
+        _isAbandoned = true;
+        IdentityFile.Write(_disk, new StoredIdentity(Identity with { Epoch = Identity.Epoch + 1 }, IsFormatted: false, 1, []));
+    }
+
     ICheckpoint ISiloStore.BeginCheckpoint() => BeginCheckpoint();
 
     /// <summary>The disk has not finished a write for this long: whoever waits for one had better not.</summary>
@@ -481,7 +489,7 @@ public sealed partial class SiloStore : ISiloStore
     private static ushort DrawNonce() => (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1);
 #pragma warning restore RS0030
 
-    private void WriteIdentity() => IdentityFile.Write(_disk, new StoredIdentity(Identity, IsFormatted: true, _identityFile, Starts, Level));
+    private void WriteIdentity() => IdentityFile.Write(_disk, new StoredIdentity(Identity, IsFormatted: !_isAbandoned, _identityFile, Starts, Level));
 
     private StoredIdentity Format()
     {
@@ -499,6 +507,7 @@ public sealed partial class SiloStore : ISiloStore
         IdentityFile.Write(_disk, new StoredIdentity(identity, IsFormatted: false, 1, []));
         _disk.CreateDirectory(JournalLayout.FolderName);
         _disk.CreateDirectory(SegmentKey.RootFolder);
+        RemoveAbandoned();
         _disk.SyncDirectory("");
         _files.Create(1).Dispose();
         var start = new JournalPosition(File: 1, Batch: 1, PreviousCrc: 0);
@@ -507,6 +516,26 @@ public sealed partial class SiloStore : ISiloStore
 
         // The caller writes the identity once more, as that of a formatted store; a crash before only formats again.
         return new StoredIdentity(identity, IsFormatted: false, 1, []);
+    }
+
+    /// <summary>Removes the files of a store that was abandoned, or whose formatting was interrupted.</summary>
+    private void RemoveAbandoned()
+    {
+        string[] folders = [JournalLayout.FolderName, .. _disk.List(SegmentKey.RootFolder).Select(static group => $"{SegmentKey.RootFolder}/{group}")];
+        foreach (var folder in folders.Where(folder => _disk.List(folder).Count > 0))
+        {
+            foreach (var file in _disk.List(folder))
+            {
+                _disk.Delete($"{folder}/{file}");
+            }
+
+            _disk.SyncDirectory(folder);
+        }
+
+        foreach (var copy in ((string[])["CHECKPOINT.a", "CHECKPOINT.b"]).Where(_disk.Exists))
+        {
+            _disk.Delete(copy);
+        }
     }
 
     /// <summary>

@@ -17,6 +17,9 @@ public sealed record StorageOptions
     /// <summary>The newest level of formats that this server knows. Default <see cref="NewestLevel"/>; tests have levels of their own.</summary>
     public int Level { get; init; } = NewestLevel;
 
+    /// <summary>A store of a lower level refuses damage, whatever the policy: it has no peers that could mend it. Default 1.</summary>
+    public int ReportsDamageFrom { get; init; } = 1;
+
     /// <summary>A journal file is left for the next one at this size, in bytes. Default 64 MiB.</summary>
     public long JournalFileBytes { get; init; } = 64 << 20;
 

@@ -130,14 +130,15 @@ const answered = (value, show = value => value) => value === undefined ? { troub
 // What each page shows. Messages, keys and objects stand still while somebody reads them.
 const pages = {
   async channels(page) {
-    const leaders = new Map((await read(`/bayou/groups?${query()}`)).groups.map(group => [group.channel, group]));
+    const { groups } = await read(`/bayou/groups?${query()}`).catch(() => ({}));
+    const leaders = new Map(groups?.map(group => [group.channel, group]));
     return show(
       ["Channel", "#Messages", "#Size", "#Per second", "Leader", "#Subscriptions", "#Farthest behind", "#Pending", ""],
       page.channels.map(channel => {
         const group = leaders.get(channel.name);
         return [
           place(channel.name), channel.messages, { measure: size(channel.bytes) }, rateOf(`channel ${channel.name}`, channel.last_seq),
-          group && !group.quorum ? { trouble: "no majority" } : group?.leader ?? "asleep",
+          !groups ? { trouble: "no answer" } : group && !group.quorum ? { trouble: "no majority" } : group?.leader ?? "asleep",
           channel.subscriptions, channel.max_lag, channel.pending,
           [
             ["Purge…", channel.name, () => act("Purge", channel.name, "/bayou/channels/purge", { channel: channel.name })],
@@ -216,7 +217,7 @@ const pages = {
       connz.total + others.length, "No client is connected.", 2);
   },
 
-  async servers(_, cluster) {
+  async servers(cluster) {
     return show(
       ["Server", "State", "Address", "Metadata", "#Leads", "#Replicas", ""],
       cluster.silos.map(silo => [
@@ -248,32 +249,64 @@ function current() {
   return Object.hasOwn(pages, name) ? name : "channels";
 }
 
+// Servers that are down, in large letters; nothing while all are up.
+function alarm(cluster) {
+  const down = cluster?.silos.filter(silo => silo.state !== "alive") ?? [];
+  const voters = cluster?.silos.filter(silo => silo.metadata_voter) ?? [];
+  const stuck = cluster?.groups.without_quorum ?? 0;
+  const hasMajority = 2 * voters.filter(silo => silo.state === "alive").length > voters.length;
+  const effect = !hasMajority && stuck === cluster?.groups.total ? "Nothing can be stored."
+    : stuck > 0 ? `${number(stuck)} of ${number(cluster.groups.total)} channels can store nothing.`
+      : hasMajority ? "The others go on." : "Nothing can be created or changed.";
+  const names = down.map(silo => silo.node_id).join(", ");
+  const text = down.length === 0 ? "" : plain(`${down.length} of ${cluster.silos.length} servers ${down.length > 1 ? "are" : "is"} down: ${names}. ${effect}`);
+  if ($("alarm").textContent !== text) $("alarm").textContent = text;
+  $("alarm").hidden = text === "";
+}
+
+function health(cluster, server) {
+  const groups = cluster.groups;
+  const troubles = [
+    [cluster.silos.filter(silo => silo.state !== "alive").length, "servers away"], [groups.without_quorum, "channels without a majority"],
+    [groups.under_replicated, "channels with too few replicas"], [groups.damaged, "channels with damage"],
+  ].filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
+  const well = cluster.silos.length > 1 ? `${cluster.silos.length} servers, all well` : "all well";
+  return [`${server ? `${server.cluster_id}: ` : ""}${troubles.join(", ") || well}`, troubles.length > 0];
+}
+
+// Each answer is shown for itself, so that one that fails or is late hides none of the others.
 async function refresh() {
-  try {
-    const [cluster, page, server, rates] = await Promise.all([
-      read("/bayou/cluster"), read(`/bayou/channels?${query()}`), read("/streaming/serverz"), read("/page/rates"),
-    ]);
-    draw(rates);
-    totals([
-      ["Channels", number(page.total)], ["Messages", number(server.total_msgs)], ["Stored", size(server.total_bytes)],
-      ["Clients", number(server.clients)], ["Subscriptions", number(server.subscriptions)],
-    ]);
-    const groups = cluster.groups;
-    const troubles = [
-      [cluster.silos.filter(silo => silo.state !== "alive").length, "servers away"], [groups.without_quorum, "channels without a majority"],
-      [groups.under_replicated, "channels with too few replicas"], [groups.damaged, "channels with damage"],
-    ].filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`);
-    const well = cluster.silos.length > 1 ? `${cluster.silos.length} servers, all well` : "all well";
-    say(`${server.cluster_id}: ${troubles.join(", ") || well}`, troubles.length > 0);
-    const place = location.hash;
-    const view = await pages[current()](page, cluster);
-    if (view && place === location.hash) {
-      table.show($("table"), view.heads, view.lines, view.none, view.about);
-      const rest = $("tools").hidden ? "" : " Narrow the filter to see others.";
-      table.showBelow(view.total > view.lines.length ? `${number(view.lines.length)} of ${number(view.total)}.${rest}` : "");
-    }
-  } catch (failure) {
-    say(plain(failure.message), true);
+  const failures = [];
+  const attempt = work => work.catch(failure => void failures.push(plain(failure.message)));
+  const cluster = attempt(read("/bayou/cluster"));
+  const page = attempt(read(`/bayou/channels?${query()}`));
+  const server = attempt(read("/streaming/serverz"));
+  await Promise.all([
+    cluster.then(alarm),
+    attempt(read("/page/rates").then(draw)),
+    Promise.all([page, server]).then(showTotals),
+    attempt(showTable(page, cluster)),
+  ]);
+  const [text, isTrouble] = await cluster ? health(await cluster, await server) : [];
+  say([...new Set([isTrouble || failures.length === 0 ? text : "", ...failures])].filter(part => part).join(" · "), isTrouble || failures.length > 0);
+}
+
+function showTotals([page, server]) {
+  const known = (value, show = number) => value === undefined ? "?" : show(value);
+  totals([
+    ["Channels", known(page?.total)], ["Messages", known(server?.total_msgs)], ["Stored", known(server?.total_bytes, size)],
+    ["Clients", known(server?.clients)], ["Subscriptions", known(server?.subscriptions)],
+  ]);
+}
+
+async function showTable(page, cluster) {
+  const [place, name] = [location.hash, current()];
+  const answer = await { channels: page, messages: page, servers: cluster }[name];
+  const view = answer || !["channels", "messages", "servers"].includes(name) ? await pages[name](answer) : show([], [], 0, "The server has no answer now.");
+  if (view && place === location.hash && name !== "messages") {
+    table.show($("table"), view.heads, view.lines, view.none, view.about);
+    const rest = $("tools").hidden ? "" : " Narrow the filter to see others.";
+    table.showBelow(view.total > view.lines.length ? `${number(view.lines.length)} of ${number(view.total)}.${rest}` : "");
   }
 }
 

@@ -3,11 +3,13 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Bayou.Gateway.Monitoring;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Gateway.Administration;
 
@@ -46,7 +48,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
     /// <param name="read">Gives what is shown; throws <see cref="MonitoringQueryException"/> if the query asks for what there is not.</param>
     public static void MapPage<T>(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Task<T>> read) =>
         endpoints.MapMethods(path, Reading, context =>
-            AnswerAsync(context, async query => Answer(StatusCodes.Status200OK, await read(query))));
+            AnswerAsync(endpoints, context, async query => Answer(StatusCodes.Status200OK, await read(query))));
 
     /// <summary>Maps a page that shows what clients sent, for those who may act.</summary>
     public void MapContents(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Task<IResult>> read) =>
@@ -62,7 +64,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
             headers.XContentTypeOptions = "nosniff";
             headers["Cross-Origin-Resource-Policy"] = "same-origin";
             headers.CacheControl = "no-store";
-            await AnswerAsync(context, read);
+            await AnswerAsync(endpoints, context, read);
         });
 
     /// <summary>Maps an action, for those who may act.</summary>
@@ -93,6 +95,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
             }
 
             var result = await act(request);
+            result = result.Outcome == AdminOutcome.Unavailable ? result with { Message = WithCause(endpoints, result.Message) } : result;
             await WriteAsync(context, StatusOf(result.Outcome), ActionReport.Of(result, request.DryRun));
         });
 
@@ -123,7 +126,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
                     return;
                 }
 
-                await WriteAsync(context, StatusCodes.Status503ServiceUnavailable, ActionReport.Failed($"Not to be read now: {exception.Message}", []));
+                await Unreadable(endpoints, exception).ExecuteAsync(context);
             }
         });
 
@@ -132,7 +135,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
 
     public static IResult NotFound(string reason) => Answer(StatusCodes.Status404NotFound, ActionReport.Failed(reason, []));
 
-    private static async Task AnswerAsync(HttpContext context, Func<IQueryCollection, Task<IResult>> read)
+    private static async Task AnswerAsync(IEndpointRouteBuilder endpoints, HttpContext context, Func<IQueryCollection, Task<IResult>> read)
     {
         IResult answer;
         try
@@ -145,11 +148,19 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
         }
         catch (Exception exception) when (exception is OrleansException or TimeoutException or IOException)
         {
-            answer = Answer(StatusCodes.Status503ServiceUnavailable, ActionReport.Failed($"Not to be read now: {exception.Message}", []));
+            answer = Unreadable(endpoints, exception);
         }
 
         await answer.ExecuteAsync(context);
     }
+
+    private static IResult Unreadable(IEndpointRouteBuilder endpoints, Exception exception) => Answer(
+        StatusCodes.Status503ServiceUnavailable,
+        ActionReport.Failed(WithCause(endpoints, $"Not to be read now: {(exception is TimeoutException ? "No answer in time." : exception.Message)}"), []));
+
+    /// <summary>Servers that are down are the usual cause. Only the first line is kept, since Orleans puts whole stacks into some messages.</summary>
+    private static string WithCause(IEndpointRouteBuilder endpoints, string message) =>
+        (endpoints.ServiceProvider.GetService<IClusterAdministration>()?.Absent is { } absent ? $"{absent}. " : "") + message.Split('\r', '\n')[0];
 
     private async Task<bool> IsRefusedAsync(HttpContext context, bool isReading = false)
     {

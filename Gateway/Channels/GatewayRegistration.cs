@@ -13,25 +13,33 @@ namespace Bayou.Gateway.Channels;
 internal sealed class GatewayRegistration(
     GatewayId id, Func<IGatewayRegistryGrain> registry, Action onRegained, TimeProvider time, ILogger logger) : IDisposable
 {
+    /// <summary>Failures in a row that are worth a line in the log.</summary>
+    private const int QuietFailures = 10;
+
     /// <summary>Several times within the registry's lease.</summary>
     private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _stopping = new();
     private Task _renewing = Task.CompletedTask;
+    private volatile IGatewayObserver? _gateway;
     private long _currentUntil = long.MinValue;
     private long _renewed;
-    private bool _isFailing;
+    private int _failures;
 
     public bool IsCurrent => time.GetTimestamp() < Volatile.Read(ref _currentUntil);
 
     /// <summary>The registry answers: of the last two renewals one has gone through.</summary>
     public bool IsAnswered => IsCurrent && time.GetElapsedTime(Volatile.Read(ref _renewed)) < 2.5 * RenewInterval;
 
-    /// <summary>Registers, and renews until <see cref="StopAsync"/>. <paramref name="gateway"/> must be kept from collection.</summary>
+    /// <summary>Registers, and renews until <see cref="StopAsync"/>. A later call puts another reference in the place of <paramref name="gateway"/>.</summary>
     public async Task StartAsync(IGatewayObserver gateway)
     {
-        await LeaderCalls.RetryAsync(time, () => RegisterAsync(gateway));
-        _renewing = RenewAsync(gateway, _stopping.Token);
+        _gateway = gateway;
+        await LeaderCalls.RetryAsync(time, RegisterAsync);
+        if (_renewing.IsCompleted)
+        {
+            _renewing = RenewAsync(_stopping.Token);
+        }
     }
 
     public async Task StopAsync()
@@ -51,10 +59,10 @@ internal sealed class GatewayRegistration(
 
     public void Dispose() => _stopping.Dispose();
 
-    private async Task RegisterAsync(IGatewayObserver gateway)
+    private async Task RegisterAsync()
     {
         var asked = time.GetTimestamp();
-        var lease = await registry().RegisterAsync(id, gateway);
+        var lease = await registry().RegisterAsync(id, _gateway!);
         if (!IsCurrent)
         {
             onRegained();
@@ -64,14 +72,14 @@ internal sealed class GatewayRegistration(
         Volatile.Write(ref _currentUntil, asked + (long)(lease.TotalSeconds * time.TimestampFrequency));
     }
 
-    private async Task RenewAsync(IGatewayObserver gateway, CancellationToken stopping)
+    private async Task RenewAsync(CancellationToken stopping)
     {
         using var timer = new PeriodicTimer(RenewInterval, time);
         try
         {
             while (await timer.WaitForNextTickAsync(stopping))
             {
-                await RenewOnceAsync(gateway);
+                await RenewOnceAsync();
             }
         }
         catch (OperationCanceledException)
@@ -80,22 +88,20 @@ internal sealed class GatewayRegistration(
         }
     }
 
-    private async Task RenewOnceAsync(IGatewayObserver gateway)
+    private async Task RenewOnceAsync()
     {
         try
         {
-            await RegisterAsync(gateway);
-            _isFailing = false;
+            await RegisterAsync();
+            _failures = 0;
         }
         catch (Exception exception)
         {
-            // Whatever it was: a gateway that renews no more serves nobody, and nobody else would notice. Once is enough where no silo answers for a while.
-            if (!_isFailing)
+            // Whatever it was, the renewals must go on. A failover ends within a few of them, and is no news.
+            if (++_failures == QuietFailures)
             {
                 StreamingLog.RegistrationFailed(logger, exception);
             }
-
-            _isFailing = true;
         }
     }
 }

@@ -51,7 +51,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
 
     private async Task<object> HandleAsync(ApiSubject subject, StreamSettings stream, ReadOnlyMemory<byte> body)
     {
-        var grain = grains.GetStream(stream.Channel);
+        var grain = () => grains.GetStream(stream.Channel);
         switch (subject.Operation)
         {
             case ApiOperation.ConsumerCreate or ApiOperation.ConsumerDurableCreate:
@@ -59,12 +59,12 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
             case ApiOperation.ConsumerNames or ApiOperation.ConsumerList:
                 return await ListAsync(subject.Operation, stream, body);
             case ApiOperation.ConsumerInfo:
-                return await LeaderCalls.RetryAsync(time, () => grain.InspectConsumersAsync(subject.Consumer)) is [var found, ..]
+                return await LeaderCalls.RetryAsync(time, () => grain().InspectConsumersAsync(subject.Consumer)) is [var found, ..]
                     ? Describe(found)
                     : ApiErrors.ConsumerNotFound;
             default:
                 _configs.Remove((stream.Name, subject.Consumer));
-                if (await LeaderCalls.RetryAsync(time, () => grain.DeleteConsumerAsync(subject.Consumer)) != true)
+                if (await LeaderCalls.RetryAsync(time, () => grain().DeleteConsumerAsync(subject.Consumer)) != true)
                 {
                     return ApiErrors.ConsumerNotFound;
                 }
@@ -146,15 +146,15 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
 
     private async Task<(int Count, ConsumerFigures[] Shown)> ReadPageAsync(StreamSettings stream, int offset, int limit)
     {
-        var grain = grains.GetStream(stream.Channel);
+        var grain = () => grains.GetStream(stream.Channel);
         var question = new StreamQuestion(ConsumerOffset: offset, ConsumerLimit: limit);
-        if (await LeaderCalls.RetryAsync(time, () => grain.InspectAsync(question)) is { Consumers: { } shown } figures)
+        if (await LeaderCalls.RetryAsync(time, () => grain().InspectAsync(question)) is { Consumers: { } shown } figures)
         {
             return (figures.ConsumerCount, shown);
         }
 
         // A server of an older version describes all or none.
-        var all = await LeaderCalls.RetryAsync(time, () => grain.InspectConsumersAsync(null)) ?? [];
+        var all = await LeaderCalls.RetryAsync(time, () => grain().InspectConsumersAsync(null)) ?? [];
         return (all.Length, [.. all.OrderBy(static consumer => consumer.Settings.Name, StringComparer.Ordinal).Skip(offset).Take(limit)]);
     }
 

@@ -25,6 +25,7 @@ internal sealed partial class JetStreamApi
     private readonly StreamingConnection _server = new();
     private readonly StreamSnapshots _snapshots;
     private readonly StreamRestores _restores;
+    private InternalSubscription[] _refusals = [];
 
     public JetStreamApi(
         Account account, StreamCatalog catalog, GatewayOptions options, ServerIdentity identity, IGrainFactory grains, ChannelClient channels,
@@ -59,13 +60,18 @@ internal sealed partial class JetStreamApi
     /// <summary>Requests of the account.</summary>
     public ApiCounts Counts { get; }
 
+    private string[] Prefixes => _domain is null ? [ApiSubject.Prefix] : [ApiSubject.Prefix, $"$JS.{_domain}.API."];
+
+    /// <summary>Answers requests as nats-server does without a cluster behind it, until <see cref="Offer"/>.</summary>
+    public void Refuse() => _refusals = Array.ConvertAll(Prefixes, prefix => _router.Subscribe(
+        Encoding.UTF8.GetBytes(prefix + ">"), new Requests(this, prefix.Length, isRefusing: true), Streams.Account.TakeRequests, InterestScope.OwnClients));
+
     /// <summary>Takes requests and acks while the streaming side is there for clients.</summary>
     public void Offer(StreamingService service, InterestScope scope)
     {
-        service.Offer(ApiSubject.Prefix + ">", new Requests(this, ApiSubject.Prefix.Length), Streams.Account.TakeRequests, scope, router: _router);
-        if (_domain is not null)
+        Array.ForEach(Interlocked.Exchange(ref _refusals, []), _router.Unsubscribe);
+        foreach (var prefix in Prefixes)
         {
-            var prefix = $"$JS.{_domain}.API.";
             service.Offer(prefix + ">", new Requests(this, prefix.Length), Streams.Account.TakeRequests, scope, router: _router);
         }
 
@@ -140,6 +146,11 @@ internal sealed partial class JetStreamApi
         }
     }
 
+    private Task<Answer?> RefuseAsync(string subject) => Task.FromResult<Answer?>(
+        ApiSubject.Parse(subject)?.Operation is { } operation and < ApiOperation.ConsumerMsgNext
+            ? Count(ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail))
+            : Answer.Status("503"));
+
     /// <summary>Finds the message itself, which has its place in headers.</summary>
     private async Task<Answer> GetDirectAsync(ApiSubject subject, byte[] body)
     {
@@ -181,7 +192,7 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>Takes requests, of which each is answered when it can be.</summary>
-    private sealed class Requests(JetStreamApi api, int prefixLength) : IInternalSubscriber
+    private sealed class Requests(JetStreamApi api, int prefixLength, bool isRefusing = false) : IInternalSubscriber
     {
         public void OnMessage(in PublishedMessage message)
         {
@@ -189,7 +200,7 @@ internal sealed partial class JetStreamApi
             {
                 var subject = ApiSubject.Prefix + Encoding.UTF8.GetString(message.Subject[prefixLength..]);
                 var (body, replyTo) = (message.Payload.ToArray(), Encoding.UTF8.GetString(message.ReplyTo));
-                _ = api.AnswerAsync(api.ClientOf(message), replyTo, () => api.HandleAsync(subject, body, replyTo));
+                _ = api.AnswerAsync(api.ClientOf(message), replyTo, () => isRefusing ? api.RefuseAsync(subject) : api.HandleAsync(subject, body, replyTo));
             }
         }
 

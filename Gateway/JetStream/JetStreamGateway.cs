@@ -54,6 +54,9 @@ public sealed class JetStreamGateway : IDisposable
 
     public void Dispose() => _catalog.Dispose();
 
+    /// <summary>Tells clients that JetStream is not available, until it is. For a server that may wait long for its cluster.</summary>
+    public void RefuseForNow() => _accounts.Serve(account => Find(account.Name).Refuse(), static _ => { });
+
     /// <summary>Takes requests and acks while the streaming side is there for clients.</summary>
     internal void Offer(StreamingService service) => _accounts.Serve(
         account => Find(account.Name).Offer(service, _hasStandbys ? InterestScope.WithStandbys : InterestScope.OwnClients),

@@ -19,6 +19,9 @@ internal sealed partial class StreamCatalog(
     /// <summary>How soon to ask again where nobody answers.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>A failover ends within this time, and is no news.</summary>
+    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(30);
+
     private readonly ConcurrentDictionary<string, Entry> _streams = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -49,7 +52,7 @@ internal sealed partial class StreamCatalog(
     /// <summary>Follows the cluster's streams until it is disposed of.</summary>
     public async Task FollowAsync()
     {
-        var (isFailing, known, stopping) = (false, -1, _stopping.Token);
+        var (hasWarned, answered, known, stopping) = (false, time.GetTimestamp(), -1, _stopping.Token);
         while (!stopping.IsCancellationRequested)
         {
             try
@@ -57,7 +60,7 @@ internal sealed partial class StreamCatalog(
                 Take(await grains.GetGrain<IStreamsGrain>(0).WatchAsync(_version, known, _wantedLevel).WaitAsync(stopping));
                 gate.Open();
                 known = _streams.Count;
-                isFailing = false;
+                (hasWarned, answered) = (false, time.GetTimestamp());
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {
@@ -66,12 +69,12 @@ internal sealed partial class StreamCatalog(
             catch (Exception exception)
             {
                 // Whatever it was: publishers to new streams would wait for ever. Once is enough where no silo answers for a while.
-                if (!isFailing)
+                if (!hasWarned && time.GetElapsedTime(answered) > QuietTime)
                 {
+                    hasWarned = true;
                     LogNotFollowed(exception);
                 }
 
-                isFailing = true;
                 await Task.Delay(Pause, time);
             }
         }

@@ -48,6 +48,9 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
     /// <summary>Where other servers send accounts.</summary>
     private readonly string _inbox = $"_INBOX.{ServerIdentity.NewName()}";
 
+    /// <summary>Accounts that were deleted a moment ago, and when. A server that was sending its accounts just then must not bring them back.</summary>
+    private readonly Dictionary<string, long> _deleted = new(StringComparer.Ordinal);
+
     /// <summary>When this server has last compared its accounts with others.</summary>
     private long _compared;
 
@@ -206,6 +209,11 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
     /// <summary>Takes away imports that have expired and accounts that are not needed, and asks other servers whether they know of other accounts.</summary>
     private void LookAround()
     {
+        foreach (var (name, _) in _deleted.Where(deleted => _time.GetElapsedTime(deleted.Value) >= Interval).ToList())
+        {
+            _deleted.Remove(name);
+        }
+
         if (Accounts.NextEnd <= _time.GetUtcNow().ToUnixTimeSeconds())
         {
             _store.Refresh();
@@ -254,7 +262,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
     {
         foreach (var (name, jwt) in ReadLines(lines))
         {
-            if (Accounts.Find(name)?.Text != jwt && Accounts.Read(jwt, out var account) is null && account!.Name == name
+            if (!_deleted.ContainsKey(name) && Accounts.Find(name)?.Text != jwt && Accounts.Read(jwt, out var account) is null && account!.Name == name
                 && !(Accounts.Find(name)?.Jwt.IssuedAt >= account.Jwt.IssuedAt))
             {
                 yield return account;
@@ -285,6 +293,10 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
             problem = jwt.Subject != jwt.Issuer || !Accounts.Trust(jwt.Issuer) ? "not trusted"
                 : names.Contains(_store.Settings.SystemAccount) ? "not allowed to delete system account"
                 : _store.Remove([.. names.Where(name => Accounts.Find(name) is not null)], Options.DeletesForGood || Options.IsCache);
+            foreach (var name in problem is null ? names : [])
+            {
+                _deleted[name] = _time.GetTimestamp();
+            }
         }
 
         Answer(request, null, $"deleted {names.Count} accounts", problem is null ? null : $"delete accounts request failed - {problem}");

@@ -10,6 +10,9 @@ namespace Bayou.Gateway.Routes;
 /// <remarks>Calls come one at a time and in order. They must neither block nor throw.</remarks>
 public interface IRouteInfoExtension
 {
+    /// <summary>A secret that is added to the description for servers that have logged in, in an INFO after the first. Null for none.</summary>
+    string? Ticket => null;
+
     /// <summary>Describes this server to others; call <see cref="RouteMesh.Announce"/> when it has changed. Null for nothing.</summary>
     JsonObject? Describe();
 

@@ -1,3 +1,4 @@
+using System.Net;
 using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
@@ -62,7 +63,7 @@ public sealed class RouteConnection : Connection
 
     internal RoundTrips RoundTrips { get; }
 
-    internal RoutePeer Peer => new(Remote?.ServerId ?? "", Remote?.ServerName ?? "", RemoteEndPoint?.Address);
+    internal RoutePeer Peer => new(Remote?.ServerId ?? "", Remote?.ServerName ?? "", RemoteEndPoint?.Address) { RoutePort = FindRoutePort() };
 
     /// <summary>How log lines name it.</summary>
     public override string ToString() => $"{RemoteEndPoint} - rid:{Id}";
@@ -76,4 +77,10 @@ public sealed class RouteConnection : Connection
         Subscriptions.Clear();
         RoundTrips.End();
     }
+
+    /// <summary>Where this server has dialed; else where the other one says that it listens, or the address that it has called from.</summary>
+    private EndPoint? FindRoutePort() =>
+        IsSolicited || RemoteEndPoint is null || Remote is not { Host.Length: > 0, Port: > 0 and <= IPEndPoint.MaxPort } ? RemoteEndPoint
+        : !IPAddress.TryParse(Remote.Host, out var host) ? new DnsEndPoint(Remote.Host, Remote.Port)
+        : new IPEndPoint(host.Equals(IPAddress.Any) || host.Equals(IPAddress.IPv6Any) ? RemoteEndPoint.Address : host, Remote.Port);
 }

@@ -184,10 +184,17 @@ internal sealed partial class RouteDialer(
     {
         try
         {
-            return await connector.ConnectAsync(dial.Url, dial.Address ?? await ChooseAsync(dial, stopping), stopping);
+            var transport = await connector.ConnectAsync(dial.Url, dial.Address ?? await ChooseAsync(dial, stopping), stopping);
+            mesh.OnDialed(dial.Url, failure: null);
+            return transport;
         }
         catch (IOException e)
         {
+            if (dial.IsConfigured)
+            {
+                mesh.OnDialed(dial.Url, e.Message);
+            }
+
             if (dial.Address is null && (attempt == 1 || attempt % AttemptsPerReport == 0))
             {
                 LogConnectFailed(logger, dial.Url, attempt, e.Message);

@@ -16,6 +16,9 @@ namespace Bayou.Gateway.Routes;
 /// </summary>
 public sealed partial class RouteMesh
 {
+    /// <summary>The name of <see cref="IRouteInfoExtension.Ticket"/> in a description.</summary>
+    public const string TicketKey = "ticket";
+
     /// <summary>A server that is there answers within a moment; one that is gone never does.</summary>
     private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(2);
 
@@ -36,7 +39,9 @@ public sealed partial class RouteMesh
     private readonly ILogger<RouteMesh> _logger;
     private readonly RouteTable _table;
     private readonly Dictionary<string, TaskCompletionSource> _awaitedLosses = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, string> _unreachable = new(StringComparer.Ordinal);
     private bool _isLameDuck;
+    private bool _namesItself;
 
     internal RouteMesh(
         CurrentSettings gateway,
@@ -147,12 +152,38 @@ public sealed partial class RouteMesh
         }
     }
 
+    /// <summary>The state of the routes that the configuration names.</summary>
+    public ConfiguredRoutes Survey()
+    {
+        lock (_gate)
+        {
+            return new ConfiguredRoutes(
+                _options.Routes.DistinctBy(static url => url.Address, StringComparer.OrdinalIgnoreCase).Count(),
+                _namesItself,
+                [.. _table.Routes.Where(static route => route.IsConfigured).Select(static route => route.Remote!.ServerId)],
+                [.. _unreachable.Select(static route => $"cannot reach {route.Key}: {route.Value}")]);
+        }
+    }
+
+    /// <summary>A configured route was dialed; <paramref name="failure"/> is null if it has answered.</summary>
+    internal void OnDialed(RouteUrl url, string? failure)
+    {
+        lock (_gate)
+        {
+            _unreachable.Remove(url.Address);
+            if (failure is not null)
+            {
+                _unreachable.Add(url.Address, failure);
+            }
+        }
+    }
+
     /// <summary>Tells every server again about this one, after what <see cref="IRouteInfoExtension.Describe"/> says has changed.</summary>
     public void Announce()
     {
         lock (_gate)
         {
-            var line = Describe().ToLine();
+            var line = Describe(_extension?.Ticket).ToLine();
             foreach (var route in _table.Routes)
             {
                 route.Send(line);
@@ -341,6 +372,7 @@ public sealed partial class RouteMesh
         if (info.ServerId == _identity.Id)
         {
             route.Remote = info;
+            _namesItself = true;
             LogSelf(_logger, route);
             return Drop(route, ClosedReason.DuplicateRoute);
         }
@@ -411,6 +443,11 @@ public sealed partial class RouteMesh
 
         route.IsForeign = !route.IsBayou || (route.Remote!.StreamingId is { } id && id != _streamingId);
         route.IsServed = ServesForeignServers && route.IsForeign;
+        if (route.IsBayou && _extension?.Ticket is { } ticket)
+        {
+            route.Send(Describe(ticket).ToLine());
+        }
+
         _interest.Join(route);
         if (route.Remote!.Bayou is { } description)
         {
@@ -517,7 +554,7 @@ public sealed partial class RouteMesh
         return ProtocolError.None;
     }
 
-    private RouteInfo Describe() => new()
+    private RouteInfo Describe(string? ticket = null) => new()
     {
         ServerId = _identity.Id,
         ServerName = _identity.Name,
@@ -537,14 +574,19 @@ public sealed partial class RouteMesh
         ConnectUrls = _options.NoAdvertise ? null : _clientUrls.Own,
         WebSocketUrls = _options.NoAdvertise || _clientUrls.WebSockets is not { Own: { Count: > 0 } own } ? null : own,
         IsLameDuck = _isLameDuck,
-        Bayou = DescribeBayou(),
+        Bayou = DescribeBayou(ticket),
     };
 
-    private JsonElement DescribeBayou()
+    private JsonElement DescribeBayou(string? ticket)
     {
         var description = _extension?.Describe() ?? [];
         description["version"] = ServerIdentity.BayouVersion;
         description[RouteInfo.StartedKey] = _identity.Start.Utc.ToUnixTimeMilliseconds();
+        if (ticket is not null)
+        {
+            description[TicketKey] = ticket;
+        }
+
         if (_streamingId is not null)
         {
             description[RouteInfo.StreamingIdKey] = _streamingId;

@@ -148,7 +148,7 @@ public sealed class StreamingGateway : ILocalGateway, IDisposable
     public async Task<bool> IsTakenAsync() =>
         ReachesClients && SharesClients && await _observer.RequestAsync(_subjects.Discover, DiscoveryTimeout) == RequestOutcome.Replied;
 
-    /// <summary>Makes this gateway known to the grains, so that subscriptions can deliver through it.</summary>
+    /// <summary>Makes this gateway known to the grains, so that subscriptions can deliver through it. Once for each silo of this process.</summary>
     public Task RegisterAsync()
     {
         _isReady = true;

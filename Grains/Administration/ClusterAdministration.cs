@@ -13,6 +13,8 @@ namespace Bayou.Grains.Administration;
 /// <summary>Answers the operator: asks the silos, lets the pure parts decide, and gives the metadata the commands.</summary>
 public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replicas, SiloCalls silos, SiloDirectory addresses) : IClusterAdministration
 {
+    public string? Absent => host.IsFormed && host.AbsentPeers.Count > 0 ? host.DescribeAbsent() : null;
+
     public async Task<ClusterSummary> DescribeAsync() => host.IsFormed
         ? (await LookAsync()).Summary
         : new ClusterSummary { NodeId = silos.Own };
@@ -136,13 +138,19 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
         }
         catch (ReplicaUnavailableException exception)
         {
-            return new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"The metadata has no leader that could decide: {exception.Message}" };
+            return new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"Nothing can be changed now. {exception.Message}" };
         }
     }
 
     private async Task<(ClusterKnowledge Known, ClusterSummary Summary)> LookAsync()
     {
         var metadata = await host.Metadata.QueryAsync(machine => machine.Copy());
+        foreach (var rename in host.Metadata.Renames(metadata))
+        {
+            // The log has new names a moment later, and that of a store that began alone only when it grows.
+            metadata.Apply(rename);
+        }
+
         var own = metadata.Silos.Find(host.Services.Store.Identity.Silo);
         var alive = metadata.Silos.Present.Where(silo => StateOf(silo, own) != SiloState.Dead).ToDictionary(silo => metadata.Silos.All[silo].Identity.Name);
         var unanswered = new List<string>();

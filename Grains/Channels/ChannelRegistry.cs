@@ -328,7 +328,7 @@ internal sealed class ChannelRegistry(
     }
 
     /// <summary>Under which id the store's replica of a group began; null if it holds nothing.</summary>
-    private static ReplicaId? IdOf(RecoveredGroup? recovered)
+    public static ReplicaId? IdOf(RecoveredGroup? recovered)
     {
         if (recovered is null || recovered.State.IsEmpty)
         {

@@ -12,7 +12,7 @@ namespace Bayou.Grains.Channels;
 
 /// <summary>
 /// A channel that is a stream. Its leader has to know which messages there are under which subjects, and reads that from the log when it begins to lead.
-/// What needs to know it waits until then.
+/// What needs to know it waits until then; most publishes wait only for the ids of the duplicate window.
 /// </summary>
 public sealed partial class ChannelReplica
 {
@@ -34,6 +34,7 @@ public sealed partial class ChannelReplica
     private ConcurrentQueue<(ulong Sequence, ulong Previous)>? _republished;
     private Task _removal = Task.CompletedTask;
     private bool _isRemoving;
+    private bool _holdsPublish;
     private volatile StreamSettings? _stream;
     private volatile ChannelLimits _streamLimits = new();
 
@@ -82,6 +83,10 @@ public sealed partial class ChannelReplica
                 KeepByInterest(known);
                 RemoveDone();
             }
+            else if (tail.Early is { } early)
+            {
+                early.Settings = stream;
+            }
             else if (isNew)
             {
                 ReadStream(stream, tail);
@@ -89,12 +94,23 @@ public sealed partial class ChannelReplica
         }
     }
 
-    /// <summary>As the leader: keeps a proposal until the stream was read; false if it was, or if this is none.</summary>
+    /// <summary>As the leader: keeps a proposal until enough of the stream was read; false if it was, or if this is none.</summary>
     internal bool Holds(Proposal proposal)
     {
         if (!IsReading)
         {
             return false;
+        }
+
+        // No publish overtakes one that waits.
+        if (proposal is PublishProposal publish && !_holdsPublish)
+        {
+            if (_tail is { IsMirror: false, Early: { } early } && early.CanAdmit(publish.Header))
+            {
+                return false;
+            }
+
+            _holdsPublish = true;
         }
 
         if (_held.Count >= MaxHeld)
@@ -206,6 +222,7 @@ public sealed partial class ChannelReplica
         {
             // What publishers and consumers find depends on the settings, too: they wait like those that come before the stream is read.
             await _services.SettingsKnown.Task;
+            var hasIds = false;
             while (_tail == tail)
             {
                 try
@@ -216,9 +233,16 @@ public sealed partial class ChannelReplica
                         continue;
                     }
 
+                    if (!hasIds)
+                    {
+                        var early = await StreamTail.ReadIdsAsync(stream, _log, last, NowNanoseconds, _services.Scheduler);
+                        _replica.Post(new WorkerAction(worker => OnIdsRead(worker, tail, early)));
+                        hasIds = true;
+                    }
+
                     _log.ForgetDeleted();
-                    var read = StreamTail.Read(
-                        stream, _log, first, last, _removed.Contains, (sequence, size) => _log.CountDeleted(sequence, sequence, size), NowNanoseconds);
+                    var read = StreamTail.ReadSubjects(
+                        stream, _log, first, last, _removed.Contains, (sequence, size) => _log.CountDeleted(sequence, sequence, size));
                     _replica.Post(new WorkerAction(worker => OnStreamRead(worker, tail, read)));
                     return;
                 }
@@ -229,6 +253,16 @@ public sealed partial class ChannelReplica
                 }
             }
         });
+    }
+
+    private void OnIdsRead(ReplicaWorker worker, LeaderTail tail, StreamTail early)
+    {
+        if (_tail == tail)
+        {
+            early.Settings = _stream!;
+            tail.Early = early;
+            AdmitHeld(worker);
+        }
     }
 
     private void OnRemoved(Log.Remove removed)
@@ -254,12 +288,19 @@ public sealed partial class ChannelReplica
         tail.Begin(read);
         KeepByInterest(read);
         RemoveDone();
-        foreach (var proposal in _held.ToArray())
+        AdmitHeld(worker);
+    }
+
+    private void AdmitHeld(ReplicaWorker worker)
+    {
+        var held = _held.ToArray();
+        _held.Clear();
+        _holdsPublish = false;
+        foreach (var proposal in held)
         {
             _replica.Admit(proposal);
         }
 
-        _held.Clear();
         worker.Touch(_replica);
     }
 
@@ -355,6 +396,7 @@ public sealed partial class ChannelReplica
         }
 
         _held.Clear();
+        _holdsPublish = false;
     }
 }
 

@@ -46,6 +46,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChan
 
     /// <summary>Set while this replica leads.</summary>
     private LeaderTail? _tail;
+    private (ChannelStateMachine Machine, int Commands)? _foreseen;
 
     private long _endedNext;
     private volatile bool _isEnded;
@@ -206,6 +207,11 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChan
     /// <summary>Reads the channel's state as of everything applied so far.</summary>
     public Task<T> QueryAsync<T>(Func<ChannelStateMachine, T> read) => _replica.QueryAsync(() => read(_machine));
 
+    /// <summary>
+    /// The same for figures that people see. After a start an idle channel applies its newest entries only when somebody uses it; here they count already.
+    /// </summary>
+    public Task<T> QueryFiguresAsync<T>(Func<ChannelStateMachine, T> read) => _replica.QueryAsync(() => read(Foresee()));
+
     public IBatchReader OpenReader() => _log.OpenReader();
 
     /// <inheritdoc cref="IChannelLog.OpenScan"/>
@@ -321,7 +327,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChan
 
     object? IReplicatedStateMachine.Apply(ulong index, ReadOnlyMemory<byte> command)
     {
-        _known = null;
+        (_known, _foreseen) = (null, null);
         if (command.Span[0] == RecordBatch.KindByte)
         {
             return ApplyBatch(index, Read(command));
@@ -398,8 +404,31 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChan
     void IReplicatedStateMachine.Restore(ReadOnlyMemory<byte> state)
     {
         _machine = ChannelStateMachine.Restore(state.Span);
-        _known = null;
+        (_known, _foreseen) = (null, null);
         NoteUse();
+    }
+
+    /// <summary>The state as it will be once a leader has committed what is stored here.</summary>
+    private ChannelStateMachine Foresee()
+    {
+        var commands = _replica.CommandsWithoutLeader();
+        if (commands.Count == 0)
+        {
+            return _machine;
+        }
+
+        if (_foreseen is not { } foreseen || foreseen.Commands != commands.Count)
+        {
+            _foreseen = foreseen = (ChannelStateMachine.Restore(_machine.Save()), commands.Count);
+            foreach (var command in commands)
+            {
+                _ = command.Span[0] == RecordBatch.KindByte
+                    ? foreseen.Machine.Apply(Read(command))
+                    : foreseen.Machine.Apply(ChannelCommand.Parser.ParseFrom(command.Span));
+            }
+        }
+
+        return foreseen.Machine;
     }
 
     private long NowNanoseconds => UnixTime.ToNanoseconds(_services.Time.GetUtcNow());

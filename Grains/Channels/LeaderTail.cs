@@ -35,6 +35,9 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <summary>Rules of a stream for new messages; null for a channel of NATS Streaming.</summary>
     public StreamTail? Stream { get; private set; }
 
+    /// <summary>The rules for as long as only the ids of a stream are read, and not its subjects.</summary>
+    public StreamTail? Early { get; set; }
+
     public ChannelLimits Limits { get; set; } = limits;
 
     /// <summary>Messages that the channel will have once everything proposed is applied.</summary>
@@ -64,9 +67,14 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <summary>The stream was read. What went meanwhile is forgotten.</summary>
     public void Begin(StreamTail stream)
     {
+        if (Early is { } early)
+        {
+            stream.TakeOver(early);
+        }
+
         stream.Subjects.TrimBelow(_firstSequence);
         stream.AddSources(machine.Sources);
-        Stream = stream;
+        (Stream, Early) = (stream, null);
     }
 
     /// <summary>The first message, of which there was none, gets this sequence.</summary>
@@ -87,7 +95,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
             bytes = _repeated.LeaveOut(bytes, _lastTimestamp);
         }
 
-        bytes = Stream?.Admit(bytes, _nextSequence, _lastTimestamp, Count, _bytes, isCopy: IsMirror) ?? bytes;
+        bytes = (Stream ?? Early)?.Admit(bytes, _nextSequence, _lastTimestamp, Count, _bytes, isCopy: IsMirror) ?? bytes;
 
         RecordBatchStamp.Apply(bytes, _nextSequence, _lastTimestamp, term, accountedBytes: 0);
         var batch = ChannelReplica.Read(bytes);
@@ -261,7 +269,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     }
 
     private Trim? TrimTo(ulong first, ulong removed) => TryBeginAt(_removed.NextOutside(first), removed)
-        ? new Trim { FirstSequence = _firstSequence, Bytes = removed, Remains = Stream?.TakeRemains(_firstSequence) }
+        ? new Trim { FirstSequence = _firstSequence, Bytes = removed, Remains = (Stream ?? Early)?.TakeRemains(_firstSequence) }
         : null;
 
     private bool TryBeginAt(ulong first, ulong removed)

@@ -57,7 +57,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
         var told = new HashSet<IGatewayObserver>();
         while (true)
         {
-            var list = await LeaderCalls.RetryAsync(time, grains.GetGrain<IGatewayRegistryGrain>(0).ListAsync);
+            var list = await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IGatewayRegistryGrain>(0).ListAsync());
             var waiting = list.Gateways.Where(gateway => !told.Contains(gateway)).ToList();
             var answers = await Task.WhenAll(waiting.Select(gateway => TryTellAsync(gateway, session)));
             told.UnionWith(waiting.Where((_, place) => answers[place]));

@@ -3,7 +3,6 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
-using Bayou.Links;
 using Bayou.Replication;
 
 namespace Bayou.Grains.Gateways;
@@ -13,14 +12,12 @@ namespace Bayou.Grains.Gateways;
 /// last lease of its predecessor has run out the list says that it may be incomplete.
 /// </summary>
 [KeepAlive]
-public sealed class GatewayRegistryGrain(ReplicaHost host, SessionDirectory sessions, TimeProvider time, IServiceProvider services)
-    : Grain, IGatewayRegistryGrain
+public sealed class GatewayRegistryGrain(ReplicaHost host, SessionDirectory sessions, TimeProvider time) : Grain, IGatewayRegistryGrain
 {
     /// <summary>A gateway renews several times within this.</summary>
     internal static readonly TimeSpan Lease = TimeSpan.FromSeconds(5);
 
     private readonly long _begun = time.GetTimestamp();
-    private readonly bool _isAlone = services.GetService(typeof(IPeerNetwork)) is null;
     private readonly Dictionary<GatewayId, (IGatewayObserver Observer, long Renewed)> _gateways = [];
 
     public async Task<TimeSpan> RegisterAsync(GatewayId gateway, IGatewayObserver observer)
@@ -65,6 +62,6 @@ public sealed class GatewayRegistryGrain(ReplicaHost host, SessionDirectory sess
     private TimeSpan CompleteIn()
     {
         var age = time.GetElapsedTime(_begun);
-        return age >= Lease || _isAlone ? TimeSpan.Zero : Lease - age;
+        return age >= Lease || host.IsAlone ? TimeSpan.Zero : Lease - age;
     }
 }

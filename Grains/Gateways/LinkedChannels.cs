@@ -1,4 +1,3 @@
-using System.Net;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
@@ -28,7 +27,7 @@ public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogg
     public bool HasReplicas => false;
 
     /// <summary>A silo takes requests at an address, from now on and until another is told.</summary>
-    public void Set(string silo, EndPoint address)
+    public void Set(string silo, LinkAddress address)
     {
         if (_silos.GetValueOrDefault(silo)?.Address.Equals(address) == true)
         {

@@ -1,4 +1,3 @@
-using System.Net;
 using Bayou.Grains.Channels.Wire;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
@@ -31,7 +30,7 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
     /// <summary>When it was asked first since it said anything; 0 if it was not.</summary>
     private long _askedAt;
 
-    public LinkedSilo(string name, EndPoint address, LinkOptions options, TimeProvider time, ILogger logger)
+    public LinkedSilo(string name, LinkAddress address, LinkOptions options, TimeProvider time, ILogger logger)
     {
         Address = address;
         _time = time;
@@ -41,7 +40,7 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
         _timer = time.CreateTimer(_ => Tick(), state: null, TickInterval, TickInterval);
     }
 
-    public EndPoint Address { get; }
+    public LinkAddress Address { get; }
 
     /// <summary>Whether it can be asked.</summary>
     public bool IsAnswering => _link.IsConnected && !(SilentFor > LongestSilence && SilentFor < LongestMistrust);

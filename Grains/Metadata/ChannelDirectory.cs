@@ -174,6 +174,22 @@ internal sealed class ChannelDirectory
         });
     }
 
+    /// <summary>Leaves each channel the one replica that <paramref name="held"/> names, as if it had never had others; deletes those that have none.</summary>
+    public void KeepOnly(Func<ChannelPlacement, ReplicaId?> held)
+    {
+        foreach (var (name, placement) in _channels.ToList())
+        {
+            if (held(placement) is { } replica)
+            {
+                Put(name, placement with { Replicas = [replica.Value], Founders = [replica.Value], Leaving = [] });
+            }
+            else
+            {
+                Delete(placement.Group);
+            }
+        }
+    }
+
     /// <summary>A group has let go of replicas that were to leave.</summary>
     public void Settle(GroupId group, IEnumerable<ulong> replicas)
     {

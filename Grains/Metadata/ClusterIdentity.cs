@@ -25,7 +25,8 @@ internal static class ClusterIdentity
         }
 
         var name = entry.Identity.Name;
-        return name == settings.Name ? null
+        var mayRename = settings.Neighbours is not null || (settings.Name == ClusterSettings.Alone.Name && metadata.Silos.Present.Count() == 1);
+        return name == settings.Name || mayRename ? null
             : name == ClusterSettings.Alone.Name ? "stan: cannot restart server in clustered mode if it was not previously clustered"
             : settings.Name == ClusterSettings.Alone.Name ? $"the data directory belongs to node \"{name}\" of a cluster; start it with its cluster block"
             : $"the data directory belongs to node \"{name}\", not \"{settings.Name}\"";

@@ -1,3 +1,5 @@
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Metadata.Log;
 using Bayou.Links;
 using Bayou.Replication;
 using Bayou.Replication.Formation;
@@ -9,60 +11,81 @@ using Wire = Bayou.Replication.Peers.Wire;
 namespace Bayou.Grains.Metadata;
 
 /// <summary>
-/// Carries the words of <see cref="ClusterFormation"/> between silos until this one belongs to a cluster, and from then on tells
-/// those who ask. Runs on the metadata's worker.
+/// Carries the words of an <see cref="IFormation"/> between silos until this one belongs to a cluster, and from then on answers those who ask. Where routes
+/// form the cluster it also greets the servers that are no members: they may be members under a new name, or belong to another cluster. Runs on the metadata's
+/// worker.
 /// </summary>
 internal sealed class FormationDriver(
-    ClusterFormation formation, IReadOnlyList<string> peers, ReplicaServices services, StartMemory starts, IPeerNetwork network, Action<FormationStep> onStep,
-    Action<string> onWaiting, Action onDismissed, Action onOutdated)
+    IFormation formation, ClusterSettings cluster, ReplicaServices services, StartMemory starts, IPeerNetwork network, IFormationOwner owner)
 {
     /// <summary>When to say that nothing has come of it yet, and how often to say so again.</summary>
-    private const int PatienceTicks = 20;
+    private const int PatienceTicks = 50;
     private const int ReminderTicks = 300;
+
+    private const int GreetingTicks = 10;
 
     /// <summary>A silo that was removed sends on and on; it need not be told with every frame.</summary>
     private static readonly TimeSpan DismissalPause = TimeSpan.FromSeconds(1);
 
     private readonly FrameBuilder _frame = new();
-    private readonly SortedSet<string> _peers = new(peers, StringComparer.Ordinal);
+    private readonly RivalClusters _rivals = new();
+    private readonly TaskCompletionSource _gathered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _ticks;
     private MetadataReplica? _metadata;
-    private volatile bool _isTakingIn;
+    private volatile bool _isChanging;
+    private bool _hasHadMajority;
     private long _nextDismissal;
 
-    /// <summary>This silo belongs to a cluster: strangers are told so.</summary>
-    public void OnFormed(MetadataReplica metadata) => _metadata = metadata;
+    /// <summary>
+    /// Completes when the cluster may serve. A cluster that routes form waits for most of its servers unless it has channels, so that no two clusters begin
+    /// to store.
+    /// </summary>
+    public Task Gathered => _gathered.Task;
 
-    /// <summary>Another silo has shown up. One that is to join a cluster knows nobody by name, so it asks whoever is there.</summary>
+    /// <summary>This silo belongs to a cluster: strangers are told so.</summary>
+    public void OnFormed(MetadataReplica metadata)
+    {
+        _metadata = metadata;
+        NoteGathering();
+    }
+
     public void OnPeerFound(string peer)
     {
-        if (peers.Count == 0)
+        formation.OnPeerFound(peer);
+        if (_metadata is not null && cluster.Neighbours is not null)
         {
-            _peers.Add(peer);
+            Greet([peer]);
         }
     }
 
     /// <summary>Says how this silo stands, while that can change anything.</summary>
     public void Tick()
     {
-        if (_metadata is not null)
+        if (++_ticks % ReminderTicks == PatienceTicks && FindOutlook() is { } outlook)
         {
+            owner.OnWaiting(outlook);
+        }
+
+        if (_metadata is null)
+        {
+            foreach (var peer in formation.Peers)
+            {
+                var word = formation.WordTo(peer);
+                word.Level = (uint)services.Level.Known;
+                Send(peer, word);
+            }
+
+            Take(formation.Decide());
             return;
         }
 
-        var word = formation.Word;
-        word.Level = (uint)services.Level.Known;
-        foreach (var peer in _peers)
+        _hasHadMajority = _hasHadMajority || _metadata.Replica.ReachesMajority;
+        NoteGathering();
+        if (cluster.Neighbours is { } neighbours)
         {
-            Send(peer, word);
+            Greet(_ticks % GreetingTicks == 0 ? neighbours().Peers : []);
+            FaceRivals();
         }
-
-        if (++_ticks % ReminderTicks == PatienceTicks)
-        {
-            onWaiting(formation.Outlook);
-        }
-
-        Take(formation.Decide());
     }
 
     public void OnWord(string peer, FrameHeader header, Wire.Formation word)
@@ -70,7 +93,7 @@ internal sealed class FormationDriver(
         if (word.Asker.Span.SequenceEqual(services.Peers.Current.OwnSilo.ToByteArray()) && !starts.Remembers(new SiloStart(word.Start)))
         {
             // The directory is from before it belonged to the cluster, and the place that it would take has been used.
-            onOutdated();
+            owner.OnOutdated();
         }
         else if (_metadata is null)
         {
@@ -78,19 +101,29 @@ internal sealed class FormationDriver(
             if (step is FormationStep.Contradicted)
             {
                 // So that it can say the same on its side.
-                Send(peer, formation.Word);
+                Send(peer, formation.WordTo(peer));
             }
 
             Take(step);
         }
         else if (word.Cluster.IsEmpty)
         {
+            _rivals.Forget(peer);
             Answer(peer, new PeerIdentity(peer, header.Silo), word);
         }
-        else if (word.Dismissed.Span.SequenceEqual(services.Peers.Current.OwnSilo.ToByteArray())
-            && new Guid(word.Cluster.Span) == services.Peers.Current.Cluster)
+        else if (new Guid(word.Cluster.Span) != services.Peers.Current.Cluster)
         {
-            onDismissed();
+            _rivals.OnWord(peer, word);
+            GiveUpPlace(header.Silo);
+        }
+        else if (word.Dismissed.Span.SequenceEqual(services.Peers.Current.OwnSilo.ToByteArray()))
+        {
+            owner.OnDismissed();
+        }
+        else
+        {
+            _rivals.Forget(peer);
+            NoteName(peer, header);
         }
     }
 
@@ -98,7 +131,7 @@ internal sealed class FormationDriver(
     public void OnFormer(string peer, FrameHeader header)
     {
         if (_metadata is null || services.Now < _nextDismissal
-            || !_metadata.Machine.Silos.All.TryGetValue(header.From, out var entry) || !entry.IsGone || entry.Identity != new PeerIdentity(peer, header.Silo))
+            || !_metadata.Machine.Silos.All.TryGetValue(header.From, out var entry) || !entry.IsGone || entry.Identity.Silo != header.Silo)
         {
             return;
         }
@@ -116,21 +149,115 @@ internal sealed class FormationDriver(
     {
         if (step != FormationStep.Wait)
         {
-            onStep(step);
+            owner.OnStep(step);
         }
+    }
+
+    /// <summary>Why this silo cannot serve yet; null if it can, or could once.</summary>
+    private string? FindOutlook()
+    {
+        var known = services.Peers.Current;
+        var reason = _metadata is null ? formation.Outlook
+            : !_hasHadMajority ? $"for a majority of its cluster: {owner.DescribeAbsent()}"
+            : !Gathered.IsCompleted ? $"for more servers to join the JetStream cluster: it has {CountJoined()}, and needs {cluster.Neighbours!().Needed}"
+            : null;
+        var failures = from peer in formation.Peers.Concat(known.Silos.Values.Select(static silo => silo.Name)).Distinct(StringComparer.Ordinal)
+                       let failure = cluster.FailureOf(peer)
+                       where failure is not null
+                       select $"cannot reach {peer} at {failure}";
+        return reason is null ? null : string.Join("; ", failures.Concat(cluster.Neighbours?.Invoke().Troubles ?? []).Prepend(reason));
+    }
+
+    /// <summary>Silos that have been heard as members have the cluster on their disks, and so belong to no other.</summary>
+    private int CountJoined() => _metadata!.Machine.Silos.Present.Count(silo => _metadata.Machine.Silos.All[silo].Start != SiloStart.None
+        && (_metadata.Replica.Membership.VoterOn(silo) is not null || _metadata.Machine.Learners.Contains(new ReplicaId(silo).Value)));
+
+    private void NoteGathering()
+    {
+        if (!Gathered.IsCompleted
+            && (cluster.Neighbours is not { } neighbours || _metadata!.Machine.Channels.Count > 0 || CountJoined() >= neighbours().Needed))
+        {
+            _gathered.SetResult();
+        }
+    }
+
+    private void Greet(IEnumerable<string> peers)
+    {
+        // A silo that has only just joined may hear its peers, which send the rest to a name that it no longer has.
+        var isNew = !_metadata!.Machine.Silos.Present.Any();
+        foreach (var peer in peers.Where(peer => isNew || !services.Liveness.IsAlive(services.Peers.Current.NumberOf(peer))))
+        {
+            Send(peer, Describe());
+        }
+    }
+
+    /// <summary>A member greets under a name that is not its known one. While it is heard under that, the other one is a copy of its directory.</summary>
+    private void NoteName(string peer, FrameHeader header)
+    {
+        var known = services.Peers.Current;
+        if (known.IsNewcomer(header with { To = known.Own }))
+        {
+            services.Peers.Replace(known.WithNewcomer(peer, header));
+        }
+        else if (known.Silos.TryGetValue(header.From, out var member) && member.Silo == header.Silo && member.Name != peer && peer != known.OwnName
+            && !services.Liveness.IsAlive(header.From))
+        {
+            services.Peers.Replace(known.WithName(member.Silo, peer));
+            owner.OnRenamed(member.Name, peer);
+        }
+        else
+        {
+            OnFormer(peer, header);
+        }
+    }
+
+    /// <summary>A silo that had asked for a place here has joined another cluster. New channels would wait for its replicas in vain.</summary>
+    private void GiveUpPlace(Guid directory)
+    {
+        var silos = _metadata!.Machine.Silos;
+        if (!_isChanging && cluster.Neighbours is not null && silos.Find(directory) is var silo && silos.Active.Contains(silo)
+            && silos.All[silo].Start == SiloStart.None)
+        {
+            _isChanging = true;
+            _ = ChangeAsync(_metadata.ChangeSiloAsync(new MetadataCommand { RemoveSilo = new RemoveSilo { Silo = silo.Value } }));
+        }
+    }
+
+    private void FaceRivals()
+    {
+        var silos = _rivals.Exist ? _metadata!.Machine.Silos.Present.Count() : 0;
+
+        // A silo that has only just joined knows nothing yet. It stays for as long as a member is there to tell it.
+        var hasChannels = silos == 0 ? services.Peers.Current.Silos.Keys.Any(services.Liveness.IsAlive) : _metadata!.MayHaveChannels();
+        var own = new ClusterRank(hasChannels, silos, services.Peers.Current.Cluster);
+        if (_rivals.Tick(own) is { } better)
+        {
+            owner.OnOutranked(better);
+        }
+        else if (_metadata!.Machine.Channels.Count > 0 && _rivals.TakeNews() is { } rival)
+        {
+            owner.OnRival(rival);
+        }
+    }
+
+    private Wire.Formation Describe()
+    {
+        var machine = _metadata!.Machine;
+        return new Wire.Formation
+        {
+            Name = services.Peers.Current.OwnName,
+            Cluster = ByteString.CopyFrom(services.Peers.Current.Cluster.ToByteArray()),
+            Level = (uint)machine.Level,
+            HasChannels = machine.Channels.Count > 0,
+            Founders = { machine.Silos.Founders.Select(static founder => ClusterFormation.ToWire(founder, SiloNumber.None)) },
+            Silos = { machine.Silos.Present.Select(silo => ClusterFormation.ToWire(machine.Silos.All[silo].Identity, silo)) },
+        };
     }
 
     private void Answer(string peer, PeerIdentity asker, Wire.Formation word)
     {
         var silos = _metadata!.Machine.Silos;
-        var answer = new Wire.Formation
-        {
-            Name = services.Peers.Current.OwnName,
-            Cluster = ByteString.CopyFrom(services.Peers.Current.Cluster.ToByteArray()),
-            Level = (uint)_metadata.Machine.Level,
-        };
-        answer.Founders.Add(silos.Founders.Select(founder => ClusterFormation.ToWire(founder, SiloNumber.None)));
-        answer.Silos.Add(silos.Present.Select(silo => ClusterFormation.ToWire(silos.All[silo].Identity, silo)));
+        var answer = Describe();
         var known = silos.Find(asker.Silo);
         if (known != SiloNumber.None)
         {
@@ -155,25 +282,29 @@ internal sealed class FormationDriver(
         }
 
         var bearer = _metadata.Machine.Silos.BearerOf(asker.Name);
-        if (bearer != SiloNumber.None && services.Liveness.IsAlive(bearer))
+        if (bearer != SiloNumber.None && (services.Liveness.IsAlive(bearer) || bearer == services.Peers.Current.Own))
         {
-            return $"Another silo is called {asker.Name}, and it is alive.";
+            return $"for the other server that is called {asker.Name} to stop";
         }
 
-        if (!_isTakingIn)
+        // A cluster of one gets the newest formats and its present name first, while no other silo can be away and hold that up.
+        var isOnly = cluster.Neighbours is not null && _metadata.Machine.Silos.Present.Count() == 1;
+        if (!_isChanging && !(isOnly && level >= FormatLevels.Growth && _metadata.Renames(_metadata.Machine).Any()))
         {
-            _isTakingIn = true;
-            _ = RegisterAsync(asker, bearer, level > 1 ? knownLevel : 0);
+            _isChanging = true;
+            _ = ChangeAsync(isOnly && level < FormatLevels.Growth
+                ? owner.RequireLevelAsync(FormatLevels.Growth)
+                : _metadata.RegisterSiloAsync(asker, bearer, level > 1 ? knownLevel : 0));
         }
 
         return null;
     }
 
-    private async Task RegisterAsync(PeerIdentity asker, SiloNumber bearer, uint knownLevel)
+    private async Task ChangeAsync(Task change)
     {
         try
         {
-            await _metadata!.RegisterSiloAsync(asker, bearer, knownLevel);
+            await change;
         }
         catch (ReplicaUnavailableException)
         {
@@ -181,7 +312,7 @@ internal sealed class FormationDriver(
         }
         finally
         {
-            _isTakingIn = false;
+            _isChanging = false;
         }
     }
 
@@ -191,4 +322,31 @@ internal sealed class FormationDriver(
         _frame.Add(FrameItem.Formation, word);
         network.Send(peer, PeerLane.Control, _frame.Complete(services.Peers.Current.HeaderTo(SiloNumber.None, default)));
     }
+}
+
+/// <summary>The silo for which a <see cref="FormationDriver"/> works. Called on the metadata's worker.</summary>
+internal interface IFormationOwner
+{
+    void OnStep(FormationStep step);
+
+    /// <summary>The silo has been waiting for some seconds; the text follows the word "Waiting".</summary>
+    void OnWaiting(string outlook);
+
+    /// <summary>The silo was removed from its cluster.</summary>
+    void OnDismissed();
+
+    /// <summary>The cluster has seen a newer state of the silo's data.</summary>
+    void OnOutdated();
+
+    void OnRenamed(string former, string name);
+
+    /// <summary>The silo's cluster has no channels, and that of a peer is the better one.</summary>
+    void OnOutranked(string peer);
+
+    /// <summary>A peer belongs to another cluster, and both clusters have channels.</summary>
+    void OnRival(string peer);
+
+    Task<string?> RequireLevelAsync(int level);
+
+    string DescribeAbsent();
 }

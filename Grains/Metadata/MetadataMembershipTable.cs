@@ -22,7 +22,7 @@ namespace Bayou.Grains.Metadata;
 /// </summary>
 public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails own, TimeProvider time) : IMembershipTable
 {
-    private const string Key = "orleans/membership";
+    internal const string Key = "orleans/membership";
 
     /// <summary>Attempts of what must succeed although others write at the same time.</summary>
     private const int MaxAttempts = 20;
@@ -101,7 +101,7 @@ public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails 
             row.Node = table.Members[index].Node;
             row.Start = table.Members[index].Start;
             table.Members[index] = row;
-            if (IsTurnOver(table))
+            if (IsTurnOver(table, row))
             {
                 table.Joining = null;
             }
@@ -156,6 +156,13 @@ public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails 
         {
             EndEarlierLives(table);
             var (node, start) = Own;
+            foreach (var replaced in table.Members.Where(member => member.Node == node && (SiloStatus)member.Status != SiloStatus.Dead))
+            {
+                // An earlier silo of this process.
+                replaced.Status = (int)SiloStatus.Dead;
+                table.Version++;
+            }
+
             if (isLate || table.Joining is not { } other || host.IsOver(new SiloNumber(other.Node), new SiloStart(other.Start))
                 || host.IsDead(new SiloNumber(other.Node)))
             {
@@ -186,8 +193,8 @@ public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails 
     }
 
     /// <summary>The silo whose turn it is has got as far as it gets.</summary>
-    private static bool IsTurnOver(MembershipRow table) => table.Joining is { } turn && table.Members.Any(member =>
-        member.Node == turn.Node && member.Start == turn.Start && (SiloStatus)member.Status is not (SiloStatus.Created or SiloStatus.Joining));
+    private static bool IsTurnOver(MembershipRow table, MemberRow changed) => table.Joining is { } turn
+        && changed.Node == turn.Node && changed.Start == turn.Start && (SiloStatus)changed.Status is not (SiloStatus.Created or SiloStatus.Joining);
 
     private static int IndexOf(MembershipRow table, string silo)
     {

@@ -203,13 +203,27 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     {
         foreach (var entry in recovered.Entries)
         {
-            if ((EntryKind)entry.Kind == EntryKind.Normal && !entry.Data.IsEmpty && !LogDigest.IsMark(entry.Data.Span)
-                && MetadataCommand.Parser.ParseFrom(entry.Data.Span).NoteStart is { } noted)
+            if (CommandIn((EntryKind)entry.Kind, entry.Data)?.NoteStart is { } noted)
             {
                 yield return (new SiloNumber(noted.Silo), new SiloStart(noted.Start));
             }
         }
     }
+
+    /// <summary>The command in an entry of the log; null for an entry of consensus itself.</summary>
+    internal static MetadataCommand? CommandIn(EntryKind kind, ReadOnlyMemory<byte> data) =>
+        kind == EntryKind.Normal && !data.IsEmpty && !LogDigest.IsMark(data.Span) ? MetadataCommand.Parser.ParseFrom(data.Span) : null;
+
+    /// <summary>Whether there is a channel, or may be one as soon as the log is applied. On the group's worker.</summary>
+    internal bool MayHaveChannels() =>
+        _machine.Channels.Count > 0 || _replica.Unapplied().ToArray().Any(static entry => CommandIn(entry.Kind, entry.Data)?.CreateChannel is not null);
+
+    /// <summary>Commands that give silos the names under which this one hears them.</summary>
+    internal IEnumerable<MetadataCommand> Renames(MetadataStateMachine machine) =>
+        from silo in machine.Silos.Present.ToList()
+        let name = _services.Peers.Current.NameOf(silo)
+        where name is not null && name != machine.Silos.All[silo].Identity.Name && (silo == _services.Peers.Current.Own || _services.Liveness.IsAlive(silo))
+        select new MetadataCommand { RenameSilo = new RenameSilo { Silo = silo.Value, Name = name } };
 
     /// <summary>As the leader: a silo was heard, and its start, or a level of formats, may have to be noted.</summary>
     internal void OnHeard()
@@ -257,6 +271,11 @@ public sealed class MetadataReplica : IReplicatedStateMachine
             return;
         }
 
+        foreach (var rename in DueRenames)
+        {
+            _replica.Propose(rename.ToByteArray());
+        }
+
         foreach (var silo in _machine.Vacated.Where(IsGone).ToList())
         {
             _replica.Propose(new MetadataCommand { ForgetSilo = new ForgetSilo { Silo = silo.Value } }.ToByteArray());
@@ -281,7 +300,9 @@ public sealed class MetadataReplica : IReplicatedStateMachine
             .Where(silo => silo != _services.Peers.Current.Own && !_services.Liveness.IsAlive(silo))
             .Order().Select(static silo => silo.Value);
 
-    private bool HasToNote => Unnoted().Any() || DueLevel is not null;
+    private bool HasToNote => Unnoted().Any() || DueLevel is not null || DueRenames.Any();
+
+    private IEnumerable<MetadataCommand> DueRenames => _machine.Level >= FormatLevels.Growth ? Renames(_machine) : [];
 
     /// <summary>The level of formats that can come into force, since all stores of the cluster require it; null if it is the one that is.</summary>
     private int? DueLevel => _services.Level.RequiredByAll(_machine.Silos.Present, _services.Peers.Current.Own) is var level && level > _machine.Level

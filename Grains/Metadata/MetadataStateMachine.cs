@@ -101,6 +101,8 @@ public sealed class MetadataStateMachine
                 return ChangeSilo(command.AdmitSilo.Silo, Admit);
             case MetadataCommand.CommandOneofCase.DrainSilo:
                 return ChangeSilo(command.DrainSilo.Silo, Drain);
+            case MetadataCommand.CommandOneofCase.RenameSilo:
+                return ChangeSilo(command.RenameSilo.Silo, (silo, entry) => Rename(silo, entry, command.RenameSilo.Name));
             case MetadataCommand.CommandOneofCase.ForgetSilo:
                 return ChangeSilo(command.ForgetSilo.Silo, Forget);
             case MetadataCommand.CommandOneofCase.NoteStart:
@@ -116,6 +118,15 @@ public sealed class MetadataStateMachine
             default:
                 throw new InvalidOperationException($"The metadata log holds a command unknown here: {command.CommandCase}.");
         }
+    }
+
+    /// <summary>Makes a silo the only one, outside the log: see <see cref="SurvivorStore"/>. Channels without a replica there are deleted.</summary>
+    internal void KeepOnly(SiloNumber survivor, Func<ChannelPlacement, ReplicaId?> held)
+    {
+        _silos.KeepOnly(survivor);
+        _channels.KeepOnly(held);
+        _voters = [new ReplicaId(survivor).Value];
+        _rows.Remove(MetadataMembershipTable.Key);
     }
 
     /// <summary>State after a command; nothing changes here.</summary>
@@ -273,6 +284,16 @@ public sealed class MetadataStateMachine
         }
 
         _silos.Change(silo, known => known with { IsDrained = true });
+        return MetadataResult.Of(silo);
+    }
+
+    private MetadataResult Rename(SiloNumber silo, SiloRegistry.SiloEntry entry, string name)
+    {
+        if (!entry.IsGone)
+        {
+            _silos.Rename(silo, name);
+        }
+
         return MetadataResult.Of(silo);
     }
 

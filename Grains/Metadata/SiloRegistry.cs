@@ -11,6 +11,8 @@ namespace Bayou.Grains.Metadata;
 /// </summary>
 internal sealed class SiloRegistry
 {
+    private const ulong UnknownSilos = 100;
+
     private readonly SortedDictionary<SiloNumber, SiloEntry> _silos = [];
     private ulong _next = 1;
     private ulong _founders;
@@ -53,6 +55,28 @@ internal sealed class SiloRegistry
 
     /// <summary>Notes something new of a silo that is known.</summary>
     public void Change(SiloNumber silo, Func<SiloEntry, SiloEntry> change) => _silos[silo] = change(_silos[silo]);
+
+    /// <summary>Gives a silo another name, and takes it from the silo that had it.</summary>
+    public void Rename(SiloNumber silo, string name)
+    {
+        if (BearerOf(name) is var bearer && bearer != SiloNumber.None)
+        {
+            Change(bearer, static entry => entry with { Identity = entry.Identity.Nameless });
+        }
+
+        Change(silo, entry => entry with { Identity = entry.Identity with { Name = name } });
+    }
+
+    /// <summary>Takes all silos but one for gone, and leaves out the next numbers: the others may have given those to silos that are not known here.</summary>
+    public void KeepOnly(SiloNumber survivor)
+    {
+        foreach (var silo in Present.ToList())
+        {
+            Change(silo, entry => entry with { IsGone = silo != survivor, IsLeaving = false, IsDrained = false });
+        }
+
+        _next += UnknownSilos;
+    }
 
     /// <summary>Notes that a silo was heard to have been started; false if that is nothing new. What is noted only grows.</summary>
     public bool NoteStart(SiloNumber silo, SiloStart start)

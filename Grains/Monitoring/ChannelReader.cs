@@ -13,7 +13,7 @@ public sealed class ChannelReader(ReplicaHost host, Deliveries deliveries, IGrai
 {
     public async Task<ChannelSums> SumAsync(IEnumerable<ulong> groups)
     {
-        var channels = await Task.WhenAll(Find(groups).Select(channel => channel.QueryAsync(machine =>
+        var channels = await Task.WhenAll(Find(groups).Select(channel => channel.QueryFiguresAsync(machine =>
         (
             machine.SubscriptionCount,
             machine.MessageCount,
@@ -46,8 +46,8 @@ public sealed class ChannelReader(ReplicaHost host, Deliveries deliveries, IGrai
     /// <summary>Reads the channel after its subscriptions, so that none appears to be ahead of it.</summary>
     private async Task<ChannelFigures> ReadAsync(ChannelReplica channel, bool withSubscriptions)
     {
-        var views = withSubscriptions ? await ViewAsync(await channel.QueryAsync(machine => Summarise(channel, machine, static _ => true))) : [];
-        return await channel.QueryAsync(machine => new ChannelFigures(
+        var views = withSubscriptions ? await ViewAsync(await channel.QueryFiguresAsync(machine => Summarise(channel, machine, static _ => true))) : [];
+        return await channel.QueryFiguresAsync(machine => new ChannelFigures(
             machine.Name,
             machine.MessageCount,
             (long)machine.Bytes,
@@ -62,7 +62,7 @@ public sealed class ChannelReader(ReplicaHost host, Deliveries deliveries, IGrai
 
     private async Task<SubscribedChannel> ReadSubscriptionsAsync(ChannelReplica channel, HashSet<string> clients, bool withViews)
     {
-        var summaries = await channel.QueryAsync(machine => Summarise(
+        var summaries = await channel.QueryFiguresAsync(machine => Summarise(
             channel, machine, subscription => subscription.Members.Any(member => clients.Contains(member.Client.Value))));
         var counts = summaries.SelectMany(summary => summary.Members).CountBy(member => member.Client.Value)
             .Where(count => clients.Contains(count.Key)).ToDictionary();

@@ -8,12 +8,20 @@ using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Bayou.Replication.Peers.Wire;
 using Bayou.Storage;
+using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Replicas;
 
 /// <summary>Frames from other silos, and changes of the peers.</summary>
 public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
 {
+    /// <summary>A new leader of the metadata accuses no silo for so long: links that broke need a moment to come back.</summary>
+    private static readonly TimeSpan HearingTime = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan LateReportPause = TimeSpan.FromMinutes(1);
+
+    private long _nextLateReport = long.MinValue;
+
     /// <inheritdoc />
     public void Receive(string peer, ReadOnlyMemory<byte> frame)
     {
@@ -35,8 +43,9 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
         if (_monitor.OnLinkDown(peer))
         {
             EndLostRequests();
-            PeerDied?.Invoke(peer);
         }
+
+        PeerDied?.Invoke(peer);
     }
 
     /// <summary>Frames between silos about subscriptions.</summary>
@@ -54,8 +63,23 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
             : silo.CompareTo(known.Newest) <= 0;
     }
 
-    /// <summary>Whether the silo of a name was heard of, and is not any more. Any thread.</summary>
-    public bool IsDead(string peer) => IsDead(_services.Peers.Current.NumberOf(peer));
+    /// <summary>
+    /// Whether this silo leads the metadata, and has not heard a peer for so long that its grains should go to others. The leader alone decides: two silos
+    /// that cannot reach each other would else declare each other dead in turn. Any thread.
+    /// </summary>
+    internal bool HasGivenUp(string peer) => ReachesMajority && Metadata.IsLeading && _services.Now - Metadata.Replica.LeadingSince >= HearingTime.Ticks
+        && _services.Liveness.SilenceOf(_services.Peers.Current.NumberOf(peer)) >= _services.Options.GiveUpAfter;
+
+    /// <summary>The servers of the cluster that this one does not hear, by their names. Any thread.</summary>
+    public IReadOnlyList<string> AbsentPeers => _services.Peers.Current is var known
+        ? [.. known.Silos.Where(silo => silo.Key != known.Own && !_services.Liveness.IsAlive(silo.Key))
+            .Select(static silo => silo.Value.Name).Order(StringComparer.Ordinal)]
+        : [];
+
+    /// <summary>The same for an operator. Any thread.</summary>
+    public string DescribeAbsent() => !IsFormed ? "this server does not belong to a cluster yet"
+        : AbsentPeers is not { Count: > 0 } absent ? "no server is down"
+        : $"{absent.Count} of {_services.Peers.Current.Silos.Count} servers {(absent.Count == 1 ? "is" : "are")} down: {string.Join(", ", absent)}";
 
     /// <summary>Whether a silo was heard of, and is not any more. Any thread.</summary>
     internal bool IsDead(SiloNumber silo) => silo != _services.Peers.Current.Own && _services.Liveness.IsDead(silo);
@@ -145,4 +169,17 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
             Outdated?.Invoke(new OutdatedDataException());
         }
     }
+
+    private void OnLate(TimeSpan lateness)
+    {
+        if (!IsAlone && _services.Now >= _nextLateReport)
+        {
+            _nextLateReport = _services.Now + LateReportPause.Ticks;
+            LogLate(lateness.TotalSeconds);
+        }
+    }
+
+    [LoggerMessage(2231, LogLevel.Warning,
+        "This machine is too slow: {Seconds:0} s late. Other servers lead its channels for now; give it more processor time")]
+    private partial void LogLate(double seconds);
 }

@@ -5,11 +5,9 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Subscriptions;
-using Bayou.Raft;
 using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Replication.Balance;
-using Bayou.Replication.Formation;
 using Bayou.Replication.Peers;
 using Bayou.Replication.Snapshots;
 using Bayou.Storage;
@@ -91,12 +89,10 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
         Subscriptions = new SubscriptionLink(_services, FindChannel, WorkerOf);
         _router = new CommandRouter(_services, ReplicaOf, WorkerOf, Patience);
         _balance = new LeaderBalancer(_services, _workers, OnSpace);
-        _monitor = new SiloMonitor(_services, _workers, _balance);
+        _monitor = new SiloMonitor(_services, _workers, _balance, OnLate);
         _frames = new FrameDispatcher(peers, _starts, liveness, WorkerOf, new ChunkServer(environment.Scheduler), this, () => _services.Now);
         _requests = new GatewayRequests(this);
-        _formation = new FormationDriver(
-            new ClusterFormation(new PeerIdentity(cluster.Name, store.Identity.Silo), cluster.Peers, cluster.MayFound, store.BoundTo),
-            cluster.Peers, _services, _starts, environment.Network, OnFormationStep, LogWaiting, () => Vacated?.Invoke(), OnOutdated);
+        _formation = new FormationDriver(CreateFormation(), cluster, _services, _starts, environment.Network, this);
         _handOver = new HandOver(_workers, _services);
         _checkpoints = new CheckpointRun(store, WorkerOf, ReplicaOf, _unclaimed, _channels);
         _compactions = new CompactionRun(store, _services, options.CompactionRate, fail);
@@ -170,7 +166,7 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
     internal string Name => _cluster.Name;
 
     /// <summary>A server that belongs to no cluster but its own.</summary>
-    internal bool IsAlone => _cluster.Name == ClusterSettings.Alone.Name;
+    internal bool IsAlone => _cluster.Name == ClusterSettings.Alone.Name && _cluster.Neighbours is null;
 
     /// <summary>Where the channels are. Any thread.</summary>
     internal ChannelRegistry Registry => _channels;
@@ -207,6 +203,7 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
     public async Task ReadyAsync(CancellationToken cancellation = default)
     {
         var metadata = await _formed.Task.WaitAsync(cancellation);
+        await _formation.Gathered.WaitAsync(cancellation);
         while (true)
         {
             try
@@ -238,8 +235,8 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
 
     private async Task ApplyAllAsync(Replica replica, CancellationToken cancellation)
     {
-        // A channel that has ended meanwhile needs nothing any more.
-        while (!replica.IsRetired)
+        // A channel that has ended meanwhile needs nothing any more. One whose last entries give it other voters is no longer this silo's alone.
+        while (!replica.IsRetired && replica.Membership.Voters.Count == 1)
         {
             try
             {
@@ -247,7 +244,8 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
                 return;
             }
             catch (ReplicaUnavailableException exception)
-                when (replica.IsRetired || exception.Reason is ReplicaUnavailability.Unknown or ReplicaUnavailability.NoQuorum)
+                when (replica.IsRetired
+                    || exception.Reason is ReplicaUnavailability.Unknown or ReplicaUnavailability.NoQuorum or ReplicaUnavailability.NotLeader)
             {
                 // It is its own majority: that it does not lead yet means that many others elect themselves at the same time.
                 await Task.Delay(_services.Options.Tick, _services.Time, cancellation);
@@ -369,84 +367,6 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
         : IsFormed ? _formed.Task.Result.Replica
         : null;
 
-    /// <summary>On the metadata's worker: goes on in the cluster that the store knows, or looks for one.</summary>
-    private void Begin()
-    {
-        if (_unclaimed.Find(GroupId.Metadata) is not { State.IsEmpty: false, AppliedIndex: > 0 } recovered)
-        {
-            // It has none, or the disk has lost it. One that was taken in and has heard nothing of the metadata yet does not know its own
-            // number: it is told once more.
-            _formation.Tick();
-            return;
-        }
-
-        var machine = new MetadataStateMachine();
-        var position = new ReplicaPosition();
-        machine.Restore(position.Restore(recovered.State, recovered.AppliedIndex, recovered.AppliedTerm, out var id).Span);
-        if (ClusterIdentity.Contradiction(_cluster, machine, _store.Identity.Silo) is { } contradiction)
-        {
-            _formed.SetException(new IOException(contradiction));
-            return;
-        }
-
-        foreach (var (silo, start) in MetadataReplica.StartsIn(recovered))
-        {
-            if (start.IsNewerThan(_services.Liveness.StartOf(silo)))
-            {
-                _services.Liveness.Raise(silo, start);
-            }
-        }
-
-        _unclaimed.RemoveDeleted(machine.IsDeleted);
-        OpenMetadata(id, machine, ConfState.Empty, default);
-    }
-
-    private void OnFormationStep(FormationStep step)
-    {
-        // A server that has refused its data directory, or its peers, is about to end.
-        if (_formed.Task.IsFaulted)
-        {
-            return;
-        }
-
-        switch (step)
-        {
-            case FormationStep.Found found:
-                _store.JoinCluster(found.Cluster);
-                var machine = MetadataStateMachine.Found(found.Founders, _cluster.StreamingId);
-                var own = new ReplicaId(machine.Silos.Find(_store.Identity.Silo));
-                OpenMetadata(own, machine, ConfState.OfVoters([.. machine.Voters]), (1, 1));
-                break;
-            case FormationStep.Join join:
-                _store.JoinCluster(join.Cluster, join.Level);
-                _services.Level.Required = _store.Level;
-                var known = _services.Peers.Current with { Cluster = join.Cluster, Own = join.Number };
-                _services.Peers.Replace(known.With(join.Silos, join.Silos.Keys.Max()));
-                OpenMetadata(new ReplicaId(join.Number), new MetadataStateMachine(), ConfState.Empty, default);
-                break;
-            case FormationStep.Contradicted contradicted:
-                _formed.TrySetException(new IOException(contradicted.Reason));
-                break;
-            case FormationStep.Orphaned orphaned:
-                _formed.TrySetException(new StorageCorruptException("wal", 0, $"{orphaned.Reason}; set the data directory aside, and start with an empty one"));
-                break;
-        }
-    }
-
-    private void OpenMetadata(ReplicaId id, MetadataStateMachine machine, ConfState founders, (ulong Index, ulong Term) start)
-    {
-        // Where the disk has lost what it held of the metadata, the replica must not count as one that never had any.
-        var recovered = _unclaimed.Claim(GroupId.Metadata) ?? (_store.MayLackGroups ? UnclaimedGroups.Lost(GroupId.Metadata) : null);
-        var metadata = new MetadataReplica(id, machine, founders, start, _workers[0], _services, _router, OnPlacement, recovered);
-        metadata.Replica.RenewalWanted = _ => _fail(new InvalidDataException(
-            "The cluster's metadata on this silo differs from its leader's. Set the data directory aside, and the silo joins anew."));
-        _formed.SetResult(metadata);
-        _formation.OnFormed(metadata);
-        OnPlacement(machine);
-        _workers[0].Add(metadata.Replica);
-        _services.Observer.OnJoined(_store.Identity.Cluster, id.Silo);
-    }
-
     /// <summary>On the metadata's worker: silos, channels or replicas have changed.</summary>
     private void OnPlacement(MetadataStateMachine machine)
     {
@@ -485,7 +405,7 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
 
     private void OnTick()
     {
-        if (!_formed.Task.IsCompleted)
+        if (!(IsAlone && IsFormed) && !_formed.Task.IsFaulted && !IsOutdated)
         {
             _workers[0].Post(new WorkerAction(_ => _formation.Tick()));
         }
@@ -592,9 +512,6 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
 
     [LoggerMessage(2201, LogLevel.Critical, "Checkpoint of the store failed")]
     private partial void LogCheckpointFailed(Exception exception);
-
-    [LoggerMessage(2204, LogLevel.Information, "Waiting {Outlook}")]
-    private partial void LogWaiting(string outlook);
 
     [LoggerMessage(2216, LogLevel.Debug, "Gave back the space of deleted messages of group {Group}")]
     private partial void LogCompacted(GroupId group);

@@ -1,4 +1,6 @@
 using System.IO.Hashing;
+using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Bayou.Grains.Streams;
 
@@ -6,50 +8,190 @@ namespace Bayou.Grains.Streams;
 /// The publishers' ids of a stream's newest messages, for the length of its duplicate window. Only the silo that leads has them: they follow from the messages
 /// themselves, which stay on the disk for as long, so a new leader reads them there. An id stands as a hash, since it may be long.
 /// </summary>
-internal sealed class MessageIds
+/// <remarks>
+/// A queue in blocks, and a hash table of places in it. Unlike a dictionary it takes millions of ids in a moment, and gives its memory back when they expire.
+/// </remarks>
+internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
 {
-    /// <summary>So many are remembered at most, which take some 300 MB; the oldest go first.</summary>
-    private const int MaxCount = 4_000_000;
+    /// <summary>So many are remembered at most, which take some 200 MB; the oldest go first.</summary>
+    public const int MaxCount = 4_000_000;
 
-    private readonly Dictionary<UInt128, ulong> _sequences = [];
-    private readonly Queue<(UInt128 Id, ulong Sequence, long Timestamp)> _inOrder = new();
+    private const int BlockLength = 4096;
+    private const int MinSlots = 16;
+
+    /// <summary>Places in the queue count up, and begin anew behind this. No two ids that are remembered share one.</summary>
+    private const int PlaceMask = int.MaxValue;
+
+    private readonly List<Entry[]> _blocks = [];
+
+    /// <summary>Open addressing: the low bits of a hash in the upper half, the place plus one in the lower; 0 for a free slot.</summary>
+    private ulong[] _slots = [];
+
+    /// <summary>Place of the first entry of the first block.</summary>
+    private int _origin;
+
+    /// <summary>Entries of the first block that are forgotten.</summary>
+    private int _start;
+
+    /// <summary>Older ids than all here, which another thread has loaded; null once they are forgotten.</summary>
+    private MessageIds? _older;
+    private int _count;
+
+    public int Count => _count + (_older?.Count ?? 0);
 
     /// <summary>No older message has an id that is remembered.</summary>
-    public ulong FirstSequence => _inOrder.TryPeek(out var oldest) ? oldest.Sequence : ulong.MaxValue;
+    public ulong FirstSequence => _older?.FirstSequence ?? (_count > 0 ? At(_start).Sequence : ulong.MaxValue);
 
     /// <summary>When the newest message with an id was stored, in Unix nanoseconds.</summary>
     public long NewestTimestamp { get; private set; }
 
     /// <summary>The newest message of an id; false if there is none in the window.</summary>
-    public bool TryFind(ReadOnlySpan<byte> id, out ulong sequence) => _sequences.TryGetValue(XxHash128.HashToUInt128(id), out sequence);
+    public bool TryFind(ReadOnlySpan<byte> id, out ulong sequence)
+    {
+        var slot = _slots.Length == 0 ? 0 : _slots[SlotOf(XxHash128.HashToUInt128(id))];
+        sequence = slot == 0 ? 0 : EntryOf(slot).Sequence;
+        return slot != 0 || _older?.TryFind(id, out sequence) == true;
+    }
 
     public void Add(ReadOnlySpan<byte> id, ulong sequence, long timestamp)
     {
-        var hash = XxHash128.HashToUInt128(id);
-        (_sequences[hash], NewestTimestamp) = (sequence, timestamp);
-        _inOrder.Enqueue((hash, sequence, timestamp));
-        if (_inOrder.Count > MaxCount)
+        Load(id, sequence, timestamp);
+        if (_count > _slots.Length / 2)
+        {
+            BuildTable();
+        }
+        else
+        {
+            Enter(_start + _count - 1);
+        }
+    }
+
+    /// <summary>Adds one of many ids, several times as fast. They are found after <see cref="BuildTable"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public void Load(ReadOnlySpan<byte> id, ulong sequence, long timestamp)
+    {
+        if (Count >= capacity)
         {
             ForgetOldest();
         }
+
+        var (block, index) = Math.DivRem(_start + _count, BlockLength);
+        if (block == _blocks.Count)
+        {
+            // Most streams have few ids, so the first block begins small.
+            _blocks.Add(new Entry[block == 0 ? MinSlots : BlockLength]);
+        }
+        else if (index == _blocks[block].Length)
+        {
+            var grown = _blocks[block];
+            Array.Resize(ref grown, 2 * index);
+            _blocks[block] = grown;
+        }
+
+        _blocks[block][index] = new Entry(XxHash128.HashToUInt128(id), sequence, timestamp);
+        (_count, NewestTimestamp) = (_count + 1, timestamp);
     }
+
+    /// <summary>Makes a table for the ids that are remembered, at most half full.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    public void BuildTable()
+    {
+        _slots = _count == 0 ? [] : GC.AllocateUninitializedArray<ulong>((int)BitOperations.RoundUpToPowerOf2((uint)Math.Max(MinSlots, 2 * _count)));
+
+        // Fresh pages that are read before they are written cost two faults each.
+        Array.Clear(_slots);
+        for (var index = _start; index < _start + _count; index++)
+        {
+            Enter(index);
+        }
+    }
+
+    /// <summary>Takes over the ids of the messages before those here.</summary>
+    public void Follow(MessageIds older) => (_older, NewestTimestamp) = (older.Count > 0 ? older : null, Math.Max(NewestTimestamp, older.NewestTimestamp));
 
     /// <summary>Forgets the ids of messages that are older than this, in Unix nanoseconds.</summary>
     public void ForgetBefore(long timestamp)
     {
-        while (_inOrder.TryPeek(out var oldest) && oldest.Timestamp < timestamp)
+        _older?.ForgetBefore(timestamp);
+        _older = _older?.Count > 0 ? _older : null;
+        if (_count > 0 && NewestTimestamp < timestamp)
+        {
+            _blocks.Clear();
+            (_slots, _start, _count) = ([], 0, 0);
+        }
+
+        while (_count > 0 && At(_start).Timestamp < timestamp)
         {
             ForgetOldest();
         }
-    }
 
-    /// <summary>In a copy of another stream an id may have come again, and is remembered by that.</summary>
-    private void ForgetOldest()
-    {
-        var (id, sequence, _) = _inOrder.Dequeue();
-        if (_sequences.GetValueOrDefault(id) == sequence)
+        if (_slots.Length > BlockLength && _count < _slots.Length / 16)
         {
-            _sequences.Remove(id);
+            BuildTable();
         }
     }
+
+    private ref Entry At(int index) => ref _blocks[(int)((uint)index / BlockLength)][(uint)index % BlockLength];
+
+    private ref Entry EntryOf(ulong slot) => ref At((int)((uint)slot - 1 - (uint)_origin) & PlaceMask);
+
+    private ulong SlotFor(int index) => ((ulong)(uint)At(index).Hash << 32) | ((uint)((_origin + index) & PlaceMask) + 1);
+
+    /// <summary>In a copy of another stream an id may come again, and is found by its newest message.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void Enter(int index) => _slots[SlotOf(At(index).Hash)] = SlotFor(index);
+
+    /// <summary>The slot that holds a hash, or the free one that would take it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private int SlotOf(UInt128 hash)
+    {
+        var (slots, mask) = (_slots, _slots.Length - 1);
+        var at = (int)(uint)hash & mask;
+        while (slots[at] is not 0 and var slot && ((uint)(slot >> 32) != (uint)hash || EntryOf(slot).Hash != hash))
+        {
+            at = (at + 1) & mask;
+        }
+
+        return at;
+    }
+
+    private void ForgetOldest()
+    {
+        if (_older is { } older)
+        {
+            older.ForgetOldest();
+            _older = older.Count > 0 ? older : null;
+            return;
+        }
+
+        if (_slots.Length > 0 && SlotOf(At(_start).Hash) is var at && _slots[at] == SlotFor(_start))
+        {
+            Free(at);
+        }
+
+        _count--;
+        if (++_start == BlockLength)
+        {
+            _blocks.RemoveAt(0);
+            (_start, _origin) = (0, (_origin + BlockLength) & PlaceMask);
+        }
+    }
+
+    /// <summary>Frees a slot, and moves up the ones behind it that a search would no longer reach.</summary>
+    private void Free(int free)
+    {
+        var mask = _slots.Length - 1;
+        for (var at = (free + 1) & mask; _slots[at] != 0; at = (at + 1) & mask)
+        {
+            var home = (int)(_slots[at] >> 32) & mask;
+            if (((at - home) & mask) >= ((at - free) & mask))
+            {
+                (_slots[free], free) = (_slots[at], at);
+            }
+        }
+
+        _slots[free] = 0;
+    }
+
+    private readonly record struct Entry(UInt128 Hash, ulong Sequence, long Timestamp);
 }

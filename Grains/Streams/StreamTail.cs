@@ -4,7 +4,6 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
-using Bayou.Storage;
 using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Streams;
@@ -13,17 +12,17 @@ namespace Bayou.Grains.Streams;
 /// As the leader of a stream: which messages it takes, and which go because of them. It knows the subjects of everything that is stored and of what is
 /// proposed, so that what a publisher expects is compared with what stands before its message in the log. On the channel's worker.
 /// </summary>
-internal sealed class StreamTail
+internal sealed partial class StreamTail
 {
     /// <summary>So many messages at most go in one entry when a limit was lowered, but for those of one subject, which go together.</summary>
     private const int MaxExcessPerEntry = 10_000;
 
     private readonly SubjectIndex _subjects = new();
-    private readonly MessageIds _ids = new();
     private readonly List<(ulong Sequence, uint Size)> _removed = [];
     private readonly List<PublishVerdict> _verdicts = [];
     private readonly MessageSubjects _messageSubjects;
     private readonly int _channelNameBytes;
+    private MessageIds _ids = new();
     private byte[] _lastId = [];
     private bool _isErasure;
 
@@ -67,7 +66,7 @@ internal sealed class StreamTail
     public Action<ulong, ulong> Republish { get; set; } = static (_, _) => { };
 
     /// <summary>Whether <see cref="RemoveExcess"/> may find something.</summary>
-    public bool MayHaveExcess => _uncheckedBehind is not null;
+    public bool MayHaveExcess => _uncheckedBehind is not null || _overfull.Count > 0;
 
     /// <summary>Whether ids are compared here. Channels of NATS Streaming have a policy of their own for that.</summary>
     private bool HasWindow => Settings.DuplicateWindow > TimeSpan.Zero;
@@ -81,59 +80,6 @@ internal sealed class StreamTail
     {
         Interest?.Dispose();
         Interest = null;
-    }
-
-    /// <summary>
-    /// Reads every message of the channel once, when the silo begins to lead; on any one thread. <paramref name="onRemoved"/> is told of those that are only
-    /// still there, and what they count.
-    /// </summary>
-    public static StreamTail Read(
-        StreamSettings settings, IChannelLog log, ulong first, ulong last, Func<ulong, bool> isRemoved, Action<ulong, uint> onRemoved, long now)
-    {
-        var tail = new StreamTail(settings);
-        var since = tail.HasWindow ? now - tail.WindowNanoseconds : long.MaxValue;
-        tail.ReadTrimmed(log, first, last, since);
-        using var reader = log.OpenScan();
-        var subjects = new SubjectLoader(tail._subjects);
-        reader.Seek(first);
-        while (reader.NextSequence <= last && reader.TryRead(out var batch))
-        {
-            foreach (var record in batch)
-            {
-                if (record.Sequence < first || record.Sequence > last || record.IsSkipped)
-                {
-                    continue;
-                }
-
-                tail.NoteSource(batch, record, record.Sequence);
-                var size = tail.SizeOf(record, record.Sequence, record.Timestamp);
-                if (isRemoved(record.Sequence))
-                {
-                    onRemoved(record.Sequence, size);
-                }
-                else
-                {
-                    subjects.Add(tail.SubjectOf(record), record.Sequence, size);
-                }
-
-                if (batch.Timestamp >= since && !record.MessageId.IsEmpty)
-                {
-                    tail._ids.Add(record.MessageId, record.Sequence, batch.Timestamp);
-                }
-            }
-
-            if (batch.LastSequence >= last)
-            {
-                foreach (var record in batch)
-                {
-                    tail._lastId = IdOf(record, PublishHeaders.Read(record.Headers)).ToArray();
-                }
-            }
-        }
-
-        subjects.Flush();
-        tail._uncheckedBehind = tail.FindExcess(1).Count > 0 ? [] : null;
-        return tail;
     }
 
     /// <summary>
@@ -283,13 +229,13 @@ internal sealed class StreamTail
     /// </summary>
     public ulong RemoveExcess()
     {
-        if (_uncheckedBehind is null)
+        var before = _removed.Count;
+        while (_removed.Count - before < MaxExcessPerEntry && _overfull.TryDequeue(out var subject))
         {
-            return 0;
+            RemoveOldest(subject, Settings.MaxMessagesPerSubject > 0 ? Settings.MaxMessagesPerSubject : long.MaxValue);
         }
 
-        var before = _removed.Count;
-        foreach (var subject in FindExcess(MaxExcessPerEntry))
+        foreach (var subject in _uncheckedBehind is null ? [] : FindExcess(MaxExcessPerEntry))
         {
             RemoveOldest(subject, Settings.MaxMessagesPerSubject);
         }
@@ -315,23 +261,6 @@ internal sealed class StreamTail
 
         _uncheckedBehind = limit > 0 ? null : _uncheckedBehind;
         return found;
-    }
-
-    /// <summary>Reads the ids of trimmed messages, and that of the last message, which publishers may expect.</summary>
-    private void ReadTrimmed(IChannelLog log, ulong first, ulong last, long since)
-    {
-        using var reader = log.OpenTrimmed(since);
-        while (reader.NextSequence < first && reader.TryRead(out var batch))
-        {
-            foreach (var record in batch)
-            {
-                if (record.Sequence < first && batch.Timestamp >= since && !record.MessageId.IsEmpty)
-                {
-                    _ids.Add(record.MessageId, record.Sequence, batch.Timestamp);
-                    _lastId = record.Sequence == last ? record.MessageId.ToArray() : _lastId;
-                }
-            }
-        }
     }
 
     /// <summary>
@@ -436,7 +365,15 @@ internal sealed class StreamTail
             TakeWanted(subject, headers, sequence);
         }
 
-        _subjects.Add(subject, sequence, size);
+        if (_early is null)
+        {
+            _subjects.Add(subject, sequence, size);
+        }
+        else
+        {
+            _early.Add(subject, sequence, size);
+        }
+
         _lastId = IdOf(record, headers).ToArray();
         if (!record.MessageId.IsEmpty && HasWindow)
         {

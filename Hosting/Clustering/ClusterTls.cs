@@ -21,8 +21,8 @@ internal static class ClusterTls
         new(() => settings.Now.RouteTls!.Accept(), () => settings.Now.RouteTls!.Call(host: null));
 
     /// <summary>For connections between silos.</summary>
-    public static void UseRouteTls(this ISiloBuilder silo) =>
-        silo.Services.AddOptions<SiloConnectionOptions>().Configure<CurrentSettings>(static (connections, settings) =>
+    public static void UseRouteTls(this ISiloBuilder silo, CurrentSettings settings) =>
+        silo.Configure<SiloConnectionOptions>(connections =>
         {
             var tls = ForOrleans(() => settings.Now.RouteTls!);
             connections.ConfigureSiloInboundConnection(connection => connection.UseServerTls(tls));

@@ -49,7 +49,7 @@ internal sealed partial class ForeignClients(
         }
 
         _hasBeenTaken |= isTaken is true;
-        var isOurs = turn?.IsOurs ?? order.IsFirst;
+        var isOurs = order.IsFirst && turn?.IsOurs != false;
         var pause = _hasBeenTaken ? Moment : Introduction;
         var answers = isOurs && isTaken is not null && (mesh.ServesForeignServers || time.GetElapsedTime(_freeSince) >= pause);
         if (mesh.ServesForeignServers != answers)

@@ -1,5 +1,6 @@
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -7,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting.Clustering;
 
 /// <summary>
-/// Has the streaming side withdraw while this silo reaches no majority of its cluster, and come back when it does. Nothing of a failover shows: the
-/// silo that is lost leaves a majority, and where several fall silent for a moment, clients wait.
+/// Has the streaming side withdraw while this server reaches no majority of its cluster or has no silo, and come back afterwards. Nothing of a failover
+/// shows: the silo that is lost leaves a majority, and where several fall silent for a moment, clients wait.
 /// </summary>
 internal sealed class MajorityWatch : BackgroundService
 {
@@ -20,20 +21,32 @@ internal sealed class MajorityWatch : BackgroundService
     private readonly Action _onFound;
     private readonly TimeProvider _time;
 
-    public MajorityWatch(ReplicaHost replicas, StreamingGateway gateway, StreamingOptions options, TimeProvider time, ILoggerFactory loggers)
+    public MajorityWatch(ReplicaHost replicas, CurrentSilo silo, StreamingGateway gateway, StreamingOptions options, TimeProvider time, ILoggerFactory loggers)
     {
         _maxMisses = MissesIn(options.MajorityTimeout);
         var logger = loggers.CreateLogger(StreamingServer.LogCategory);
+        var hasSaid = false;
+
         // A cluster whose servers are started together has none for a while.
-        _reachesMajority = () => gateway.IsStarting || replicas.ReachesMajority;
+        _reachesMajority = () => gateway.IsStarting || (replicas.ReachesMajority && (silo.IsActive || !gateway.HasServed));
         _onLost = () =>
         {
-            ServerLog.MajorityLost(logger);
+            if (replicas is { IsFormed: true, ReachesMajority: false })
+            {
+                hasSaid = true;
+                ServerLog.MajorityLost(logger, replicas.DescribeAbsent());
+            }
+
             gateway.Withdraw();
         };
         _onFound = () =>
         {
-            ServerLog.MajorityFound(logger);
+            if (hasSaid)
+            {
+                hasSaid = false;
+                ServerLog.MajorityFound(logger);
+            }
+
             gateway.Restore();
         };
         _time = time;

@@ -4,7 +4,10 @@ using System.Text.Json.Nodes;
 using Bayou.Gateway;
 using Bayou.Gateway.Routes;
 using Bayou.Grains.Replicas;
+using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Ports;
 using Bayou.Links;
+using Bayou.Records.Encryption;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Clustering;
@@ -14,9 +17,8 @@ namespace Bayou.Hosting.Clustering;
 /// same of them. So a cluster needs no addresses but those of its routes.
 /// </summary>
 internal sealed partial class PeerAnnouncer(
-    string nodeId, string clusterId, string encryptionKey, PeerLinks links, int gatewayPort, ReplicaHost replicas, ServerIdentity identity,
-    Action<string> refuseToRun,
-    ILogger<PeerAnnouncer> logger)
+    ServerOptions options, PeerLinks links, SiloPorts ports, SharedPort shared, SiloAddresses silos, ReplicaHost replicas, ServerIdentity identity,
+    Action<string> refuseToRun, ILogger<PeerAnnouncer> logger, PayloadCipher? cipher = null, RouteCensus? census = null, StoreOrder? order = null)
     : IRouteInfoExtension
 {
     private const string FormedKey = "formed";
@@ -24,53 +26,105 @@ internal sealed partial class PeerAnnouncer(
     private const string EncryptionKey = "encryption";
 
     private readonly long _started = identity.Start.Utc.ToUnixTimeMilliseconds();
+    private readonly string _fingerprint = cipher is null ? "" : Convert.ToHexStringLower(cipher.Fingerprint.Span);
 
-    public JsonObject Describe() => new()
+    public string? Ticket => shared.Ticket.ToString("N");
+
+    private string NodeId => options.Peers!.NodeId;
+
+    private string ClusterId => options.Streaming.ClusterId;
+
+    private bool IsByRoutes => options.Peers!.ByRoutes;
+
+    /// <summary>The two ways to form a cluster do not mix: each has its own key for the name.</summary>
+    private string NameKey => IsByRoutes ? PeerDescription.MemberKey : PeerDescription.NodeKey;
+
+    public JsonObject Describe()
     {
-        [PeerDescription.NodeKey] = nodeId,
-        [PeerDescription.LinkKey] = links.Endpoint.Port,
-        [PeerDescription.AnswersKey] = 1,
-        [PeerDescription.GatewayPortKey] = gatewayPort,
-        [FormedKey] = replicas.Cluster.ToString("N"),
-        [EncryptionKey] = encryptionKey,
-    };
+        if (options is { SiloPort: 0, Gateway.Cluster.Port: > 0 and var port })
+        {
+            // The pages show where each server is called, this one included.
+            silos.Set(NodeId, ports.Silo, new LinkAddress(new IPEndPoint(ports.Silo.Address, port), shared.Ticket));
+        }
+
+        var description = (IsByRoutes ? order?.Describe() : null) ?? [];
+        description[NameKey] = NodeId;
+        description[PeerDescription.LinkKey] = links.Endpoint?.Port;
+        description[PeerDescription.AnswersKey] = 1;
+        description[PeerDescription.GatewayPortKey] = ports.PortOf(PortUse.Gateway);
+        description[PeerDescription.SiloKey] = ports.Silo.ToString();
+        description[PeerDescription.GatewayKey] = ports.Gateway.ToString();
+        description[PeerDescription.SharesKey] =
+            BitOf(PortUse.Link, options.PeerPort) | BitOf(PortUse.Silo, options.SiloPort) | BitOf(PortUse.Gateway, options.GatewayPort);
+        description[FormedKey] = replicas.Cluster.ToString("N");
+        description[EncryptionKey] = _fingerprint;
+        return description;
+
+        static int BitOf(PortUse use, int configuredPort) => configuredPort > 0 ? 0 : 1 << (int)use;
+    }
 
     public void OnPeer(RoutePeer peer, JsonElement description)
     {
-        if (PeerDescription.TextOf(description, PeerDescription.RoleKey) == PeerDescription.GatewayRole)
+        if (IsByRoutes)
         {
-            // It keeps nothing, and calls the silos by itself.
+            order?.OnPeer(peer, description);
         }
-        else if (PeerDescription.TextOf(description, PeerDescription.ClusterKey) is { } cluster && cluster != clusterId)
+
+        // Gateways, servers alone and other streaming clusters may be on the same routes.
+        if (Announcement.TryRead(description, NameKey) is not { } announced
+            || (PeerDescription.TextOf(description, PeerDescription.ClusterKey) ?? ClusterId) != ClusterId)
         {
-            // Another streaming cluster on the same routes, which is nobody's mistake.
+            return;
         }
-        else if (Announcement.TryRead(description) is not { } announced)
+
+        if (PeerDescription.NumberOf(description, PeerDescription.SharesKey) != 0 && PeerDescription.TextOf(description, RouteMesh.TicketKey) is null)
         {
-            LogMalformed(peer.ServerName);
+            // The same comes again at once, with the ticket.
+            census?.Add(peer.ServerId, announced.Node);
         }
-        else if (announced.Node == nodeId)
+        else if (announced.Node == NodeId)
         {
             OnNamesake(peer, announced);
         }
-        else if (announced.Formed != Guid.Empty && replicas.Cluster is var formed && formed != Guid.Empty && formed != announced.Formed)
+        else if (!IsByRoutes && announced.Formed != Guid.Empty && replicas.Cluster is var formed && formed != Guid.Empty && formed != announced.Formed)
         {
             OnDouble(peer, announced);
         }
-        else if (announced.Encryption != encryptionKey)
+        else if (announced.Encryption != _fingerprint)
         {
             OnOtherKey(peer, announced);
         }
-        else if (peer.Address is { } address)
+        else
         {
-            LogPeer(announced.Node, address, announced.Link);
-            links.SetAddress(announced.Node, new IPEndPoint(address, announced.Link));
+            census?.Add(peer.ServerId, announced.Node);
+            Connect(announced.Node, peer, description);
         }
     }
 
+    /// <summary>The links notice by themselves; the addresses stay good.</summary>
     public void OnPeerLost(RoutePeer peer)
     {
-        // The links notice by themselves; the address stays good.
+        census?.Remove(peer.ServerId);
+        order?.OnPeerLost(peer);
+    }
+
+    private void Connect(string node, RoutePeer peer, JsonElement description)
+    {
+        if (PeerDescription.EndPointOf(description, PeerDescription.SiloKey) is not { } name)
+        {
+            // A released server is called where Orleans says.
+            silos.Remove(node);
+        }
+        else if (PeerDescription.AddressOf(peer, description, PortUse.Silo) is { } silo)
+        {
+            silos.Set(node, name, silo);
+        }
+
+        if (PeerDescription.AddressOf(peer, description, PortUse.Link) is { } link)
+        {
+            LogPeer(node, link);
+            links.SetAddress(node, link);
+        }
     }
 
     /// <summary>Ends the later one of two servers with one node id: the other may be at work.</summary>
@@ -78,11 +132,11 @@ internal sealed partial class PeerAnnouncer(
     {
         if (IsLater(peer, announced))
         {
-            refuseToRun($"another server of cluster {clusterId} has the node id {nodeId}: {peer.ServerName} at {peer.Address}");
+            refuseToRun($"another server of cluster {ClusterId} has the node id {NodeId}: {peer.ServerName} at {peer.Address}");
         }
         else
         {
-            LogNamesake(nodeId, peer.ServerName);
+            LogNamesake(NodeId, peer.ServerName);
         }
     }
 
@@ -92,19 +146,21 @@ internal sealed partial class PeerAnnouncer(
         if (IsLater(peer, announced))
         {
             refuseToRun(
-                $"node {announced.Node} at {peer.Address} belongs to another cluster of id {clusterId}, formed apart from the one in this data directory: "
+                $"node {announced.Node} at {peer.Address} belongs to another cluster of id {ClusterId}, formed apart from the one in this data directory: "
                 + "bootstrap one server only, and have the others join it with data directories that are new");
         }
         else
         {
-            LogDouble(peer.ServerName, announced.Node, clusterId);
+            LogDouble(peer.ServerName, announced.Node, ClusterId);
         }
     }
 
     /// <summary>Reports another encryption key, since clients of one server could not read what those of the other publish.</summary>
     private void OnOtherKey(RoutePeer peer, Announcement announced)
     {
-        if (IsLater(peer, announced))
+        // nats-server lets each server have a key of its own, so such files must not end the process.
+        census?.Add(peer.ServerId, announced.Node, "has another encryption key");
+        if (!IsByRoutes && IsLater(peer, announced))
         {
             refuseToRun($"node {announced.Node} at {peer.Address} has another encryption_key than this one, or only one of the two has any");
         }
@@ -117,11 +173,8 @@ internal sealed partial class PeerAnnouncer(
     private bool IsLater(RoutePeer peer, Announcement announced) =>
         _started > announced.Started || (_started == announced.Started && string.CompareOrdinal(identity.Id, peer.ServerId) > 0);
 
-    [LoggerMessage(5101, LogLevel.Debug, "Peer {Node} is at {Address}:{Port}")]
-    private partial void LogPeer(string node, IPAddress address, int port);
-
-    [LoggerMessage(5102, LogLevel.Warning, "Server {Server} sent an invalid description of itself")]
-    private partial void LogMalformed(string server);
+    [LoggerMessage(5101, LogLevel.Debug, "Peer {Node} is at {Address}")]
+    private partial void LogPeer(string node, LinkAddress address);
 
     [LoggerMessage(5103, LogLevel.Error, "Duplicate node_id {Node}: server {Server} started with the node_id of this server")]
     private partial void LogNamesake(string node, string server);
@@ -133,15 +186,13 @@ internal sealed partial class PeerAnnouncer(
         "Encryption keys differ: server {Server}, node {Node}, started with another encryption_key, or only one of the two servers has a key")]
     private partial void LogOtherKey(string server, string node);
 
-    private sealed record Announcement(string Node, int Link, Guid Formed, long Started, string Encryption)
+    private sealed record Announcement(string Node, Guid Formed, long Started, string Encryption)
     {
-        /// <summary>Reads the description that a server sent of itself, or null if it is not understood. Later versions may say more.</summary>
-        public static Announcement? TryRead(JsonElement description) =>
-            PeerDescription.TextOf(description, PeerDescription.NodeKey) is { Length: > 0 } node
-            && PeerDescription.PortOf(description, PeerDescription.LinkKey) is { } link
+        /// <summary>Reads the description that a server sent of itself; null if it is no peer. Later versions may say more.</summary>
+        public static Announcement? TryRead(JsonElement description, string nameKey) =>
+            PeerDescription.TextOf(description, nameKey) is { Length: > 0 } node
                 ? new Announcement(
-                    node, link, FormedOf(description), PeerDescription.NumberOf(description, StartedKey),
-                    PeerDescription.TextOf(description, EncryptionKey) ?? "")
+                    node, FormedOf(description), PeerDescription.NumberOf(description, StartedKey), PeerDescription.TextOf(description, EncryptionKey) ?? "")
                 : null;
 
         private static Guid FormedOf(JsonElement description) =>

@@ -1,5 +1,7 @@
 using System.Net;
 using System.Text.Json;
+using Bayou.Gateway.Routes;
+using Bayou.Links;
 
 namespace Bayou.Hosting.Clustering;
 
@@ -11,6 +13,18 @@ internal static class PeerDescription
 
     /// <summary>The name by which a server's peers know it; a server that is no part of a cluster has none.</summary>
     public const string NodeKey = "node";
+
+    /// <summary>The same where the routes form the cluster. Released servers must not take such a server for a peer, so the key differs.</summary>
+    public const string MemberKey = "member";
+
+    /// <summary>Orleans' names for the silo among silos and among gateways, each an address with a port.</summary>
+    public const string SiloKey = "silo";
+
+    /// <inheritdoc cref="SiloKey"/>
+    public const string GatewayKey = "gateway";
+
+    /// <summary>The kinds of calls that the server takes on the port of its routes: a bit for each <see cref="PortUse"/>.</summary>
+    public const string SharesKey = "shares";
 
     /// <summary>Port on which the silo takes links of its peers.</summary>
     public const string LinkKey = "link";
@@ -26,6 +40,27 @@ internal static class PeerDescription
 
     /// <summary>A gateway that is a process of its own.</summary>
     public const string GatewayRole = "gateway";
+
+    /// <summary>Where a server takes one kind of calls; null if it does not say, or has not sent its ticket yet.</summary>
+    public static LinkAddress? AddressOf(RoutePeer peer, JsonElement description, PortUse use)
+    {
+        if ((NumberOf(description, SharesKey) & (1L << (int)use)) != 0)
+        {
+            return peer.RoutePort is { } shared && Guid.TryParse(TextOf(description, RouteMesh.TicketKey), out var ticket) ? new(shared, ticket) : null;
+        }
+
+        var port = use switch
+        {
+            PortUse.Link => PortOf(description, LinkKey),
+            PortUse.Gateway => PortOf(description, GatewayPortKey),
+            _ => EndPointOf(description, SiloKey)?.Port,
+        };
+        return port is null || peer.Address is null ? null : new(new IPEndPoint(peer.Address, port.Value));
+    }
+
+    /// <summary>An address with a port; null if there is none.</summary>
+    public static IPEndPoint? EndPointOf(JsonElement description, string key) =>
+        IPEndPoint.TryParse(TextOf(description, key) ?? "", out var found) ? found : null;
 
     /// <summary>A text; null if there is none.</summary>
     public static string? TextOf(JsonElement description, string key) => Find(description, key, JsonValueKind.String)?.GetString();

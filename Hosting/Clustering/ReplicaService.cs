@@ -1,4 +1,3 @@
-using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
 using Bayou.Hosting.Logging;
 using Bayou.Links;
@@ -23,8 +22,8 @@ internal sealed class ReplicaService(ReplicaHost replicas, IServiceProvider serv
         replicas.Outdated += OnOutdated;
         if (services.GetService<PeerLinks>() is { } links)
         {
-            replicas.PeerDied += OnPeerDied;
             replicas.Vacated += OnVacated;
+            replicas.Abandoned += OnAbandoned;
             links.Start(replicas);
         }
 
@@ -41,6 +40,15 @@ internal sealed class ReplicaService(ReplicaHost replicas, IServiceProvider serv
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>The store is open in all parts of the server, so a new one needs a new start. The replicas stand still meanwhile.</summary>
+    private void OnAbandoned(string peer)
+    {
+        ServerLog.JoinsOtherCluster(_logger, peer);
+        services.FlushLogs();
+        Console.Error.WriteLine($"[{Environment.ProcessId}] [FTL] Restart failed: {ProcessImage.StartAnew()}");
+        Environment.Exit(1);
+    }
 
     /// <summary>The cluster has done with this server, and takes it out as soon as it has stopped.</summary>
     private void OnVacated()
@@ -62,24 +70,4 @@ internal sealed class ReplicaService(ReplicaHost replicas, IServiceProvider serv
         services.FlushLogs();
         Environment.Exit(1);
     });
-
-    /// <summary>A link says at once what Orleans' probes would find out later.</summary>
-    private void OnPeerDied(string name) => _ = Task.Run(() => ReportDeadAsync(name));
-
-    private async Task ReportDeadAsync(string name)
-    {
-        try
-        {
-            // It may be back by now, and must not be taken for its predecessor.
-            if (replicas.IsDead(name))
-            {
-                await services.GetRequiredService<SiloDirectory>().ReportDeadAsync(name);
-            }
-        }
-        catch (Exception exception)
-        {
-            // The probes will find it out.
-            ServerLog.NotReported(_logger, exception, name);
-        }
-    }
 }

@@ -1,4 +1,4 @@
-using System.Collections.Immutable;
+using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Bayou.Gateway.Routes;
@@ -11,19 +11,39 @@ namespace Bayou.Hosting.Clustering;
 /// again: so the order is that of the stores' identities, which outlast a restart, and whoever has met one that comes first leaves the clients to that one
 /// while it is away, too.
 /// </summary>
-internal sealed class StoreOrder(StreamingOptions streaming, Guid store, DateTimeOffset start) : IRouteInfoExtension
+/// <param name="streaming">The options of the streaming side.</param>
+/// <param name="store">The identity of the store; empty for a store that has no place, since it is about to join others.</param>
+/// <param name="start">When this server started.</param>
+/// <param name="isMember">Says whether a server of that name shares its channels with this one; these have turns among themselves.</param>
+internal sealed class StoreOrder(StreamingOptions streaming, Guid store, DateTimeOffset start, Func<string, bool>? isMember = null) : IRouteInfoExtension
 {
     private const string StoreKey = "store";
 
     /// <summary>Begins the place of a store in memory. It comes after all others, by age, and is not waited for: it never comes back.</summary>
     private const char InMemory = '~';
 
-    private readonly string _place = streaming.Store == StoreKind.Memory ? $"{InMemory}{start.ToUnixTimeMilliseconds():D15}{store:N}" : $"{store:N}";
+    /// <summary>The place behind all stores on disk.</summary>
+    private const string Last = "z";
 
-    /// <summary>Stores that come before this one; of those in memory, their servers.</summary>
-    private volatile ImmutableHashSet<string> _before = [];
+    private readonly string _place = streaming.Store == StoreKind.Memory ? $"{InMemory}{start.ToUnixTimeMilliseconds():D15}{store:N}"
+        : store == Guid.Empty ? Last
+        : $"{store:N}";
 
-    public bool IsFirst => _before.IsEmpty;
+    /// <summary>Stores that come before this one; of those in memory, their servers. Each with the name of its node, if it has one.</summary>
+    private readonly ConcurrentDictionary<string, string?> _before = new(StringComparer.Ordinal);
+
+    public bool IsFirst
+    {
+        get
+        {
+            foreach (var member in _before.Where(other => other.Value is { } name && isMember?.Invoke(name) == true))
+            {
+                _before.TryRemove(member);
+            }
+
+            return _before.IsEmpty;
+        }
+    }
 
     public JsonObject Describe() => new() { [StoreKey] = _place };
 
@@ -32,11 +52,11 @@ internal sealed class StoreOrder(StreamingOptions streaming, Guid store, DateTim
         if (PeerDescription.TextOf(description, PeerDescription.ClusterKey) == streaming.ClusterId
             && PlaceOf(description) is { } other && string.CompareOrdinal(other, _place) < 0)
         {
-            _before = _before.Add(other.StartsWith(InMemory) ? peer.ServerId : other);
+            _before[other.StartsWith(InMemory) || other == Last ? peer.ServerId : other] = PeerDescription.TextOf(description, PeerDescription.MemberKey);
         }
     }
 
-    public void OnPeerLost(RoutePeer peer) => _before = _before.Remove(peer.ServerId);
+    public void OnPeerLost(RoutePeer peer) => _before.TryRemove(peer.ServerId, out _);
 
     /// <summary>Null where it has no store. Servers that make up a cluster come first, and have turns among themselves.</summary>
     private static string? PlaceOf(JsonElement description) =>

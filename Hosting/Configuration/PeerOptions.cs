@@ -1,6 +1,6 @@
 namespace Bayou.Hosting.Configuration;
 
-/// <summary>This server's part in a cluster of streaming servers: the <c>streaming { cluster { } }</c> block of NATS Streaming.</summary>
+/// <summary>This server's part in a cluster that keeps channels: the <c>streaming { cluster { } }</c> block of NATS Streaming, or what routes imply.</summary>
 internal sealed record PeerOptions
 {
     /// <summary>
@@ -14,6 +14,11 @@ internal sealed record PeerOptions
 
     /// <summary>Forms a cluster alone, which others join later (<c>bootstrap</c>). Default false.</summary>
     public bool Bootstrap { get; init; }
+
+    /// <summary>
+    /// The routes form the cluster, as with nats-server's <c>cluster</c> and <c>jetstream</c>. Then <see cref="NodeId"/> is the server's name, and may change.
+    /// </summary>
+    public bool ByRoutes { get; init; }
 
     /// <summary>These options of a server with that data directory.</summary>
     public PeerOptions For(Guid directory) => NodeId.Length > 0 ? this : this with { NodeId = directory.ToString("N") };

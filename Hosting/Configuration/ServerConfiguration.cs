@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Text;
 using Bayou.Gateway;
 using Bayou.Gateway.Operators;
 using Bayou.Gateway.Routes;
@@ -91,6 +92,7 @@ internal static class ServerConfiguration
             report.AddError(report.OriginOf("resolver_preload"), problem);
         }
 
+        options = ClusterByRoutes(options, report);
         RefuseUnprotected(options, report);
         WarnAboutStreamsOfNatsServer(options, report);
         if (report.Errors.Count > 0)
@@ -139,6 +141,36 @@ internal static class ServerConfiguration
         Streaming = options.Streaming with { Directory = FindDirectory(options) },
         Peers = options.Peers is { } peers ? WithoutItself(peers) : null,
     };
+
+    /// <summary>JetStream on a server with routes is one JetStream for all servers, unless the streaming side has a plan of its own.</summary>
+    private static ServerOptions ClusterByRoutes(ServerOptions options, ConfigReport report)
+    {
+        if (options is not { Peers: null, Role: ServerRole.Server, Gateway: { JetStream.IsEnabled: true, Cluster: { } cluster } }
+            || options.Streaming is { IsPartitioned: true } or { FaultToleranceGroup.Length: > 0 })
+        {
+            return options;
+        }
+
+        if (options.Streaming.Store != StoreKind.File)
+        {
+            report.AddWarning(report.OriginOf("streaming.store"), "JetStream is not shared with the servers on the routes: that needs store FILE");
+            return options;
+        }
+
+        var name = options.Gateway.ServerName ?? "";
+        if (Encoding.UTF8.GetByteCount(name) > byte.MaxValue)
+        {
+            report.AddError(report.OriginOf("server_name"), $"server_name must have at most {byte.MaxValue} bytes in a JetStream cluster");
+        }
+
+        if (cluster.Tls is { CaFile: "", PinnedKeys.Count: 0 } && options.PeerPort + options.SiloPort + options.GatewayPort > 0)
+        {
+            report.AddWarning(report.OriginOf("cluster.tls"),
+                "cluster.tls has no ca_file, so any certificate that the system trusts is let in on peer_port, silo_port and gateway_port");
+        }
+
+        return options with { Peers = new PeerOptions { ByRoutes = true, NodeId = name } };
+    }
 
     /// <summary>A list of peers that serves every server of the cluster names this one, too. One that names nobody else means a cluster of one.</summary>
     private static PeerOptions WithoutItself(PeerOptions peers)

@@ -12,13 +12,10 @@ internal static class LogCategories
         ["Bayou.Grains", "Bayou.Gateway.Channels", "Bayou.Gateway.Stan", "Bayou.Storage", "Bayou.Raft", "Bayou.Streaming"];
 
     /// <summary>
-    /// Orleans reports each call and probe that meets a lost silo, with the stack. Calls are made again, and of the silo our own links
-    /// say in one line that it is lost.
+    /// Orleans reports as errors, with the stack, each call that meets a lost silo and each step of a start that is called off. Calls are made again, and the
+    /// server says in one line of its own what has happened.
     /// </summary>
-    private static readonly string[] Chatty =
-    [
-        "Polly", "Orleans.Messaging", "Orleans.Runtime.Messaging", "Orleans.Runtime.CallbackData", "Orleans.Runtime.MembershipService",
-    ];
+    private static readonly string[] Chatty = ["Polly", "Orleans"];
 
     /// <summary>Whether a category is this program's own rather than Orleans', ASP.NET's or another library's.</summary>
     public static bool IsOurs(string category) => IsWithin(category, "Bayou");
@@ -28,7 +25,7 @@ internal static class LogCategories
 
     /// <summary>
     /// Whether a line is wanted. Debug and trace are two switches, not two steps: <c>-V</c> alone shows the protocol and
-    /// no debugging. Libraries speak up for warnings only, or from information on under <c>-D</c>.
+    /// no debugging. Libraries speak up for errors only, or from information on under <c>-D</c>.
     /// </summary>
     public static bool IsEnabled(string category, LogLevel level, LoggingOptions options)
     {
@@ -39,8 +36,9 @@ internal static class LogCategories
 
         if (!IsOurs(category))
         {
-            return level >= (options.Debug ? LogLevel.Information : Array.Exists(Chatty, name => IsWithin(category, name)) ? LogLevel.Critical
-                : LogLevel.Warning);
+            return level >= (options.Debug ? LogLevel.Information
+                : Array.Exists(Chatty, name => IsWithin(category, name)) ? LogLevel.Critical
+                : LogLevel.Error);
         }
 
         var isStreaming = IsStreaming(category);

@@ -20,8 +20,16 @@ internal sealed class ServerLogger(string category, LogWriter writer) : ILogger
         }
 
         var text = _prefix + formatter(state, exception);
-        writer.Write(logLevel, exception is null ? text : text + Environment.NewLine + exception);
+        var level = logLevel < LogLevel.Error && !LogCategories.IsOurs(category) ? LogLevel.Debug : logLevel;
+
+        // A stack helps with a fault of the program. Below an error it only hides the line, so it is for those who debug.
+        writer.Write(level, exception is null ? text
+            : logLevel >= LogLevel.Error || writer.Options.Debug ? text + Environment.NewLine + exception
+            : $"{text}: {ReasonOf(exception)}");
     }
+
+    /// <summary>The first line of the message. Orleans puts whole stacks into some, and the whole call into that of a timeout.</summary>
+    private static string ReasonOf(Exception exception) => exception is TimeoutException ? "no answer in time" : exception.Message.Split('\r', '\n')[0];
 
     /// <summary>The streaming side signs as NATS Streaming does; a library is named, since nobody expects its voice.</summary>
     private static string Prefix(string category)

@@ -9,10 +9,13 @@ namespace Bayou.Hosting.Stores;
 /// <summary>A data directory, or memory in its stead.</summary>
 internal sealed class DirectoryPlace(ServerOptions options, FileBudget files) : StorePlace
 {
-    /// <summary>Damage that peers can mend is reported to the replicas; a server alone refuses to start on it.</summary>
+    /// <summary>
+    /// Damage that peers can mend is reported to the replicas; a server alone refuses to start on it. Where routes form the cluster, the store's level says
+    /// whether it has ever had peers.
+    /// </summary>
     public override Task<ISiloStore> OpenAsync(Action<Exception> fail) => Task.FromResult<ISiloStore>(SiloStore.Open(
         options.Streaming.Store == StoreKind.Memory ? new MemoryDisk() : OpenDisk(),
-        new StorageOptions { MaxOpenSegments = files.Segments },
+        new StorageOptions { MaxOpenSegments = files.Segments, ReportsDamageFrom = options.Peers is { ByRoutes: true } ? FormatLevels.Growth : 1 },
         fail,
         Notes.Add,
         policy: options.Peers is null ? DamagePolicy.Refuse : DamagePolicy.Report));

@@ -5,8 +5,8 @@ namespace Bayou.Replication.Balance;
 
 /// <summary>
 /// Spreads leadership over the silos, as <see cref="LeaderBalance"/> plans: from time to time this silo gives up some of what it leads
-/// above its share, and without pause all of it if it is to lead nothing, or has no room for messages. Groups that it has led for a short while stay, so that
-/// what was just elected or transferred does not move again at once.
+/// above its share, and without pause all of it if it is to lead nothing, has no room for messages, or was late. Groups that it has led for a short while
+/// stay, so that what was just elected or transferred does not move again at once.
 /// </summary>
 /// <param name="services">What the replicas share.</param>
 /// <param name="workers">Run the replicas.</param>
@@ -20,6 +20,7 @@ internal sealed class LeaderBalancer(ReplicaServices services, IReadOnlyList<Rep
     private const int Part = 20;
 
     private long _nextRound;
+    private long _lateUntil = long.MinValue;
     private int _round;
     private volatile bool _isAccepting;
     private volatile bool _isExempt;
@@ -35,13 +36,16 @@ internal sealed class LeaderBalancer(ReplicaServices services, IReadOnlyList<Rep
     /// <summary>Others may give this silo groups to lead.</summary>
     public bool MayLead => _isAccepting && !LeadsNothing;
 
-    private bool LeadsNothing => _isExempt || _isShort;
+    private bool LeadsNothing => _isExempt || _isShort || services.Now < Volatile.Read(ref _lateUntil);
 
     /// <summary>This silo can serve what it leads.</summary>
     public void Accept() => _isAccepting = true;
 
     /// <summary>This silo is about to stop.</summary>
     public void Refuse() => _isAccepting = false;
+
+    /// <summary>This silo was late, and may well be so again.</summary>
+    public void OnLate(long now) => Volatile.Write(ref _lateUntil, now + services.Options.LatePause.Ticks);
 
     public void OnHeartbeat(SiloNumber from, Peers.Wire.Heartbeat heartbeat) =>
         services.Loads.OnHeartbeat(from, (int)heartbeat.Led, heartbeat.MayLead, services.Now);

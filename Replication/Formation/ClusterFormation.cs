@@ -7,7 +7,7 @@ using Wire = Bayou.Replication.Peers.Wire;
 namespace Bayou.Replication.Formation;
 
 /// <summary>
-/// How a silo with an empty directory comes to belong to a cluster. Pure. A cluster is founded once:
+/// Formation of a cluster whose configuration names its peers. Pure. A cluster is founded once:
 /// <list type="bullet">
 /// <item>A silo founds one only after every configured peer has said that it belongs to none, and that it sees the very same
 /// silos, by the ids of their directories, as this one does. All of them then found the same cluster, each by itself.</item>
@@ -22,13 +22,14 @@ namespace Bayou.Replication.Formation;
 /// one belongs to another cluster, nothing on its disk is of use to anybody, and the operator has to know.
 /// </para>
 /// </summary>
-internal sealed class ClusterFormation
+internal sealed class ClusterFormation : IFormation
 {
     private readonly PeerIdentity _own;
     private readonly IReadOnlyList<string> _peers;
     private readonly bool _mayFound;
     private readonly Guid _cluster;
     private readonly SortedDictionary<string, Heard> _heard = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _found = new(StringComparer.Ordinal);
     private bool _joins;
 
     /// <param name="own">This silo.</param>
@@ -76,7 +77,13 @@ internal sealed class ClusterFormation
         }
     }
 
-    /// <summary>Decides on the next step as things stand.</summary>
+    /// <summary>A silo that is to join a cluster knows no peer by name, so it asks all that show up.</summary>
+    public IEnumerable<string> Peers => _peers.Count > 0 ? _peers.Order(StringComparer.Ordinal) : _found;
+
+    public Wire.Formation WordTo(string peer) => Word;
+
+    public void OnPeerFound(string peer) => _found.Add(peer);
+
     public FormationStep Decide()
     {
         var seen = Seen();
@@ -93,7 +100,6 @@ internal sealed class ClusterFormation
         return agree ? new FormationStep.Found(ClusterOf(seen), seen) : FormationStep.Wait;
     }
 
-    /// <summary>A peer said how it stands.</summary>
     public FormationStep OnWord(string peer, Guid silo, Wire.Formation word)
     {
         if (word.Cluster.IsEmpty)
@@ -126,9 +132,17 @@ internal sealed class ClusterFormation
 
         _joins = true;
         Refusal = word.Refusal.Length > 0 ? word.Refusal : null;
-        var silos = word.Silos.ToDictionary(entry => new SiloNumber(entry.Number), FromWire);
-        var own = silos.FirstOrDefault(pair => pair.Value == _own).Key;
-        return own == SiloNumber.None ? FormationStep.Wait : new FormationStep.Join(cluster, own, silos, Math.Max(1, (int)word.Level));
+        return JoinIfListed(_own, word);
+    }
+
+    /// <summary>The step of a silo that a cluster has answered: it joins once the cluster lists its directory.</summary>
+    public static FormationStep JoinIfListed(PeerIdentity own, Wire.Formation answer)
+    {
+        var silos = answer.Silos.ToDictionary(entry => new SiloNumber(entry.Number), FromWire);
+        var number = silos.FirstOrDefault(pair => pair.Value.Silo == own.Silo).Key;
+        return number == SiloNumber.None
+            ? FormationStep.Wait
+            : new FormationStep.Join(new Guid(answer.Cluster.Span), number, silos, Math.Max(1, (int)answer.Level));
     }
 
     public static Wire.Silo ToWire(PeerIdentity identity, SiloNumber number) => new()
@@ -154,7 +168,7 @@ internal sealed class ClusterFormation
         [.. _heard.Values.Select(heard => heard.Identity).Append(_own).OrderBy(identity => identity.Name, StringComparer.Ordinal)];
 
     /// <summary>The same founders found the same cluster, and others never do.</summary>
-    private static Guid ClusterOf(IEnumerable<PeerIdentity> founders)
+    public static Guid ClusterOf(IEnumerable<PeerIdentity> founders)
     {
         var hash = new XxHash128();
         foreach (var founder in founders)

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using System.Collections.Immutable;
 using Bayou.Storage;
 
 namespace Bayou.Replication.Peers;
@@ -28,6 +29,9 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
 
         /// <summary>The highest number that is known to have been given to a silo, which may be gone.</summary>
         public SiloNumber Newest { get; private init; }
+
+        /// <summary>Names under which silos were heard, by their directories, where the metadata had others. They come before those.</summary>
+        private ImmutableDictionary<Guid, string> Renamed { get; init; } = ImmutableDictionary<Guid, string>.Empty.Add(OwnSilo, OwnName);
 
         public string? NameOf(SiloNumber silo) => Silos.TryGetValue(silo, out var identity) ? identity.Name : null;
 
@@ -61,10 +65,16 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
             var names = newer.Select(static silo => silo.Value.Name).ToHashSet(StringComparer.Ordinal);
             return this with
             {
-                Silos = silos.Where(silo => !names.Contains(silo.Value.Name)).Concat(newer).ToFrozenDictionary(),
+                Silos = silos.Where(silo => !names.Contains(silo.Value.Name)).Concat(newer)
+                    .ToFrozenDictionary(static silo => silo.Key, silo => AsHeard(silo.Value)),
                 Newest = newest.CompareTo(Newest) > 0 ? newest : Newest,
             };
         }
+
+        /// <summary>The same with a silo that has another name now.</summary>
+        public Picture WithName(Guid silo, string name) =>
+            (this with { Renamed = Renamed.RemoveRange(Renamed.Where(pair => pair.Value == name).Select(static pair => pair.Key)).SetItem(silo, name) })
+                .With(Silos, Newest);
 
         /// <summary>
         /// Whether a silo speaks that was taken in after all that are known here. Only the metadata gives numbers, and each once, so it is
@@ -90,8 +100,18 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
         /// <param name="starts">The newest start of it that is known here, and the one of this silo that it knows.</param>
         public FrameHeader HeaderTo(SiloNumber target, (SiloStart Known, SiloStart Told) starts) =>
             new(Cluster, OwnSilo, Own, Start, target, starts.Known, starts.Told);
+
+        private PeerIdentity AsHeard(PeerIdentity noted) => Renamed.TryGetValue(noted.Silo, out var name) ? noted with { Name = name }
+            : Renamed.ContainsValue(noted.Name) ? noted.Nameless
+            : noted;
     }
 }
 
 /// <summary>A silo by its configured name and the id of its data directory.</summary>
-internal readonly record struct PeerIdentity(string Name, Guid Silo);
+internal readonly record struct PeerIdentity(string Name, Guid Silo)
+{
+    /// <summary>The same silo after another one has taken its name, until it is heard under a new one.</summary>
+    public PeerIdentity Nameless => this with { Name = Silo.ToString("N") };
+
+    public override string ToString() => $"{Name} ({Silo:N})";
+}

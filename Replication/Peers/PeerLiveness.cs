@@ -15,6 +15,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
 {
     private readonly Lock _gate = new();
     private readonly SortedDictionary<SiloNumber, Peer> _peers = [];
+    private long _lookedAt;
 
     /// <summary>Less than the silence after which a silo is suspected, by more than clocks differ in that time.</summary>
     public TimeSpan Lease { get; } = suspectAfter * 0.7;
@@ -209,12 +210,34 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         }
     }
 
+    /// <summary>For how long a silo had not been heard at the last <see cref="Suspect"/>; for ever if it was never heard.</summary>
+    public TimeSpan SilenceOf(SiloNumber silo)
+    {
+        lock (_gate)
+        {
+            return _peers.TryGetValue(silo, out var peer) && peer.Heard != SiloStart.None ? new(_lookedAt - peer.LastHeard) : TimeSpan.MaxValue;
+        }
+    }
+
+    /// <summary>This silo was late by so much. It could not listen meanwhile, so that time does not count as the others' silence.</summary>
+    public void Excuse(TimeSpan lateness, long now)
+    {
+        lock (_gate)
+        {
+            foreach (var peer in _peers.Values)
+            {
+                peer.LastHeard = Math.Min(now, peer.LastHeard + lateness.Ticks);
+            }
+        }
+    }
+
     /// <summary>The silos that have been silent for too long since the last call.</summary>
     public IReadOnlyList<SiloNumber> Suspect(long now)
     {
         var suspects = new List<SiloNumber>();
         lock (_gate)
         {
+            _lookedAt = now;
             foreach (var (silo, peer) in _peers)
             {
                 if (peer.IsAlive && now - peer.LastHeard > suspectAfter.Ticks)

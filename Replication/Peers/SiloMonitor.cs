@@ -10,19 +10,21 @@ namespace Bayou.Replication.Peers;
 /// their number does not grow with that of the groups. They are sent only while workers and journal make progress; a silo that
 /// cannot write must not hold on to what it leads.
 /// </summary>
-internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<ReplicaWorker> workers, LeaderBalancer balance)
+internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<ReplicaWorker> workers, LeaderBalancer balance, Action<TimeSpan> onLate)
 {
     /// <summary>Ticks that a worker may be behind.</summary>
     private const int MaxLag = 3;
 
     private readonly long[] _handled = new long[workers.Count];
     private long _ticks;
+    private long _tickedAt;
 
     /// <summary>A unit of time has passed. Any thread, one at a time.</summary>
     public void Tick()
     {
         var tick = ++_ticks;
         var now = services.Now;
+        NoticeLateness(now);
         var suspects = services.Liveness.Suspect(now);
         foreach (var worker in workers)
         {
@@ -83,6 +85,23 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
     }
 
     private long WallClock => UnixTime.ToNanoseconds(services.Time.GetUtcNow());
+
+    /// <summary>A tick that comes late means that this process had no processor, or stood still.</summary>
+    private void NoticeLateness(long now)
+    {
+        var lateness = new TimeSpan(now - Interlocked.Exchange(ref _tickedAt, now)) - services.Options.Tick;
+        if (_ticks == 1 || lateness < services.Options.Tick)
+        {
+            return;
+        }
+
+        services.Liveness.Excuse(lateness, now);
+        if (lateness >= services.Options.LateAfter)
+        {
+            balance.OnLate(now);
+            onLate(lateness);
+        }
+    }
 
     private bool IsMakingProgress(long tick) =>
         _handled.All(handled => tick - handled <= MaxLag) && !services.Store.IsStalled(services.Options.SuspectAfter);

@@ -6,9 +6,11 @@ using Bayou.Grains.Interfaces;
 using Bayou.Hosting;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Ports;
 using Bayou.Hosting.Reloading;
 using Bayou.Links;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -31,15 +33,10 @@ internal static class GatewayHost
 
     public static WebApplication Build(ServerOptions options, IConfiguration configuration, ConfigSource source)
     {
-        var builder = CommonServices.CreateBuilder(options, configuration, source);
-        builder.AddStreamingSide(options);
-
-        // Silos come and go, and it says so with every stack there is.
-        if (!options.Logging.Debug)
-        {
-            builder.Logging.AddFilter("Orleans", LogLevel.Error);
-        }
-
+        var builder = CommonServices.CreateBuilder(options, configuration);
+        builder.Services.AddNatsServer(options, source).AddPages(options).AddStan(options).AddJetStream(options, CommonServices.PatienceInCluster);
+        var silos = new SiloAddresses();
+        builder.Services.AddSingleton(silos);
         builder.Services.AddSingleton(options.Streaming);
         builder.Services.AddSingleton(provider => new LinkedChannels(
             new LinkOptions
@@ -56,14 +53,15 @@ internal static class GatewayHost
         builder.Services.AddSingleton<IGatewayListProvider>(static provider => provider.GetRequiredService<SiloFinder>());
         builder.Services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>, GatewayStreaming>();
         builder.Services.AddHostedService(static provider => CreateWatch(provider));
-        builder.Host.UseOrleansClient(client => ConfigureClient(client, options));
+        builder.Host.UseOrleansClient(client => ConfigureClient(client, options, silos));
         var app = builder.Build(options, Features.OfGateway);
         app.MapCommonPages(options);
         return app;
     }
 
-    private static void ConfigureClient(IClientBuilder client, ServerOptions options)
+    private static void ConfigureClient(IClientBuilder client, ServerOptions options, SiloAddresses silos)
     {
+        SiloSockets.Replace<IConnectionFactory>(client.Services, new SiloSockets(PortUse.Gateway, silos, callsUnannounced: false, TimeProvider.System));
         client.Services.AddExceptionSerialization();
         client.UseConnectionRetryFilter(static async (_, cancellation) =>
         {

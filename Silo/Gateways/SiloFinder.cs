@@ -6,6 +6,7 @@ using Bayou.Gateway.Routes;
 using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Clustering;
+using Bayou.Links;
 using Orleans.Messaging;
 
 namespace Bayou.Silo.Gateways;
@@ -14,7 +15,7 @@ namespace Bayou.Silo.Gateways;
 /// Tells Orleans and the links where the silos are that a gateway may call: those to which there are routes, as they say on them. So a gateway needs no
 /// addresses but those of its routes.
 /// </summary>
-internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels links) : IRouteInfoExtension, IGatewayListProvider
+internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels links, SiloAddresses addresses) : IRouteInfoExtension, IGatewayListProvider
 {
     private readonly ConcurrentDictionary<string, IPEndPoint> _silos = new(StringComparer.Ordinal);
 
@@ -32,18 +33,26 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
 
     public void OnPeer(RoutePeer peer, JsonElement description)
     {
-        if (peer.Address is { } address
-            && PeerDescription.TextOf(description, PeerDescription.ClusterKey) == streaming.ClusterId
-            && PeerDescription.PortOf(description, PeerDescription.GatewayPortKey) is { } port)
+        if (PeerDescription.TextOf(description, PeerDescription.ClusterKey) != streaming.ClusterId
+            || PeerDescription.AddressOf(peer, description, PortUse.Gateway) is not { } address)
         {
-            _silos[peer.ServerId] = new IPEndPoint(address, port);
-            if (PeerDescription.NumberOf(description, PeerDescription.AnswersKey) > 0
-                && PeerDescription.TextOf(description, PeerDescription.NodeKey) is { } node
-                && PeerDescription.PortOf(description, PeerDescription.LinkKey) is { } link)
-            {
-                _nodes[peer.ServerId] = node;
-                links.Set(node, new IPEndPoint(address, link));
-            }
+            return;
+        }
+
+        // A released server has no name for its silo besides its address.
+        var name = PeerDescription.EndPointOf(description, PeerDescription.GatewayKey) ?? address.EndPoint as IPEndPoint;
+        var node = PeerDescription.TextOf(description, PeerDescription.NodeKey) ?? PeerDescription.TextOf(description, PeerDescription.MemberKey);
+        if (name is null || node is null)
+        {
+            return;
+        }
+
+        addresses.Set(node, name, address);
+        _silos[peer.ServerId] = name;
+        if (PeerDescription.NumberOf(description, PeerDescription.AnswersKey) > 0 && PeerDescription.AddressOf(peer, description, PortUse.Link) is { } link)
+        {
+            _nodes[peer.ServerId] = node;
+            links.Set(node, link);
         }
     }
 
@@ -57,7 +66,7 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
     }
 
     /// <summary>For the log: where they are.</summary>
-    public override string ToString() => _silos.IsEmpty ? "no route to one" : string.Join(", ", _silos.Values);
+    public override string ToString() => _silos.IsEmpty ? "no route to one" : string.Join(", ", _silos.Values.Select(silo => addresses.Find(silo)));
 
     public Task InitializeGatewayListProvider() => Task.CompletedTask;
 

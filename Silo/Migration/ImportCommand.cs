@@ -36,7 +36,7 @@ internal static class ImportCommand
 
         try
         {
-            var problem = await RunAsync(import, options, loaded, environment, output);
+            var problem = await RunAsync(import, options, environment, output);
             if (problem is null)
             {
                 return 0;
@@ -54,7 +54,7 @@ internal static class ImportCommand
 
     /// <summary>Why nothing was, or would be, imported; null if all is well.</summary>
     private static async Task<string?> RunAsync(
-        ImportArguments import, ServerOptions options, LoadResult loaded, ConfigurationEnvironment environment, TextWriter output)
+        ImportArguments import, ServerOptions options, ConfigurationEnvironment environment, TextWriter output)
     {
         if (options.Streaming.Store == StoreKind.Memory)
         {
@@ -76,7 +76,7 @@ internal static class ImportCommand
             return null;
         }
 
-        await NewStore.FillAsync(target, options, loaded, writer => Write(plan, writer));
+        await NewStore.FillAsync(target, options, writer => Write(plan, writer));
         await output.WriteLineAsync($"Imported into {options.StoreLocation}");
         return null;
     }

@@ -3,11 +3,9 @@ using System.Security.Cryptography;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Migration;
-using Bayou.Hosting;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
-using Bayou.Hosting.Reloading;
-using Bayou.Records.Encryption;
+using Bayou.Hosting.Silos;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using Orleans.Storage;
@@ -26,11 +24,9 @@ internal static class NewStore
     };
 
     /// <summary>Has <paramref name="write"/> fill it, and puts it in its place.</summary>
-    public static async Task FillAsync(IImportTarget target, ServerOptions options, LoadResult loaded, Action<ImportWriter> write)
+    public static async Task FillAsync(IImportTarget target, ServerOptions options, Action<ImportWriter> write)
     {
-        // It is never started: it lends its way of writing sessions, which it will have to read, and needs no peers for that.
-        var source = new ConfigSource(options, FileBudget.Of(0), () => loaded);
-        await using (var server = ServerHost.Build(options with { Peers = null }, loaded.Configuration, source, target.Store, static _ => { }, []))
+        await using (var silo = SiloContainer.BuildSerializers())
         {
             var writer = new ImportWriter(
                 target.Store,
@@ -38,9 +34,9 @@ internal static class NewStore
                 options.Replicas,
                 new SessionEpoch((ulong)TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds()),
                 NewSecret,
-                server.Services.GetRequiredService<IGrainStorageSerializer>(),
-                (grain, key) => GrainId.Create(server.Services.GetRequiredService<GrainTypeResolver>().GetGrainType(grain), key),
-                server.Services.GetService<PayloadCipher>());
+                silo.GetRequiredService<IGrainStorageSerializer>(),
+                (grain, key) => GrainId.Create(silo.GetRequiredService<GrainTypeResolver>().GetGrainType(grain), key),
+                options.Streaming.CreateCipher());
             write(writer);
             writer.Complete();
         }

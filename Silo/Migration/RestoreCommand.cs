@@ -3,8 +3,6 @@ using System.Globalization;
 using Bayou.Gateway.JetStream.Backups;
 using Bayou.Grains.Backups;
 using Bayou.Hosting.Configuration;
-using Bayou.Import;
-using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Migration;
 
@@ -13,8 +11,6 @@ internal static class RestoreCommand
 {
     public const string Name = "restore";
 
-    private const int Failed = 1;
-
     private static readonly Option<string> FromOption = new("--from")
     {
         Description = "The backup; - for standard input.",
@@ -22,44 +18,23 @@ internal static class RestoreCommand
         Required = true,
     };
 
-    private static readonly RootCommand Root = MakeRoot();
+    private static Command Command => new(
+        Name,
+        """
+        Create a store from a backup that "bayou backup" has written.
+
+        Add the options of the server that will use the new store: -c or -sc for its configuration, -cid for the cluster id, and
+        -dir for the directory to create.
+        """)
+    {
+        FromOption,
+    };
 
     /// <summary>Returns the exit code: 0, or 1 for a backup that cannot be restored, or 2 for a wrong command line.</summary>
-    public static async Task<int> RunAsync(IReadOnlyList<string> arguments, ConfigurationEnvironment environment, TextWriter output, TextWriter error)
-    {
-        var parsed = Root.Parse([Name, .. arguments], new ParserConfiguration { EnablePosixBundling = false, ResponseFileTokenReplacer = null });
-        if (parsed.Errors.Count > 0)
-        {
-            UsageErrors.Write(parsed, error);
-            return 2;
-        }
+    public static Task<int> RunAsync(IReadOnlyList<string> arguments, ConfigurationEnvironment environment, TextWriter output, TextWriter error) =>
+        StoreCommand.RunAsync(Command, arguments, environment, output, error, (parsed, options) => RestoreAsync(parsed.GetValue(FromOption)!, options, output));
 
-        if (parsed.Action is not null)
-        {
-            return await parsed.InvokeAsync(new InvocationConfiguration { Output = output, Error = error });
-        }
-
-        var loaded = ServerConfiguration.Load(parsed.UnmatchedTokens, environment);
-        if (loaded.Options is not { } options)
-        {
-            await output.WriteAsync(loaded.Output);
-            await error.WriteAsync(loaded.ErrorOutput);
-            return loaded.ExitCode;
-        }
-
-        try
-        {
-            await RestoreAsync(parsed.GetValue(FromOption)!, options, loaded, output);
-            return 0;
-        }
-        catch (Exception exception) when (exception is SourceException or IOException or UnauthorizedAccessException or PlatformNotSupportedException)
-        {
-            await error.WriteLineAsync($"bayou restore: {exception.Message}");
-            return Failed;
-        }
-    }
-
-    private static async Task RestoreAsync(string file, ServerOptions options, LoadResult loaded, TextWriter output)
+    private static async Task RestoreAsync(string file, ServerOptions options, TextWriter output)
     {
         await using var source = file == "-" ? Console.OpenStandardInput() : File.OpenRead(file);
         var backup = new BackupReader(source);
@@ -71,7 +46,7 @@ internal static class RestoreCommand
 
         await using var target = await NewStore.CreateAsync(options);
         var (restored, guessed) = (default(BackupSummary), new List<string>());
-        await NewStore.FillAsync(target, options, loaded, writer => restored = writer.Restore(backup, stream =>
+        await NewStore.FillAsync(target, options, writer => restored = writer.Restore(backup, stream =>
         {
             guessed.Add(stream);
             return GuessedSettings.Of(stream, Math.Min(options.Replicas, 1 + (options.Peers?.Peers.Count ?? 0)), backup.TakenAt);
@@ -82,22 +57,5 @@ internal static class RestoreCommand
             await output.WriteLineAsync(
                 $"Stream {stream}: an older version made the backup, and left out its settings. Set its subjects and limits with \"nats stream edit\".");
         }
-    }
-
-    private static RootCommand MakeRoot()
-    {
-        var command = new Command(
-            Name,
-            """
-            Create a store from a backup that "bayou backup" has written.
-
-            Add the options of the server that will use the new store: -c or -sc for its configuration, -cid for the cluster id, and
-            -dir for the directory to create.
-            """)
-        {
-            FromOption,
-        };
-        command.TreatUnmatchedTokensAsErrors = false;
-        return [command];
     }
 }

@@ -11,9 +11,8 @@ namespace Bayou.Silo.Postgres;
 /// Prepares the database before anything needs it, and says when it is lost and found. Channels do without it: clients publish and receive, while nobody can
 /// connect anew.
 /// </summary>
-internal sealed class DatabaseWatch(
-    NpgsqlDataSource database, string connectionString, ILocalSiloDetails own, TimeProvider time, ILoggerFactory loggers)
-    : BackgroundService, IHealthCheck, ILifecycleParticipant<ISiloLifecycle>
+internal sealed class DatabaseWatch(NpgsqlDataSource database, string connectionString, TimeProvider time, ILoggerFactory loggers)
+    : BackgroundService, IHealthCheck
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -21,12 +20,9 @@ internal sealed class DatabaseWatch(
     private volatile string? _failure;
     private volatile bool _isPrepared;
 
-    /// <summary>Orleans reads its membership early on. Core NATS waits for neither.</summary>
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(nameof(DatabaseWatch), ServiceLifecycleStage.First, PrepareAsync);
-
     /// <summary>Completes once the tables are there. A server waits for its database as for its cluster.</summary>
     /// <exception cref="IOException">It cannot be used like this.</exception>
-    private async Task PrepareAsync(CancellationToken cancellation)
+    public async Task PrepareAsync(ILocalSiloDetails own, CancellationToken cancellation)
     {
         var areKept = false;
         await InsistAsync(async token => areKept = await DatabaseSessions.AreKeptAsync(connectionString, PostgresSchema.Name, token), cancellation);
@@ -39,7 +35,7 @@ internal sealed class DatabaseWatch(
         }
 
         await InsistAsync(token => PostgresSchema.PrepareAsync(database, token), cancellation);
-        await InsistAsync(ForgetSuccessorsAsync, cancellation);
+        await InsistAsync(token => ForgetSuccessorsAsync(own, token), cancellation);
         _isPrepared = true;
     }
 
@@ -62,7 +58,7 @@ internal sealed class DatabaseWatch(
     /// To Orleans the silo that started last, by its clock, is the newest one at an address, and older ones are dead. Earlier ones, whose clock was ahead, must
     /// not stand in the way of this one.
     /// </summary>
-    private async Task ForgetSuccessorsAsync(CancellationToken cancellation)
+    private async Task ForgetSuccessorsAsync(ILocalSiloDetails own, CancellationToken cancellation)
     {
         await using var command = database.CreateCommand("""
             WITH gone AS (DELETE FROM Member WHERE DeploymentId = $1 AND Address = $2 AND Port = $3 AND Generation >= $4 RETURNING 1)

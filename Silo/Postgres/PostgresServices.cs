@@ -5,7 +5,6 @@ using Bayou.Hosting.Health;
 using Bayou.Storage.Postgres;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 using Orleans.Runtime.Hosting;
@@ -21,28 +20,39 @@ internal static class PostgresServices
 {
     private const string Invariant = "Npgsql";
 
-    /// <summary>Adds what the options ask for.</summary>
+    /// <summary>Adds to the server what the options ask for.</summary>
     public static void AddPostgres(WebApplicationBuilder builder, ServerOptions options)
     {
         if (options.UsesPostgres)
         {
             AddDatabase(builder.Services, options);
-            builder.Host.UseOrleans(silo => UsePostgres(silo, options));
         }
     }
 
-    /// <summary>Adds the database, what watches it, and what reads it besides Orleans.</summary>
+    /// <summary>The same for a silo.</summary>
+    public static void AddToSilo(ISiloBuilder silo, IServiceProvider server, ServerOptions options)
+    {
+        if (options.UsesPostgres)
+        {
+            var watch = server.GetRequiredService<DatabaseWatch>();
+            silo.Services.AddSingleton(server.GetRequiredService<NpgsqlDataSource>()).AddSingleton<ISessionRows, PostgresSessions>();
+
+            // Orleans reads its membership early on.
+            silo.AddStartupTask((own, token) => watch.PrepareAsync(own.GetRequiredService<ILocalSiloDetails>(), token), ServiceLifecycleStage.First);
+            UsePostgres(silo, options);
+        }
+    }
+
+    /// <summary>Adds the database, and what watches it.</summary>
     private static void AddDatabase(IServiceCollection services, ServerOptions options)
     {
         services.AddSingleton(_ => DatabaseSessions.Open(
             new NpgsqlConnectionStringBuilder(options.Postgres) { ApplicationName = "bayou" }, PostgresSchema.Name));
-        services.AddSingleton<ISessionRows, PostgresSessions>();
 
         // While the database is away they report every try with its whole stack, several times; the watch says it once, and the gateway whose request failed.
         services.AddLogging(static logging => logging.AddFilter("Orleans.Storage.AdoNetGrainStorage", LogLevel.Critical)
             .AddFilter("Orleans.Grain", LogLevel.Critical));
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<DatabaseWatch>(provider, options.Postgres));
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<DatabaseWatch>());
         services.AddHostedService(static provider => provider.GetRequiredService<DatabaseWatch>());
         services.AddHealthChecks()
             .Add(new("database", static provider => provider.GetRequiredService<DatabaseWatch>(), failureStatus: null, tags: [HealthPages.Readiness]));

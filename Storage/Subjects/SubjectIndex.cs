@@ -72,6 +72,28 @@ public sealed class SubjectIndex
         }
     }
 
+    /// <summary>The same for several messages of one subject, oldest first.</summary>
+    internal void Add(ReadOnlySpan<byte> subject, ReadOnlySpan<(ulong Sequence, uint Size)> messages)
+    {
+        MessageBlocks? blocks = null;
+        for (var i = 0; i < messages.Length; i++)
+        {
+            // The last one goes the long way, which tells the pages their newest message.
+            if (blocks is not null && i < messages.Length - 1)
+            {
+                blocks.Add(messages[i].Sequence, messages[i].Size);
+                MessageCount++;
+                continue;
+            }
+
+            Add(subject, messages[i].Sequence, messages[i].Size);
+            if (i % 8 == 0 && messages.Length - i > 8 && Find(subject) is var at)
+            {
+                blocks = BlocksOf(Branches[at.Branch].Content[at.Page].Content.ValueOf(at.Entry));
+            }
+        }
+    }
+
     public long CountOf(ReadOnlySpan<byte> subject) => TryFind(subject, out var messages) ? messages.Count : 0;
 
     public bool TryFindNewest(ReadOnlySpan<byte> subject, out ulong sequence, out uint size)

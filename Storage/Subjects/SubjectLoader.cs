@@ -1,67 +1,90 @@
 using System.Buffers.Binary;
+using System.IO.Hashing;
+using System.Runtime.InteropServices;
 
 namespace Bayou.Storage.Subjects;
 
 /// <summary>
-/// Puts the messages of a whole log into an index. Many at a time are sorted by where their subjects belong, so that one page after the other gets what is
-/// its own: in the order in which they were published, nearly each would look for a page that the processor has long forgotten.
+/// Puts the messages of a whole log into an index. Many at a time are grouped by subject and sorted by where that belongs, so that one page after the other
+/// gets its own: in the order in which they were published, nearly each would look for a page that the processor has long forgotten.
 /// </summary>
 /// <param name="index">The index.</param>
 /// <param name="capacity">So many messages are sorted at a time.</param>
 public sealed class SubjectLoader(SubjectIndex index, int capacity = 1 << 17)
 {
+    private readonly List<Subject> _subjects = [];
     private readonly List<Message> _messages = [];
-    private byte[] _subjects = [];
-    private int _subjectBytes;
+    private readonly List<(ulong Sequence, uint Size)> _ofSubject = [];
+    private byte[] _names = [];
+    private int _nameBytes;
+
+    /// <summary>A hash table of places in <see cref="_subjects"/>, plus one; at most half full.</summary>
+    private int[] _slots = new int[16];
 
     /// <summary>Takes a message that is newer than all before it. It may not be in the index before <see cref="Flush"/>.</summary>
     public void Add(ReadOnlySpan<byte> subject, ulong sequence, uint size)
     {
-        if (_subjects.Length - _subjectBytes < subject.Length)
+        ref var slot = ref SlotOf(subject);
+        if (slot == 0)
         {
-            Array.Resize(ref _subjects, Math.Max(2 * _subjects.Length, _subjectBytes + subject.Length));
+            if (_names.Length - _nameBytes < subject.Length)
+            {
+                Array.Resize(ref _names, Math.Max(2 * _names.Length, _nameBytes + subject.Length));
+            }
+
+            subject.CopyTo(_names.AsSpan(_nameBytes));
+            _subjects.Add(new Subject(_nameBytes, subject.Length, Newest: -1));
+            (slot, _nameBytes) = (_subjects.Count, _nameBytes + subject.Length);
         }
 
-        subject.CopyTo(_subjects.AsSpan(_subjectBytes));
-        _messages.Add(new Message(_subjectBytes, subject.Length, sequence, size));
-        _subjectBytes += subject.Length;
+        ref var known = ref CollectionsMarshal.AsSpan(_subjects)[slot - 1];
+        _messages.Add(new Message(sequence, size, Before: known.Newest));
+        known.Newest = _messages.Count - 1;
         if (_messages.Count >= capacity)
         {
             Flush();
+        }
+        else if (2 * _subjects.Count > _slots.Length)
+        {
+            _slots = new int[4 * _slots.Length];
+            for (var i = 0; i < _subjects.Count; i++)
+            {
+                SlotOf(NameOf(_subjects[i])) = i + 1;
+            }
         }
     }
 
     /// <summary>Has everything in the index.</summary>
     public void Flush()
     {
-        var (places, order) = (new ulong[_messages.Count], new int[_messages.Count]);
+        var places = new ulong[_subjects.Count];
         var shared = SharedLength();
-        for (var i = 0; i < order.Length; i++)
+        for (var i = 0; i < places.Length; i++)
         {
-            (places[i], order[i]) = (PlaceOf(SubjectOf(_messages[i])[shared..]), i);
+            places[i] = PlaceOf(NameOf(_subjects[i])[shared..]);
         }
 
         if (places is [var first, ..] && places.AsSpan().ContainsAnyExcept(first))
         {
-            Array.Sort(places, order);
+            places.AsSpan().Sort(CollectionsMarshal.AsSpan(_subjects));
         }
 
-        for (var i = 0; i < order.Length;)
+        foreach (var subject in _subjects)
         {
-            // Messages of one subject go in as they came.
-            var same = order.AsSpan(i, places.AsSpan(i).IndexOfAnyExcept(places[i]) is > 0 and var count ? count : order.Length - i);
-            same.Sort();
-            foreach (var next in same)
+            _ofSubject.Clear();
+            for (var at = subject.Newest; at >= 0; at = _messages[at].Before)
             {
-                var message = _messages[next];
-                index.Add(SubjectOf(message), message.Sequence, message.Size);
+                _ofSubject.Add((_messages[at].Sequence, _messages[at].Size));
             }
 
-            i += same.Length;
+            _ofSubject.Reverse();
+            index.Add(NameOf(subject), CollectionsMarshal.AsSpan(_ofSubject));
         }
 
+        _subjects.Clear();
         _messages.Clear();
-        _subjectBytes = 0;
+        Array.Clear(_slots);
+        _nameBytes = 0;
     }
 
     /// <summary>The beginning of a subject as a number, which is smaller for one that is sorted before another.</summary>
@@ -82,15 +105,31 @@ public sealed class SubjectLoader(SubjectIndex index, int capacity = 1 << 17)
     private int SharedLength()
     {
         var shared = int.MaxValue;
-        foreach (var message in _messages)
+        foreach (var subject in _subjects)
         {
-            shared = Math.Min(shared, SubjectOf(message).CommonPrefixLength(SubjectOf(_messages[0])));
+            shared = Math.Min(shared, NameOf(subject).CommonPrefixLength(NameOf(_subjects[0])));
         }
 
         return shared;
     }
 
-    private ReadOnlySpan<byte> SubjectOf(in Message message) => _subjects.AsSpan(message.Start, message.Length);
+    /// <summary>The slot of a subject, or the free one that would take it.</summary>
+    private ref int SlotOf(ReadOnlySpan<byte> subject)
+    {
+        var at = (int)XxHash3.HashToUInt64(subject) & (_slots.Length - 1);
+        while (_slots[at] != 0 && !NameOf(_subjects[_slots[at] - 1]).SequenceEqual(subject))
+        {
+            at = (at + 1) & (_slots.Length - 1);
+        }
 
-    private readonly record struct Message(int Start, int Length, ulong Sequence, uint Size);
+        return ref _slots[at];
+    }
+
+    private ReadOnlySpan<byte> NameOf(in Subject subject) => _names.AsSpan(subject.Start, subject.Length);
+
+    /// <summary>Where its name stands, and the place of its newest message in <see cref="_messages"/>.</summary>
+    private record struct Subject(int Start, int Length, int Newest);
+
+    /// <summary><paramref name="Before"/> is the place of the message of the same subject before it; -1 for none.</summary>
+    private readonly record struct Message(ulong Sequence, uint Size, int Before);
 }

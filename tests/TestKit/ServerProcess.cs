@@ -160,6 +160,9 @@ public sealed partial class ServerProcess : IAsyncDisposable
         }
     }
 
+    /// <summary>The same without waiting until every thread stands.</summary>
+    public void BeginToFreeze() => Send(SigStop);
+
     /// <summary>SIGCONT: the process continues.</summary>
     public void Thaw() => Send(SigContinue);
 

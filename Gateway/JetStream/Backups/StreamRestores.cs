@@ -191,11 +191,11 @@ internal sealed partial class StreamRestores(
 
     private async Task FillAsync(Restore restore, BackupReader backup, StreamSettings stream)
     {
-        var grain = grains.GetStream(stream.Channel);
+        var grain = () => grains.GetStream(stream.Channel);
         foreach (var messages in backup.ReadMessages(restore.State.FirstSequence).SelectMany(static block => Split(block)))
         {
             StoredMessage[] part = [.. messages.Select(stored.Seal)];
-            await LeaderCalls.RetryAsync(time, () => grain.RestoreAsync(part));
+            await LeaderCalls.RetryAsync(time, () => grain().RestoreAsync(part));
             restore.HasBegun = true;
         }
 
@@ -204,13 +204,13 @@ internal sealed partial class StreamRestores(
         {
             // A channel may keep only what somebody has yet to read: all come before it gives anything up.
             await PutConsumersAsync(backup, stream, restore.Config.Retention);
-            await LeaderCalls.RetryAsync(time, () => grain.EndChannelRestoreAsync(last, lastTime, channel.Durables));
+            await LeaderCalls.RetryAsync(time, () => grain().EndChannelRestoreAsync(last, lastTime, channel.Durables));
             return;
         }
 
         if (restore.Config.Mirror is null)
         {
-            await LeaderCalls.RetryAsync(time, () => grain.EndRestoreAsync(last, lastTime));
+            await LeaderCalls.RetryAsync(time, () => grain().EndRestoreAsync(last, lastTime));
         }
 
         await PutConsumersAsync(backup, stream, restore.Config.Retention);

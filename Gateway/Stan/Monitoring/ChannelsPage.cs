@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Stan.Monitoring;
 
 /// <summary><c>/streaming/channelsz</c>: the channels by name, in full with <c>subs=1</c>, or one of them with <c>channel=</c>.</summary>
-internal sealed class ChannelsPage(IMonitoringGrain monitoring, PageHead head)
+internal sealed class ChannelsPage(Func<IMonitoringGrain> monitoring, PageHead head)
 {
     public Task AnswerAsync(HttpContext context)
     {
@@ -20,7 +20,7 @@ internal sealed class ChannelsPage(IMonitoringGrain monitoring, PageHead head)
 
     private async Task AnswerOneAsync(HttpContext context, string channel, bool withSubscriptions)
     {
-        var figures = await monitoring.GetChannelAsync(new ChannelName(channel), withSubscriptions);
+        var figures = await monitoring().GetChannelAsync(new ChannelName(channel), withSubscriptions);
         await (figures is null
             ? StreamingAnswer.NotFoundAsync(context, $"Channel {channel} not found")
             : StreamingAnswer.PageAsync(context, ChannelReport.Of(figures)));
@@ -28,7 +28,7 @@ internal sealed class ChannelsPage(IMonitoringGrain monitoring, PageHead head)
 
     private async Task AnswerListAsync(HttpContext context, PageQuery query)
     {
-        var page = await monitoring.GetChannelsAsync(query.Offset, query.Limit);
+        var page = await monitoring().GetChannelsAsync(query.Offset, query.Limit);
         await StreamingAnswer.PageAsync(context, Head(query, page.Items.Count, page.Total) with
         {
             Channels = page.Items.Count == 0 ? null : [.. page.Items.Select(ChannelReport.Of)],
@@ -38,7 +38,7 @@ internal sealed class ChannelsPage(IMonitoringGrain monitoring, PageHead head)
 
     private async Task AnswerNamesAsync(HttpContext context, PageQuery query)
     {
-        var page = await monitoring.GetChannelNamesAsync(query.Offset, query.Limit);
+        var page = await monitoring().GetChannelNamesAsync(query.Offset, query.Limit);
         await StreamingAnswer.PageAsync(context, Head(query, page.Items.Count, page.Total) with
         {
             Names = page.Items.Count == 0 ? null : page.Items,

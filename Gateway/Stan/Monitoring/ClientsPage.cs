@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Stan.Monitoring;
 
 /// <summary><c>/streaming/clientsz</c>: the sessions, or one of them with <c>client=</c>.</summary>
-internal sealed class ClientsPage(IMonitoringGrain monitoring, PageHead head)
+internal sealed class ClientsPage(Func<IMonitoringGrain> monitoring, PageHead head)
 {
     public Task AnswerAsync(HttpContext context)
     {
@@ -17,7 +17,7 @@ internal sealed class ClientsPage(IMonitoringGrain monitoring, PageHead head)
 
     private async Task AnswerOneAsync(HttpContext context, string client, bool withSubscriptions)
     {
-        var figures = await monitoring.GetClientAsync(new ClientId(client), withSubscriptions);
+        var figures = await monitoring().GetClientAsync(new ClientId(client), withSubscriptions);
         await (figures is null
             ? StreamingAnswer.NotFoundAsync(context, $"Client {client} not found")
             : StreamingAnswer.PageAsync(context, ClientReport.Of(figures)));
@@ -25,7 +25,7 @@ internal sealed class ClientsPage(IMonitoringGrain monitoring, PageHead head)
 
     private async Task AnswerListAsync(HttpContext context, PageQuery query)
     {
-        var page = await monitoring.GetClientsAsync(query.Offset, query.Limit, query.WithSubscriptions);
+        var page = await monitoring().GetClientsAsync(query.Offset, query.Limit, query.WithSubscriptions);
         await StreamingAnswer.PageAsync(context, new ClientsReport
         {
             ClusterId = head.ClusterId,

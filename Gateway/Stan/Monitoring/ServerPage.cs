@@ -6,11 +6,11 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Stan.Monitoring;
 
 /// <summary><c>/streaming/serverz</c>: the server as a whole. What went in and out are messages of channels alone; <c>/varz</c> has the others.</summary>
-internal sealed class ServerPage(IMonitoringGrain monitoring, StreamingTraffic traffic, PageHead head)
+internal sealed class ServerPage(Func<IMonitoringGrain> monitoring, StreamingTraffic traffic, PageHead head)
 {
     public async Task AnswerAsync(HttpContext context)
     {
-        var totals = await monitoring.GetTotalsAsync();
+        var totals = await monitoring().GetTotalsAsync();
         var descriptors = FileDescriptors.Measure();
         var now = head.Now;
         await StreamingAnswer.PageAsync(context, new ServerReport

@@ -5,18 +5,18 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Stan.Monitoring;
 
 /// <summary><c>/streaming/storez</c>: the store, its limits and what it holds.</summary>
-internal sealed class StorePage(IMonitoringGrain monitoring, StreamingOptions options, PageHead head)
+internal sealed class StorePage(Func<IMonitoringGrain> monitoring, StreamingOptions options, PageHead head)
 {
     public async Task AnswerAsync(HttpContext context)
     {
-        var totals = await monitoring.GetTotalsAsync();
+        var totals = await monitoring().GetTotalsAsync();
         await StreamingAnswer.PageAsync(context, new StoreReport
         {
             ClusterId = head.ClusterId,
             ServerId = head.ServerId,
             Now = head.NowText,
             Type = TypeOf(totals),
-            Limits = new StoreLimitsReport(await monitoring.GetLimitsAsync()),
+            Limits = new StoreLimitsReport(await monitoring().GetLimitsAsync()),
             TotalMsgs = totals.Messages,
             TotalBytes = totals.Bytes,
             Unanswered = PageHead.OrNull(totals.Unanswered),

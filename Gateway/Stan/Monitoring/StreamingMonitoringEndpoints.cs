@@ -1,7 +1,6 @@
 using Bayou.Gateway.Monitoring;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -17,13 +16,9 @@ public static class StreamingMonitoringEndpoints
     /// </summary>
     public static IEndpointRouteBuilder MapStreamingMonitoring(this IEndpointRouteBuilder endpoints)
     {
-        var services = endpoints.ServiceProvider;
-
-        // A gateway by itself knows no grains before it has reached a silo.
-        var pages = new Lazy<StreamingPages>(
-            () => ActivatorUtilities.CreateInstance<StreamingPages>(services, services.GetRequiredService<IGrainFactory>().GetGrain<IMonitoringGrain>(0)),
-            LazyThreadSafetyMode.PublicationOnly);
-        endpoints.Map("/streaming/{**page}", context => AnswerAsync(context, pages));
+        var grains = endpoints.ServiceProvider.GetRequiredService<IGrainFactory>();
+        var pages = ActivatorUtilities.CreateInstance<StreamingPages>(endpoints.ServiceProvider, () => FindMonitoring(grains));
+        endpoints.Map("/streaming/{**page}", pages.AnswerAsync);
         return endpoints;
     }
 
@@ -46,15 +41,15 @@ public static class StreamingMonitoringEndpoints
         return endpoints;
     }
 
-    private static Task AnswerAsync(HttpContext context, Lazy<StreamingPages> pages)
+    private static IMonitoringGrain FindMonitoring(IGrainFactory grains)
     {
         try
         {
-            return pages.Value.AnswerAsync(context);
+            return grains.GetGrain<IMonitoringGrain>(0);
         }
-        catch (ArgumentException)
+        catch (ArgumentException exception)
         {
-            return StreamingAnswer.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, "Streaming is not available");
+            throw new SiloUnavailableException("A gateway by itself knows no grains before it has reached a silo.", exception);
         }
     }
 }

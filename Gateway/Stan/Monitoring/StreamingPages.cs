@@ -11,7 +11,7 @@ internal sealed class StreamingPages
     private readonly FrozenDictionary<string, Func<HttpContext, Task>> _pages;
 
     public StreamingPages(
-        IMonitoringGrain monitoring,
+        Func<IMonitoringGrain> monitoring,
         StreamingOptions options,
         ServerIdentity identity,
         StreamingTraffic traffic,

@@ -44,6 +44,7 @@ internal static class HelpText
                    bayou mirror <command>                 show or finish the copy of another server's channels
                    bayou backup <file>                    save the messages and durables of all channels
                    bayou restore --from <file> [options]  create a store from a backup
+                   bayou recover [options]                make a server a cluster of its own after its peers were lost
                    bayou import --from <dir> [options]    create a store from that of a nats-streaming-server
                    bayou help [command]                   describe a command, or print this text
 

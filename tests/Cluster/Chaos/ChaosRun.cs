@@ -61,8 +61,15 @@ internal sealed class ChaosRun(IChaosTarget target, Fault fault, TimeSpan durati
             }
 
             _isAccepting = new bool[channels.Length];
+            await using var bystanders = new Bystanders();
+            if (fault.Name == Fault.Busy)
+            {
+                await bystanders.JoinAsync(cluster);
+            }
+
             var injections = await MistreatAsync(cluster, cancellation);
             var recovery = await RecoverAsync(cluster);
+            _deaths.AddRange(bystanders.Dropped.Select(static node => $"{node} closed the connection of a core NATS client"));
             await ReadAsync(cluster, channels);
             return new ChaosResult(_history.Finish(), injections, recovery, cluster.SlowestStart, [.. _tally.Lines], _deaths, LogsOf(cluster));
         }
@@ -161,7 +168,9 @@ internal sealed class ChaosRun(IChaosTarget target, Fault fault, TimeSpan durati
             var heal = await fault.BeginAsync(cluster, _random);
             injections++;
             Note($"{_history.Now.TotalSeconds:F1} s: {fault.Name} {injections}");
-            await Task.Delay(_random.Next(500, 4000), cancellation);
+
+            // A busy time is over when it returns, and the time until publishes work counts from there.
+            await Task.Delay(fault.Name == Fault.Busy ? 0 : _random.Next(500, 4000), cancellation);
             await heal();
         }
 

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Bayou.ClusterTests.Chaos;
 
-/// <summary>Short runs of two faults. The verb <c>chaos</c> of this program has the others, and more time.</summary>
+/// <summary>Short runs of three faults. The verb <c>chaos</c> of this program has the others, and more time.</summary>
 [Collection(NetworkSwitch.Collection)]
 [Trait("Features", "S1 H3 H6")]
 public sealed class ChaosTests(ITestOutputHelper output)
@@ -20,6 +20,10 @@ public sealed class ChaosTests(ITestOutputHelper output)
     [Fact]
     [Trait("Stage", "long")]
     public Task Cluster_keeps_what_it_acknowledged_when_the_power_goes() => RunAsync("powercut");
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public Task Cluster_keeps_its_processes_and_connections_on_a_busy_machine() => RunAsync(Fault.Busy);
 
     /// <summary>A run on a server that is known to lose messages: a harness that found nothing there would prove nothing about Bayou.</summary>
     [Fact]

@@ -7,6 +7,7 @@ namespace Bayou.ClusterTests.Chaos;
 internal sealed record Fault(string Name, FaultScope Scope, Func<ChaosCluster, Random, Task<Func<Task>>> BeginAsync)
 {
     public const string Restarts = "restarts";
+    public const string Busy = "busy";
 
     /// <summary>Whether the fault only ends processes: messages that they had sent arrive soon or never.</summary>
     public bool IsSudden => Name.StartsWith("sig", StringComparison.Ordinal) || Name is Restarts or "powercut" or "powercut-majority";

@@ -14,6 +14,7 @@ internal static class Faults
         new("sigterm-all", FaultScope.Processes, StopAllAsync),
         new("pause", FaultScope.Processes, (cluster, random) => Freeze(cluster, random, 1)),
         new("pause-majority", FaultScope.Processes, (cluster, random) => Freeze(cluster, random, 2)),
+        new(Fault.Busy, FaultScope.Processes, StarveAsync),
         new("partition-one", FaultScope.Networks, (cluster, random) => Cut(cluster, IsolationOf(random.Next(cluster.Nodes.Count), cluster))),
         new("partition-all", FaultScope.Networks,
             (cluster, _) => Cut(cluster, Enumerable.Range(0, cluster.Nodes.Count).SelectMany(node => IsolationOf(node, cluster)))),
@@ -92,6 +93,14 @@ internal static class Faults
 
             return Task.CompletedTask;
         });
+    }
+
+    private static async Task<Func<Task>> StarveAsync(ChaosCluster cluster, Random random)
+    {
+        var duration = TimeSpan.FromSeconds(random.Next(10, 40));
+        await Task.WhenAll(Some(cluster, random, random.Next(1, cluster.Nodes.Count + 1))
+            .Select(node => BusyMachine.StarveAsync(cluster.Nodes[node].Process, duration, new Random(random.Next()))));
+        return static () => Task.CompletedTask;
     }
 
     private static Task<Func<Task>> Cut(ChaosCluster cluster, IEnumerable<(int From, int To)> ways)

@@ -22,7 +22,7 @@ internal static class ChaosVerb
         var seed = new Option<int>("--seed") { Description = "The first run's seed: when and to whom it happens", DefaultValueFactory = static _ => 1 };
         var server =
             new Option<string>("--target") { Description = "bayou, or jetstream: nats-server with its defaults", DefaultValueFactory = static _ => "bayou" };
-        var logs = new Option<string?>("--logs") { Description = "Folder for the logs of runs that went wrong" };
+        var logs = new Option<string?>("--logs") { Description = "Folder for the logs of the servers" };
         var command = new System.CommandLine.Command(Name, "Mistreat clusters of three and check that nothing acknowledged is lost");
         foreach (var option in (Option[])[fault, seconds, runs, seed, server, logs])
         {
@@ -89,11 +89,7 @@ internal static class ChaosVerb
                 Console.WriteLine($"  died by itself: {death}");
             }
 
-            if (!result.Report.IsGood || result.Deaths.Count > 0)
-            {
-                Keep(logs, $"{target.Name}-{fault.Name}-{seed}.log", result.Logs);
-            }
-
+            Keep(logs, $"{target.Name}-{fault.Name}-{seed}.log", result.Logs);
             return result.Report.IsGood && result.Deaths.Count == 0;
         }
         catch (InvalidOperationException e)

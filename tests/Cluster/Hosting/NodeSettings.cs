@@ -25,6 +25,9 @@ public sealed record NodeSettings
     /// <summary>Forms a cluster by itself.</summary>
     public bool Bootstraps { get; init; }
 
+    /// <summary>Whether it has the file of nats-server: <c>jetstream</c> and routes, and no <c>streaming</c>.</summary>
+    public bool HasNatsFile { get; init; }
+
     public IPAddress Address { get; init; } = IPAddress.Loopback;
 
     public int ClientPort { get; init; } = FreePort.Find();
@@ -55,7 +58,7 @@ public sealed record NodeSettings
     public string ConfigurationFor(IEnumerable<NodeSettings> nodes)
     {
         NodeSettings[] others = [.. nodes.Where(node => node != this)];
-        return $$"""
+        var common = $$"""
             listen: {{Address}}:{{ClientPort}}
             http: 127.0.0.1:{{MonitoringPort}}
             {{More}}
@@ -64,6 +67,9 @@ public sealed record NodeSettings
               routes: [ {{string.Concat(others.Select(static node => $"\"nats-route://{node.Address}:{node.RoutePort}\", "))}}]
               {{MoreCluster}}
             }
+            """;
+        return HasNatsFile ? $"server_name: {Name}\n{common}\njetstream {{ store_dir: {Data} }}" : $$"""
+            {{common}}
             streaming {
               id: {{ClusterId}}
               store: file

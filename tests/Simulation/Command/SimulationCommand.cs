@@ -7,7 +7,7 @@ public static class SimulationCommand
 {
     /// <summary>Whether a command line is for this command rather than for the test runner.</summary>
     public static bool Handles(IReadOnlyList<string> args) =>
-        args is [RunVerb.Name or ReplayVerb.Name or MutantsVerb.Name or HuntVerb.Name or "--help" or "-h", ..];
+        args is [RunVerb.Name or ReplayVerb.Name or FormVerb.Name or MutantsVerb.Name or HuntVerb.Name or "--help" or "-h", ..];
 
     /// <summary>Runs a command line; 0 if nothing failed.</summary>
     public static int Invoke(IReadOnlyList<string> args, IMutantSwitch mutants)
@@ -15,6 +15,7 @@ public static class SimulationCommand
         var root = new RootCommand("Runs replica hosts on virtual disks, networks and clocks. Everything in a run follows from its seed.");
         root.Subcommands.Add(RunVerb.Create(mutants));
         root.Subcommands.Add(ReplayVerb.Create(mutants));
+        root.Subcommands.Add(FormVerb.Create());
         root.Subcommands.Add(MutantsVerb.Create(mutants));
         if (mutants.All.Count > 0)
         {

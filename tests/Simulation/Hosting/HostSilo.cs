@@ -222,6 +222,9 @@ internal sealed class HostSilo(SiloEnvironment environment) : IVirtualEndpoint
             [.. members.VotersOutgoing.Select(voter => NameOf(metadata, voter))]);
     }
 
+    /// <summary>Whether this silo would have the grains of a peer go to others.</summary>
+    public bool HasGivenUp(string peer) => _host!.HasGivenUp(peer);
+
     /// <summary>Whether a stored message is gone, as far as this silo knows.</summary>
     public bool HasDropped(string channel, ulong sequence) => Find(channel) is { } replica && replica.NextHeld(sequence) != sequence;
 

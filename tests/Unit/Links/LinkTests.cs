@@ -33,6 +33,8 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
         _log = new FakeLogger(line => _lines.Writer.TryWrite(line));
     }
 
+    private IPEndPoint Listening => _listener!.Endpoint!;
+
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     public async ValueTask DisposeAsync()
@@ -54,7 +56,7 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
     {
         _encryption = isEncrypted ? EncryptionOf("node") : null;
         Listen(AnyPort);
-        var lane = Call(_listener!.Endpoint);
+        var lane = Call(Listening);
         Assert.Equal("connected", await NextEventAsync());
         var random = new Random(1);
         var sent = Enumerable.Range(0, 200).Select(_ => Bytes(random, random.Next(4) == 0 ? random.Next(200_000) : random.Next(100))).ToList();
@@ -105,10 +107,10 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
     public async Task PeerThatStopped_IsKnownToBeGoneAndFoundAgain()
     {
         Listen(AnyPort);
-        var address = _listener!.Endpoint;
+        var address = Listening;
         var lane = Call(address);
         Assert.Equal("connected", await NextEventAsync());
-        await _listener.DisposeAsync();
+        await _listener!.DisposeAsync();
         Assert.Equal("refused", await NextEventAsync());
         lane.Send([1]);
 
@@ -131,7 +133,7 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
         _encryption = EncryptionOf("node");
         Listen(AnyPort);
         _encryption = EncryptionOf(name);
-        var lane = Call(_listener!.Endpoint);
+        var lane = Call(Listening);
         await AssertNotConnectedAsync(lane, _lines, "Connection from peer 127.0.0.1");
     }
 
@@ -143,7 +145,7 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
         _encryption = EncryptionOf(name);
         Listen(AnyPort);
         _encryption = EncryptionOf("node");
-        var lane = Call(_listener!.Endpoint);
+        var lane = Call(Listening);
         await AssertNotConnectedAsync(lane, _linesOfCaller, reason);
     }
 
@@ -155,7 +157,7 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
         _encryption = isEncrypted ? EncryptionOf("node") : null;
         Listen(AnyPort);
         var receiver = new Answers();
-        var address = _listener!.Endpoint;
+        var address = Listening;
         var lane = Call(() => address, receiver);
         Assert.Equal("connected", await NextEventAsync());
         for (var size = 1; size <= 1 << 19; size *= 8)
@@ -187,7 +189,7 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
     {
         Listen(AnyPort);
         var attempts = 0;
-        var lane = Call(() => ++attempts == 1 ? throw new InvalidOperationException("broken") : _listener!.Endpoint);
+        var lane = Call(() => ++attempts == 1 ? throw new InvalidOperationException("broken") : Listening);
         Assert.Equal("connected", await NextEventAsync());
         lane.Send([1]);
         Assert.Equal([1], (await _received.Reader.ReadAsync(Cancellation)).Frame);
@@ -197,7 +199,7 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
     public async Task FrameThatCannotBeHandled_IsSaid_AndTheLinkMadeAnew()
     {
         Listen(AnyPort, static frame => _ = frame[0] != 0 ? frame : throw new InvalidOperationException("broken"));
-        var lane = Call(_listener!.Endpoint);
+        var lane = Call(Listening);
         Assert.Equal("connected", await NextEventAsync());
         lane.Send([0]);
         Assert.Equal("connected", await NextEventAsync());
@@ -230,7 +232,7 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
     public void PortThatIsTaken_IsNamed()
     {
         Listen(AnyPort);
-        var taken = _listener!.Endpoint;
+        var taken = Listening;
         var exception =
             Assert.Throws<IOException>(
                 () => new LinkListener(Options() with { Listen = taken }, (_, _) => { }, (_, _) => { }, TimeProvider.System, NullLogger.Instance));
@@ -265,6 +267,7 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
         Listen = AnyPort,
         MaxFrameBytes = 1 << 20,
         ConnectTimeout = TimeSpan.FromSeconds(30),
+        GreetingTimeout = TimeSpan.FromSeconds(30),
         MaxPause = TimeSpan.FromMilliseconds(40),
     };
 
@@ -315,7 +318,7 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
             "listener",
             receiver is null ? PeerLane.Control : PeerLane.Requests,
             Options(),
-            address,
+            () => new LinkAddress(address()),
             TimeProvider.System,
             _ => _events.Writer.TryWrite("refused"),
             _ => _events.Writer.TryWrite("connected"),
@@ -328,7 +331,7 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
     private async Task<Socket> ConnectAsync()
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        await socket.ConnectAsync(_listener!.Endpoint, Cancellation);
+        await socket.ConnectAsync(Listening, Cancellation);
         return socket;
     }
 

@@ -56,12 +56,12 @@ public sealed class LoggingTests : IDisposable
     [InlineData("Bayou.Storage.Journal", "STREAM: x")]
     [InlineData("Bayou.Gateway.StanLike", "x")]
     [InlineData("Bayou.Silo", "x")]
-    [InlineData("Orleans.Silo", "Orleans.Silo: x")]
+    [InlineData("Microsoft.Hosting", "Microsoft.Hosting: x")]
     public async Task TheStreamingSide_SignsItsLines(string category, string text)
     {
-        await LogAsync(new LoggingOptions { LogTime = false }, category, logger => logger.LogWarning("x"));
+        await LogAsync(new LoggingOptions { LogTime = false }, category, logger => logger.LogError("x"));
 
-        Assert.Equal($"[77] [WRN] {text}\n", _output.ToString());
+        Assert.Equal($"[77] [ERR] {text}\n", _output.ToString());
     }
 
     [Theory]
@@ -72,10 +72,10 @@ public sealed class LoggingTests : IDisposable
     [InlineData("Bayou.Grains", "D V", "INF WRN ERR")]
     [InlineData("Bayou.Grains", "SD", "DBG INF WRN ERR")]
     [InlineData("Bayou.Grains", "SV", "TRC INF WRN ERR")]
-    [InlineData("Orleans.Runtime", "", "WRN ERR")]
-    [InlineData("Microsoft.AspNetCore.Server.Kestrel", "V", "WRN ERR")]
-    [InlineData("Orleans.Runtime", "D", "INF WRN ERR")]
-    [InlineData("Bayoux", "", "WRN ERR")]
+    [InlineData("Orleans.Runtime", "", "")]
+    [InlineData("Microsoft.AspNetCore.Server.Kestrel", "V", "ERR")]
+    [InlineData("Orleans.Runtime", "D", "DBG DBG ERR")]
+    [InlineData("Bayoux", "", "ERR")]
     public async Task Switches_DecideWhatIsWanted(string category, string switches, string expected)
     {
         var on = switches.Split(' ');

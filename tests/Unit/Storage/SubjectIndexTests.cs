@@ -67,6 +67,23 @@ public sealed class SubjectIndexTests
         iter: Math.Max(1, PropertyCases.Count / 5));
 
     [Fact]
+    public void LoadedIndex_HoldsTheSame_WhereSubjectsHaveManyMessages()
+    {
+        var (model, random) = (new Model(), new Random(1));
+        var loaded = new SubjectIndex(pageBytes: 100, pagesOfBranch: 4);
+        var loader = new SubjectLoader(loaded, capacity: 1000);
+        for (var i = 0; i < 2500; i++)
+        {
+            var subject = $"a.{random.Next(1 + random.Next(1 + random.Next(40)))}";
+            model.Add(subject, (uint)i, new SubjectIndex());
+            loader.Add(Bytes(subject), (ulong)i + 1, (uint)i);
+        }
+
+        loader.Flush();
+        model.AssertIs(loaded);
+    }
+
+    [Fact]
     public void LoadedIndex_HoldsTheSame() => Subjects.Array[0, 200].Sample(
         static subjects =>
         {

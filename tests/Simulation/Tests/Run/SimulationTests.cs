@@ -1,4 +1,5 @@
 using Bayou.Simulation.Command;
+using Bayou.Simulation.Formation;
 using Bayou.Simulation.Run;
 using Xunit;
 
@@ -19,4 +20,7 @@ public sealed class SimulationTests(ITestOutputHelper output)
             $"{result.Failure!.Message}\ndotnet run --project tests/Simulation -c Release -- replay --seed {result.Seed} --trace"));
         Assert.Empty(report.Missing);
     }
+
+    [Fact]
+    public void FirstSeeds_OfFormationByRoutes_AreClean() => Assert.Empty(FormationRun.FailuresOf(firstSeed: 1, seeds: 40));
 }

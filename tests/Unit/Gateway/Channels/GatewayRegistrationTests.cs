@@ -22,8 +22,11 @@ public sealed class GatewayRegistrationTests
         Assert.True(await registry.NextCallAsync());
 
         registry.Failure = new InvalidOperationException("broken");
-        time.Advance(TimeSpan.FromSeconds(1));
-        Assert.True(await registry.NextCallAsync());
+        for (var second = 0; second < 12; second++)
+        {
+            time.Advance(TimeSpan.FromSeconds(1));
+            Assert.True(await registry.NextCallAsync());
+        }
 
         // Each call begins when the one before it is complete.
         registry.Failure = null;

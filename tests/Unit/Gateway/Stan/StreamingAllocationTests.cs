@@ -57,7 +57,9 @@ public sealed class StreamingAllocationTests
     {
         using var side = new StreamingSide(PayloadBytes);
 
-        Assert.InRange(Measure(acksPerRead, () => side.Acknowledge(acksPerRead)), 0, BytesPerAckCall);
+        // Without a way to the subscription in this process or over a link, each call takes a new reference to its grain.
+        var reference = Measure(acksPerRead, side.FindSubscription);
+        Assert.InRange(Measure(acksPerRead, () => side.Acknowledge(acksPerRead)) - reference, 0, BytesPerAckCall);
         Assert.Equal(Rounds * (MessageCount / acksPerRead), side.AckRangeCount);
     }
 

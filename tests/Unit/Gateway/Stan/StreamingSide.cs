@@ -48,6 +48,7 @@ public sealed class StreamingSide : ILocalChannels, ILocalChannel, IDisposable
         _client.Subscribe(DeliveryInbox, "2");
 
         var grains = DispatchProxy.Create<IGrainFactory, GrainFactory>();
+        FindSubscription = () => grains.GetGrain<ISubscriptionGrain>(new SubscriptionId(new GroupId(1), 1).ToGrainKey());
         ((GrainFactory)grains).Subscription = _subscription;
         var time = new FakeTimeProvider();
         var sessions = new SessionCache(grains, static () => true, time);
@@ -78,6 +79,9 @@ public sealed class StreamingSide : ILocalChannels, ILocalChannel, IDisposable
 
     /// <summary>Messages that the client received: pub acks and deliveries.</summary>
     public long ReceivedCount => _client.Outbound.DeliveredMessageCount;
+
+    /// <summary>Gets the reference to a subscription's grain.</summary>
+    public Action FindSubscription { get; }
 
     /// <summary>Ranges of acks that reached the subscription.</summary>
     public int AckRangeCount => _subscription.RangeCount;

@@ -26,8 +26,8 @@ public sealed class LinkedChannelsTests : IAsyncDisposable
     public LinkedChannelsTests()
     {
         _first.Leader = _second.Leader = "second";
-        _channels.Set("first", _first.Links.Endpoint);
-        _channels.Set("second", _second.Links.Endpoint);
+        _channels.Set("first", new LinkAddress(_first.Links.Endpoint!));
+        _channels.Set("second", new LinkAddress(_second.Links.Endpoint!));
     }
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;

@@ -28,12 +28,11 @@ public sealed class OutdatedSiloTests : IDisposable
 
     private readonly PeerLiveness _liveness = new(TimeSpan.FromSeconds(1));
     private readonly Ears _heard = new();
-    private readonly List<FormationStep> _steps = [];
+    private readonly FormationOwner _owner = new();
     private readonly SiloStore _store =
         SiloStore.Open(new MemoryDisk(), new StorageOptions(), static e => throw new InvalidOperationException("The disk failed.", e));
     private readonly StartMemory _starts = new([Start, Former, new SiloStart(epoch: 3, nonce: 1)]);
     private readonly FrameDispatcher _dispatcher;
-    private int _outdated;
 
     public OutdatedSiloTests() => _dispatcher = new FrameDispatcher(
         _peers, _starts, _liveness, static _ => throw new InvalidOperationException("Nothing here is for a group."), new ChunkServer(PoolScheduler.Instance),
@@ -155,11 +154,11 @@ public sealed class OutdatedSiloTests : IDisposable
         };
         var header = HeaderOf(new SiloStart(epoch: 2, nonce: 0), SiloStart.None);
         driver.OnWord("b", header, word);
-        Assert.Equal((1, 0), (_outdated, _steps.Count));
+        Assert.Equal((1, 0), (_owner.Outdated, _owner.Steps.Count));
         driver.OnWord("b", header, new Formation(word) { Start = Former.Value });
-        Assert.Equal((1, 1), (_outdated, _steps.Count));
+        Assert.Equal((1, 1), (_owner.Outdated, _owner.Steps.Count));
         driver.OnWord("b", header, new Formation(word) { Asker = ByteString.CopyFrom(Other.Silo.ToByteArray()) });
-        Assert.Equal((1, 2), (_outdated, _steps.Count));
+        Assert.Equal((1, 2), (_owner.Outdated, _owner.Steps.Count));
     }
 
     public void Dispose() => _store.Dispose();
@@ -168,9 +167,8 @@ public sealed class OutdatedSiloTests : IDisposable
     {
         var services = new ReplicaServices(
             _store, new FakeTimeProvider(), new Random(1), _peers, _liveness, PoolScheduler.Instance, new ReplicationOptions(), new Unobserved());
-        return new FormationDriver(
-            new ClusterFormation(Own, ["b"], mayFound: true), ["b"], services, _starts, NoPeers.Instance, _steps.Add, static _ => { }, static () => { },
-            () => _outdated++);
+        var cluster = new ClusterSettings { Name = Own.Name, Peers = ["b"] };
+        return new FormationDriver(new ClusterFormation(Own, ["b"], mayFound: true), cluster, services, _starts, NoPeers.Instance, _owner);
     }
 
     private static FrameHeader HeaderOf(SiloStart start, SiloStart toStart) =>
@@ -186,6 +184,31 @@ public sealed class OutdatedSiloTests : IDisposable
     }
 
     private sealed class Unobserved : IReplicationObserver;
+
+    private sealed class FormationOwner : IFormationOwner
+    {
+        public List<FormationStep> Steps { get; } = [];
+
+        public int Outdated { get; private set; }
+
+        public void OnStep(FormationStep step) => Steps.Add(step);
+
+        public void OnOutdated() => Outdated++;
+
+        public void OnWaiting(string outlook) => throw new NotSupportedException();
+
+        public void OnDismissed() => throw new NotSupportedException();
+
+        public void OnRenamed(string former, string name) => throw new NotSupportedException();
+
+        public void OnOutranked(string peer) => throw new NotSupportedException();
+
+        public void OnRival(string peer) => throw new NotSupportedException();
+
+        public Task<string?> RequireLevelAsync(int level) => throw new NotSupportedException();
+
+        public string DescribeAbsent() => throw new NotSupportedException();
+    }
 
     private sealed class Ears : IFrameReceiver
     {

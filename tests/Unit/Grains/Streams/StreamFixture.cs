@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Records;
+using Bayou.Replication;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
 using static Bayou.Unit.Storage.StoreFixture;
@@ -34,6 +35,8 @@ internal sealed class StreamFixture : IDisposable
 
     public StreamTail Stream => _tail.Stream!;
 
+    public StreamTail Early => _tail.Early!;
+
     /// <summary>Whether trimmed messages are still on the disk.</summary>
     public bool HoldsTrimmed => _log.HoldsTrimmed;
 
@@ -55,11 +58,19 @@ internal sealed class StreamFixture : IDisposable
     /// <summary>Makes another silo lead, which knows only the log.</summary>
     public LeaderTail Lead(StreamSettings settings, long now = Second)
     {
+        var finishReading = LeadEarly(settings, now);
+        finishReading();
+        return _tail;
+    }
+
+    /// <summary>The same for a silo that has read only the ids. It has read the subjects too when the result is called.</summary>
+    public Action LeadEarly(StreamSettings settings, long now = Second, int maxIds = MessageIds.MaxCount)
+    {
         _tail?.End();
         _tail = new LeaderTail(Machine, _log, new ChannelLimits { MaxMessages = 0, MaxBytes = 0 }, Machine.Name.Length, deduplicationWindow: TimeSpan.Zero);
-        _tail.Begin(StreamTail.Read(
-            settings, _log, Machine.FirstSequence, Machine.LastSequence, Machine.Removed.Contains, static (_, _) => { }, now));
-        return _tail;
+        var (first, last) = (Machine.FirstSequence, Machine.LastSequence);
+        _tail.Early = StreamTail.ReadIdsAsync(settings, _log, last, now, PoolScheduler.Instance, maxIds).GetAwaiter().GetResult();
+        return () => _tail.Begin(StreamTail.ReadSubjects(settings, _log, first, last, Machine.Removed.Contains, static (_, _) => { }));
     }
 
     public InterestRetention KeepByInterest() => Stream.Interest = new InterestRetention(Machine, Stream, _log.OpenReader());
@@ -74,6 +85,18 @@ internal sealed class StreamFixture : IDisposable
         }
 
         return VerdictCodec.Decode(Append(builder.Build(origin: 1, batchNumber: ++_index), now).Verdicts.Span) ?? [];
+    }
+
+    /// <summary>Publishes a message with each number as its id, in one batch; returns the refused ones with their reasons.</summary>
+    public PublishVerdict[] PublishIds(IEnumerable<int> ids)
+    {
+        var builder = new RecordBatchBuilder();
+        foreach (var id in ids)
+        {
+            builder.Add("orders.a"u8, [], BitConverter.GetBytes(id), [], []);
+        }
+
+        return VerdictCodec.Decode(Append(builder.Build(origin: 1, batchNumber: ++_index), Second).Verdicts.Span) ?? [];
     }
 
     /// <summary>Brings messages of another stream in one batch, by their subjects and sequences there; returns the refused ones with their reasons.</summary>

@@ -21,7 +21,7 @@ internal sealed class Browser(IMonitoringGrain monitoring, StreamingOptions? opt
     public async Task<(HttpResponse Response, string Body)> GetAsync(string target)
     {
         var pages = new StreamingPages(
-            monitoring, options ?? new StreamingOptions(), new ServerIdentity("test", _start), new StreamingTraffic(), Time);
+            () => monitoring, options ?? new StreamingOptions(), new ServerIdentity("test", _start), new StreamingTraffic(), Time);
         var body = new MemoryStream();
         var (path, query) = target.Split('?', 2) is [var before, var after] ? (before, "?" + after) : (target, string.Empty);
         var context = new DefaultHttpContext { Request = { Path = path, QueryString = new QueryString(query) }, Response = { Body = body } };

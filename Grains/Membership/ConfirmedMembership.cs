@@ -1,0 +1,31 @@
+using Bayou.Grains.Replicas;
+
+namespace Bayou.Grains.Membership;
+
+/// <summary>A membership table that takes no death of another silo unless <see cref="DeathWatch"/> confirms it.</summary>
+public sealed class ConfirmedMembership(IMembershipTable table, DeathWatch deaths, ReplicaHost host) : IMembershipTable
+{
+    /// <summary>A silo joins once the leader of the metadata hears its server; else it would be taken for silent.</summary>
+    public async Task InitializeMembershipTable(bool tryInitTableVersion)
+    {
+        await host.ReadyAsync();
+        await table.InitializeMembershipTableAsync(tryInitTableVersion, CancellationToken.None);
+    }
+
+    public Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
+        entry.Status == SiloStatus.Dead && !deaths.Confirms(entry.SiloAddress, entry.SiloName)
+            ? Task.FromResult(false)
+            : table.UpdateRowAsync(entry, etag, tableVersion, CancellationToken.None);
+
+    public Task DeleteMembershipTableEntries(string clusterId) => table.DeleteMembershipTableEntriesAsync(clusterId, CancellationToken.None);
+
+    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => table.CleanupDefunctSiloEntriesAsync(beforeDate, CancellationToken.None);
+
+    public Task<MembershipTableData> ReadRow(SiloAddress key) => table.ReadRowAsync(key, CancellationToken.None);
+
+    public Task<MembershipTableData> ReadAll() => table.ReadAllAsync(CancellationToken.None);
+
+    public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) => table.InsertRowAsync(entry, tableVersion, CancellationToken.None);
+
+    public Task UpdateIAmAlive(MembershipEntry entry) => table.UpdateIAmAliveAsync(entry, CancellationToken.None);
+}

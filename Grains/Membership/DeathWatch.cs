@@ -1,0 +1,82 @@
+using System.Collections.Concurrent;
+using Bayou.Grains.Placement;
+using Bayou.Grains.Replicas;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Grains.Membership;
+
+/// <summary>
+/// Decides which silos are dead, and tells Orleans. Its own probes take a busy machine for a dead one, so the links and Raft decide: a silo is dead if its
+/// process has ended, if this server has started again, or if the leader of the metadata has not heard it for seconds.
+/// </summary>
+public sealed partial class DeathWatch(ReplicaHost host, CurrentSilo silo, TimeProvider time, ILogger<DeathWatch> logger) : BackgroundService
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Silos whose processes are known to have ended, until the membership says so.</summary>
+    private readonly ConcurrentDictionary<SiloAddress, bool> _ended = new();
+    private HashSet<SiloAddress> _accused = [];
+
+    /// <summary>The silo of this process, from before it joins.</summary>
+    public SiloAddress? Own { get; set; }
+
+    /// <summary>Whether a silo of that address and name may be declared dead. Any thread.</summary>
+    public bool Confirms(SiloAddress address, string name) => _ended.ContainsKey(address) || name == host.Name || host.HasGivenUp(name);
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        host.PeerDied += OnPeerDied;
+        while (true)
+        {
+            await Task.Delay(Interval, time, stoppingToken);
+            Look();
+        }
+    }
+
+    private static IEnumerable<ClusterMember> Living(IClusterMembershipService membership) =>
+        membership.CurrentSnapshot.Members.Values.Where(static member => member.Status != SiloStatus.Dead);
+
+    /// <summary>The silos that the peer has at this moment are dead; one that it starts a moment later is not.</summary>
+    private void OnPeerDied(string name)
+    {
+        if (silo.Membership is { } membership)
+        {
+            foreach (var member in Living(membership).Where(member => member.Name == name))
+            {
+                _ended[member.SiloAddress] = true;
+                membership.TryKill(member.SiloAddress).Ignore();
+            }
+        }
+    }
+
+    /// <summary>A write to the table fails when another one comes first, so it is asked for until the silo is dead.</summary>
+    private void Look()
+    {
+        if (silo.Membership is not { } membership)
+        {
+            return;
+        }
+
+        var dead = Living(membership).Where(member => !member.SiloAddress.Equals(Own) && Confirms(member.SiloAddress, member.Name)).ToList();
+        foreach (var member in dead.Where(_ => host.ReachesMajority))
+        {
+            if (!_accused.Contains(member.SiloAddress) && !_ended.ContainsKey(member.SiloAddress) && member.Name != host.Name)
+            {
+                LogSilent(member.Name);
+            }
+
+            membership.TryKill(member.SiloAddress).Ignore();
+        }
+
+        _accused = [.. dead.Select(static member => member.SiloAddress)];
+        foreach (var address in _ended.Keys.Where(address => membership.CurrentSnapshot.GetSiloStatus(address) is SiloStatus.Dead or SiloStatus.None))
+        {
+            _ended.TryRemove(address, out _);
+        }
+    }
+
+    [LoggerMessage(2230, LogLevel.Warning,
+        "Server {Name} does not answer: the others take over its sessions and requests. It joins again by itself when it is back")]
+    private partial void LogSilent(string name);
+}

@@ -1,0 +1,74 @@
+namespace Bayou.Grains.Placement;
+
+/// <summary>
+/// The Orleans silo of this process, for all that outlives it: a silo that was declared dead is replaced while the server goes on. A reference to a grain
+/// ends with its silo, so get one for each call. While there is no silo this throws <see cref="SiloUnavailableException"/>, as for any silo that is away.
+/// </summary>
+public sealed class CurrentSilo : IGrainFactory
+{
+    private volatile IGrainFactory? _grains;
+    private volatile IClusterMembershipService? _membership;
+
+    /// <summary>Whether grains can be called.</summary>
+    public bool IsActive => _grains is not null;
+
+    /// <summary>The silos as this one knows them, from when it begins to join; null while there is no silo.</summary>
+    public IClusterMembershipService? Membership
+    {
+        get => _membership;
+        set => _membership = value;
+    }
+
+    private IGrainFactory Grains => _grains ?? throw new SiloUnavailableException("The silo of this server is not in its cluster now.");
+
+    /// <summary>A silo has joined its cluster.</summary>
+    public void Begin(IGrainFactory grains) => _grains = grains;
+
+    /// <summary>The silo has stopped, or was declared dead.</summary>
+    public void End() => (_grains, _membership) = (null, null);
+
+    public T GetGrain<T>(Guid primaryKey, string? grainClassNamePrefix = null)
+        where T : IGrainWithGuidKey => Grains.GetGrain<T>(primaryKey, grainClassNamePrefix);
+
+    public T GetGrain<T>(long primaryKey, string? grainClassNamePrefix = null)
+        where T : IGrainWithIntegerKey => Grains.GetGrain<T>(primaryKey, grainClassNamePrefix);
+
+    public T GetGrain<T>(string primaryKey, string? grainClassNamePrefix = null)
+        where T : IGrainWithStringKey => Grains.GetGrain<T>(primaryKey, grainClassNamePrefix);
+
+    public T GetGrain<T>(Guid primaryKey, string keyExtension, string? grainClassNamePrefix = null)
+        where T : IGrainWithGuidCompoundKey => Grains.GetGrain<T>(primaryKey, keyExtension, grainClassNamePrefix);
+
+    public T GetGrain<T>(long primaryKey, string keyExtension, string? grainClassNamePrefix = null)
+        where T : IGrainWithIntegerCompoundKey => Grains.GetGrain<T>(primaryKey, keyExtension, grainClassNamePrefix);
+
+    public T GetGrain<T>(GrainId grainId)
+        where T : IAddressable => Grains.GetGrain<T>(grainId);
+
+    public IGrain GetGrain(Type grainInterfaceType, Guid grainPrimaryKey) => Grains.GetGrain(grainInterfaceType, grainPrimaryKey);
+
+    public IGrain GetGrain(Type grainInterfaceType, long grainPrimaryKey) => Grains.GetGrain(grainInterfaceType, grainPrimaryKey);
+
+    public IGrain GetGrain(Type grainInterfaceType, string grainPrimaryKey) => Grains.GetGrain(grainInterfaceType, grainPrimaryKey);
+
+    public IGrain GetGrain(Type grainInterfaceType, Guid grainPrimaryKey, string keyExtension) =>
+        Grains.GetGrain(grainInterfaceType, grainPrimaryKey, keyExtension);
+
+    public IGrain GetGrain(Type grainInterfaceType, long grainPrimaryKey, string keyExtension) =>
+        Grains.GetGrain(grainInterfaceType, grainPrimaryKey, keyExtension);
+
+    public IAddressable GetGrain(GrainId grainId) => Grains.GetGrain(grainId);
+
+    public IAddressable GetGrain(GrainId grainId, GrainInterfaceType interfaceType) => Grains.GetGrain(grainId, interfaceType);
+
+    public IAddressable GetGrain(Type interfaceType, IdSpan grainKey, string grainClassNamePrefix) =>
+        Grains.GetGrain(interfaceType, grainKey, grainClassNamePrefix);
+
+    public IAddressable GetGrain(Type interfaceType, IdSpan grainKey) => Grains.GetGrain(interfaceType, grainKey);
+
+    public T CreateObjectReference<T>(IGrainObserver obj)
+        where T : IGrainObserver => Grains.CreateObjectReference<T>(obj);
+
+    public void DeleteObjectReference<T>(IGrainObserver obj)
+        where T : IGrainObserver => Grains.DeleteObjectReference<T>(obj);
+}

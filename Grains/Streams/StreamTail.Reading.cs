@@ -1,0 +1,186 @@
+using System.Buffers;
+using System.Runtime.CompilerServices;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+using Bayou.Replication;
+using Bayou.Storage;
+using Bayou.Storage.Subjects;
+
+namespace Bayou.Grains.Streams;
+
+/// <summary>
+/// How a new leader learns its stream from the log, in two steps. The ids of the duplicate window are at the end of the log and soon read: an early tail has
+/// only them, and takes the publishes that need no more. The subjects take every message. The tail that has them takes over from the early one.
+/// </summary>
+internal sealed partial class StreamTail
+{
+    private const ulong ManyIds = 200_000;
+
+    /// <summary>Subjects that got more messages than they may have while the stream was read.</summary>
+    private readonly Queue<byte[]> _overfull = new();
+
+    /// <summary>The messages that an early tail has taken; null for a tail that knows all subjects.</summary>
+    private EarlyMessages? _early;
+
+    /// <summary>Makes the early tail of a log that ends at <paramref name="last"/>; on any one thread.</summary>
+    public static async Task<StreamTail> ReadIdsAsync(
+        StreamSettings settings, IChannelLog log, ulong last, long now, IReplicaScheduler scheduler, int maxIds = MessageIds.MaxCount)
+    {
+        var tail = new StreamTail(settings) { _early = new EarlyMessages() };
+        var since = tail.HasWindow ? now - tail.WindowNanoseconds : long.MaxValue;
+        using var reader = log.OpenTrimmed(since);
+
+        // Where every message has an id, the newest messages have all the ids that are remembered. Two threads read them if they are many.
+        var oldest = reader.NextSequence;
+        var newest = Math.Max(oldest, last - Math.Min(last, (ulong)maxIds - 1));
+        var middle = last > newest + ManyIds ? newest + ((last - newest) / 2) : newest;
+        var halves = await Task.WhenAll(
+            middle == newest ? Task.FromResult(new MessageIds()) : Start(() => LoadIds(log, newest, middle - 1, since, maxIds)),
+            middle == newest ? Task.FromResult(LoadIds(log, middle, last, since, maxIds)) : Start(() => LoadIds(log, middle, last, since, maxIds)));
+        (var older, tail._ids) = (halves[0], halves[1]);
+        var isShort = newest > oldest && tail._ids.Count + older.Count < maxIds;
+        tail._ids.Follow(isShort ? LoadIds(log, oldest, middle - 1, since, maxIds - tail._ids.Count) : older);
+        reader.Seek(last);
+        if (last > 0 && reader.TryRead(out var batch))
+        {
+            foreach (var record in batch)
+            {
+                tail._lastId = record.Sequence == last ? IdOf(record, PublishHeaders.Read(record.Headers)).ToArray() : tail._lastId;
+            }
+        }
+
+        return tail;
+
+        Task<MessageIds> Start(Func<MessageIds> load)
+        {
+            var loading = new Task<MessageIds>(load);
+            scheduler.RunLong(() =>
+            {
+                loading.RunSynchronously();
+                return Task.CompletedTask;
+            });
+            return loading;
+        }
+    }
+
+    /// <summary>
+    /// Reads every message of the channel once; on any one thread. <paramref name="onRemoved"/> is told of those that are only still there, and what they
+    /// count.
+    /// </summary>
+    public static StreamTail ReadSubjects(
+        StreamSettings settings, IChannelLog log, ulong first, ulong last, Func<ulong, bool> isRemoved, Action<ulong, uint> onRemoved)
+    {
+        var tail = new StreamTail(settings);
+        using var reader = log.OpenScan();
+        var subjects = new SubjectLoader(tail._subjects);
+        reader.Seek(first);
+        while (reader.NextSequence <= last && reader.TryRead(out var batch))
+        {
+            foreach (var record in batch)
+            {
+                if (record.Sequence < first || record.Sequence > last || record.IsSkipped)
+                {
+                    continue;
+                }
+
+                tail.NoteSource(batch, record, record.Sequence);
+                var size = tail.SizeOf(record, record.Sequence, record.Timestamp);
+                if (isRemoved(record.Sequence))
+                {
+                    onRemoved(record.Sequence, size);
+                }
+                else
+                {
+                    subjects.Add(tail.SubjectOf(record), record.Sequence, size);
+                }
+            }
+        }
+
+        subjects.Flush();
+        tail._uncheckedBehind = tail.FindExcess(1).Count > 0 ? [] : null;
+        return tail;
+    }
+
+    /// <summary>As an early tail: whether a batch can be judged and stored without knowing the subjects of the messages before it.</summary>
+    public bool CanAdmit(in RecordBatch batch)
+    {
+        // Messages that go for their subject, or since they are acknowledged, make room: without that, others would be trimmed or refused.
+        var mayMakeRoom = Settings.MaxMessagesPerSubject > 0 || Settings.Retention != StreamRetention.Limits;
+        if (_early!.IsFull || IsOfStreams(batch) || (mayMakeRoom && (Settings.MaxMessages > 0 || Settings.MaxBytes > 0))
+            || Settings is not { Retention: not StreamRetention.Interest, Republish: null, Sources: [], Mirror: null, DiscardsNewPerSubject: false })
+        {
+            return false;
+        }
+
+        foreach (var record in batch)
+        {
+            if (!record.Headers.IsEmpty && PublishHeaders.Read(record.Headers) is not { ExpectedLastSubjectSequence: null, Rollup: Rollup.None })
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Takes over the ids of an early tail, and the messages that it has taken.</summary>
+    public void TakeOver(StreamTail early)
+    {
+        (_ids, _lastId) = (early._ids, early._lastId);
+        var subjects = early._early!.Subjects;
+        foreach (var (length, sequence, size) in early._early.Messages)
+        {
+            var subject = subjects[..length];
+            subjects = subjects[length..];
+            _subjects.Add(subject, sequence, size);
+            if (early.Settings.MaxMessagesPerSubject > 0 && _subjects.CountOf(subject) == early.Settings.MaxMessagesPerSubject + 1)
+            {
+                _overfull.Enqueue(subject.ToArray());
+            }
+        }
+    }
+
+    /// <summary>Runs once in a long time, and publishers wait for it: too short for the runtime to find out that it is worth optimizing.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private static MessageIds LoadIds(IChannelLog log, ulong first, ulong last, long since, int maxIds)
+    {
+        var ids = new MessageIds(maxIds);
+        using var reader = log.OpenTrimmed(since);
+        reader.Seek(first);
+        while (reader.NextSequence <= last && reader.TryRead(out var batch))
+        {
+            foreach (var record in batch)
+            {
+                if (batch.Timestamp >= since && !record.MessageId.IsEmpty && record.Sequence >= first && record.Sequence <= last)
+                {
+                    ids.Load(record.MessageId, record.Sequence, batch.Timestamp);
+                }
+            }
+        }
+
+        ids.BuildTable();
+        return ids;
+    }
+
+    /// <summary>Messages in the order of their sequences, with their subjects one behind the other.</summary>
+    private sealed class EarlyMessages
+    {
+        /// <summary>So many are put into the index in a fraction of a second. Further publishes wait.</summary>
+        private const int MaxMessages = 1 << 20;
+        private const int MaxSubjectBytes = 32 << 20;
+
+        private readonly ArrayBufferWriter<byte> _subjects = new();
+
+        public List<(int SubjectLength, ulong Sequence, uint Size)> Messages { get; } = [];
+
+        public ReadOnlySpan<byte> Subjects => _subjects.WrittenSpan;
+
+        public bool IsFull => Messages.Count >= MaxMessages || _subjects.WrittenCount >= MaxSubjectBytes;
+
+        public void Add(ReadOnlySpan<byte> subject, ulong sequence, uint size)
+        {
+            _subjects.Write(subject);
+            Messages.Add((subject.Length, sequence, size));
+        }
+    }
+}

@@ -1,0 +1,96 @@
+using System.Net;
+using System.Net.Sockets;
+using Bayou.Links;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Hosting.Ports;
+
+/// <summary>Where the silo of this process is called, by other silos and by gateways. The ports stay open while one silo takes the place of another.</summary>
+internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
+{
+    private readonly SiloSockets _sockets;
+    private readonly Entrance _silos;
+    private readonly Entrance _gateways;
+
+    /// <param name="advertised">The address in Orleans' names for this silo.</param>
+    /// <param name="silos">Where to listen for silos; null where they call on the port of the routes alone.</param>
+    /// <param name="gateways">The same for gateways.</param>
+    /// <param name="sockets">Makes connections of sockets.</param>
+    /// <param name="time">Times pauses.</param>
+    /// <param name="logger">Hears of calls that could not be accepted.</param>
+    /// <exception cref="IOException">A port is taken.</exception>
+    public SiloPorts(IPAddress advertised, IPEndPoint? silos, IPEndPoint? gateways, SiloSockets sockets, TimeProvider time, ILogger<SiloPorts> logger)
+    {
+        _sockets = sockets;
+        _silos = new Entrance(silos is null ? null : PeerPort.Open("silos", silos, time, logger));
+        _gateways = new Entrance(gateways is null ? null : PeerPort.Open("gateways", gateways, time, logger));
+
+        // Without a port the number is only a name. It differs between servers that take the same address for their own.
+        Silo = new IPEndPoint(advertised, _silos.Port ?? NumberBeside(_gateways.Port));
+        Gateway = new IPEndPoint(advertised, _gateways.Port ?? NumberBeside(Silo.Port));
+    }
+
+    /// <summary>Orleans' name for this silo among silos.</summary>
+    public IPEndPoint Silo { get; }
+
+    /// <summary>Orleans' name for this silo among gateways.</summary>
+    public IPEndPoint Gateway { get; }
+
+    /// <summary>The port for one kind of calls; null where there is none.</summary>
+    public int? PortOf(PortUse use) => EntranceOf(use).Port;
+
+    /// <summary>Gives a call to the silo, or hangs up while there is none.</summary>
+    public void Take(PortUse use, Socket caller) => EntranceOf(use).Take(caller);
+
+    public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    {
+        var listener = new SocketListener(endpoint, _sockets.Open);
+        (endpoint.Equals(Silo) ? _silos : _gateways).Listener = listener;
+        return new(listener);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _silos.DisposeAsync();
+        await _gateways.DisposeAsync();
+    }
+
+    private static int NumberBeside(int? other) => Random.Shared.Next(20_000, 32_000) is var number && number != other ? number : number + 1;
+
+    private Entrance EntranceOf(PortUse use) => use == PortUse.Silo ? _silos : _gateways;
+
+    private sealed class Entrance : IAsyncDisposable
+    {
+        private readonly PeerPort? _port;
+        private volatile SocketListener? _listener;
+
+        public Entrance(PeerPort? port)
+        {
+            _port = port;
+            port?.Start(Take);
+        }
+
+        public int? Port => _port?.Endpoint.Port;
+
+        public SocketListener? Listener
+        {
+            get => _listener;
+            set => _listener = value;
+        }
+
+        public void Take(Socket caller)
+        {
+            if (Listener is { } listener)
+            {
+                listener.Take(caller);
+            }
+            else
+            {
+                caller.Dispose();
+            }
+        }
+
+        public ValueTask DisposeAsync() => _port?.DisposeAsync() ?? ValueTask.CompletedTask;
+    }
+}

@@ -1,0 +1,70 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Threading.Channels;
+using Microsoft.AspNetCore.Connections;
+
+namespace Bayou.Hosting.Ports;
+
+/// <summary>A listener for Kestrel or Orleans whose sockets were accepted elsewhere.</summary>
+/// <param name="address">The address that it stands for.</param>
+/// <param name="open">Makes a connection of a socket.</param>
+/// <param name="port">Is closed with the listener; null for nothing.</param>
+internal sealed class SocketListener(EndPoint address, Func<Socket, ConnectionContext> open, IAsyncDisposable? port = null) : IConnectionListener
+{
+    /// <summary>Calls that wait to be accepted. More are hung up on, and their callers call again.</summary>
+    private const int MaxWaiting = 256;
+
+    private readonly Channel<Socket> _waiting = Channel.CreateBounded<Socket>(MaxWaiting);
+
+    public EndPoint EndPoint => address;
+
+    /// <summary>Takes over a socket. Any thread.</summary>
+    public void Take(Socket caller)
+    {
+        if (!_waiting.Writer.TryWrite(caller))
+        {
+            caller.Dispose();
+        }
+    }
+
+    public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
+    {
+        while (await _waiting.Reader.WaitToReadAsync(cancellationToken))
+        {
+            if (_waiting.Reader.TryRead(out var caller) && TryOpen(caller) is { } connection)
+            {
+                return connection;
+            }
+        }
+
+        return null;
+    }
+
+    public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
+    {
+        _waiting.Writer.TryComplete();
+        while (_waiting.Reader.TryRead(out var caller))
+        {
+            caller.Dispose();
+        }
+
+        return port?.DisposeAsync() ?? ValueTask.CompletedTask;
+    }
+
+    public ValueTask DisposeAsync() => UnbindAsync();
+
+    private ConnectionContext? TryOpen(Socket caller)
+    {
+        try
+        {
+            caller.NoDelay = true;
+            return open(caller);
+        }
+        catch (Exception exception) when (exception is SocketException or IOException)
+        {
+            // The caller has hung up meanwhile.
+            caller.Dispose();
+            return null;
+        }
+    }
+}

@@ -1,0 +1,139 @@
+using Bayou.Gateway;
+using Bayou.Grains;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Membership;
+using Bayou.Grains.Metadata;
+using Bayou.Grains.Replicas;
+using Bayou.Hosting.Clustering;
+using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Embedded;
+using Bayou.Hosting.Ports;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Configuration;
+
+namespace Bayou.Hosting.Silos;
+
+/// <summary>Puts together the inner container of a server: Orleans and the grains, and nothing that has to outlive them.</summary>
+internal static class SiloContainer
+{
+    /// <summary>Grains on other silos whose places a silo remembers: clients and channels in use. Of more, it asks again.</summary>
+    private const int CachedGrains = 100_000;
+
+    /// <summary>Orleans' probes never add up to a death: <see cref="DeathWatch"/> decides.</summary>
+    private const int MissedProbes = 100_000;
+
+    /// <summary>How long a grain stays that is not called. Most of them are for a client, a channel or a subscription that will not come back.</summary>
+    private static readonly TimeSpan IdleGrainLife = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a silo that joins waits for each of the others to answer, and how soon it asks again.</summary>
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>A silo that was cut off and declared dead learns so within this time after it is back.</summary>
+    private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>Released servers take a silo for stale after three of these.</summary>
+    private static readonly TimeSpan AliveInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Longer than any failover should take: a call to a mute silo must not hold its caller for long.</summary>
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Makes a silo that is not started.</summary>
+    /// <param name="server">The outer container.</param>
+    /// <param name="options">The options of the server.</param>
+    /// <param name="features">They may add to the silo.</param>
+    /// <param name="onFatal">Hears when Orleans cannot go on.</param>
+    public static IHost Build(IServiceProvider server, ServerOptions options, IReadOnlyList<ServerFeature> features, IFatalErrorHandler onFatal)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "bayou" });
+        builder.Services.Replace(ServiceDescriptor.Singleton<IHostLifetime, EmbeddedLifetime>());
+        builder.Services.Replace(ServiceDescriptor.Singleton(server.GetRequiredService<ILoggerFactory>()));
+        builder.Services.AddKeyedSingleton(KeyedService.AnyKey, server.GetRequiredKeyedService<TimeProvider>(nameof(SteadyTime)));
+        builder.Services.AddGrainServices(server);
+        builder.UseOrleans(silo =>
+        {
+            Configure(silo, options, server.GetRequiredService<SiloPorts>());
+            if (options.Peers is not null)
+            {
+                silo.Services.AddSingleton(onFatal);
+                JoinPeers(silo, options, server);
+            }
+
+            foreach (var feature in features)
+            {
+                feature.AddToSilo?.Invoke(silo, server, options);
+            }
+
+            if (options.Peers is not null)
+            {
+                ConfirmDeaths(silo.Services, server.GetRequiredService<DeathWatch>());
+            }
+        });
+        return builder.Build();
+    }
+
+    /// <summary>Orleans without a cluster, which is never started: for a command that has to write grain state as a server reads it.</summary>
+    public static ServiceProvider BuildSerializers() => new ServiceCollection().AddOrleans(static silo => silo.UseLocalhostClustering()).BuildServiceProvider();
+
+    private static void Configure(ISiloBuilder silo, ServerOptions options, SiloPorts ports)
+    {
+        if (options.Peers is null)
+        {
+            silo.UseDevelopmentClustering(ports.Silo);
+        }
+
+        silo.Configure<ClusterOptions>(cluster => (cluster.ClusterId, cluster.ServiceId) = (options.Streaming.ClusterId, ServerHost.ServiceId));
+        silo.Configure<EndpointOptions>(endpoint => (endpoint.AdvertisedIPAddress, endpoint.SiloPort, endpoint.GatewayPort) =
+            (ports.Silo.Address, ports.Silo.Port, options.Peers is null ? 0 : ports.Gateway.Port));
+        SiloSockets.Replace<IConnectionListenerFactory>(silo.Services, ports);
+        silo.Services.AddExceptionSerialization();
+
+        // Orleans makes room for a million grains of other silos at once, and walks through all of it whenever the membership changes: a tenth of a start.
+        silo.Configure<GrainDirectoryOptions>(static directory => (directory.CacheSize, directory.MaximumCacheTTL) = (CachedGrains, IdleGrainLife));
+        silo.Configure<GrainCollectionOptions>(static grains => (grains.CollectionAge, grains.CollectionQuantum) = (IdleGrainLife, IdleGrainLife / 2));
+        if (!options.Logging.Debug)
+        {
+            // It would describe all its options for a log that does not take them.
+            silo.Services.RemoveAll<IOptionFormatter>();
+        }
+    }
+
+    /// <summary>Has Orleans keep its membership in the metadata group, under the names by which the peers know each other.</summary>
+    private static void JoinPeers(ISiloBuilder silo, ServerOptions options, IServiceProvider server)
+    {
+        if (!options.UsesPostgres)
+        {
+            silo.Services.AddSingleton<IMembershipTable, MetadataMembershipTable>();
+        }
+
+        SiloSockets.Replace<IConnectionFactory>(silo.Services, server.GetRequiredService<SiloSockets>());
+        if (options.Gateway.Cluster?.Tls is not null)
+        {
+            silo.UseRouteTls(server.GetRequiredService<CurrentSettings>());
+        }
+
+        silo.Configure<SiloOptions>(named => named.SiloName = options.Peers!.NodeId);
+        silo.Configure<SiloMessagingOptions>(static messaging => messaging.ResponseTimeout = ResponseTimeout);
+        silo.Configure<ClusterMembershipOptions>(static membership =>
+        {
+            membership.ProbeTimeout = ProbeTimeout;
+            membership.MaxProbeTimeout = ProbeTimeout;
+            membership.NumMissedProbesLimit = MissedProbes;
+            membership.IAmAliveTablePublishTimeout = AliveInterval;
+            membership.TableRefreshTimeout = RefreshInterval;
+
+            // It is judged by wall clocks, and a clock that is off must keep no silo out.
+            membership.EvictWhenMaxJoinAttemptTimeExceeded = false;
+        });
+    }
+
+    private static void ConfirmDeaths(IServiceCollection services, DeathWatch deaths)
+    {
+        var table = services.Single(static service => service.ServiceType == typeof(IMembershipTable)).ImplementationType!;
+        services.Replace(ServiceDescriptor.Singleton<IMembershipTable>(provider => new ConfirmedMembership(
+            (IMembershipTable)ActivatorUtilities.CreateInstance(provider, table), deaths, provider.GetRequiredService<ReplicaHost>())));
+    }
+}

@@ -1,0 +1,39 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Bayou.Links;
+
+/// <summary>Where another server takes calls: on a port for these calls alone or, with a ticket, on the port of its routes.</summary>
+/// <param name="EndPoint">The address and the port.</param>
+/// <param name="Ticket">Admits callers to the port of the routes. A server tells it only to those that have logged in on a route.</param>
+public sealed record LinkAddress(EndPoint EndPoint, Guid Ticket = default)
+{
+    /// <summary>Opens a connection for one kind of call.</summary>
+    public async Task<Socket> ConnectAsync(PortUse use, CancellationToken cancellation)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            if (use == PortUse.Link)
+            {
+                LinkSocket.SetUp(socket);
+            }
+
+            await socket.ConnectAsync(EndPoint, cancellation);
+            if (Ticket != Guid.Empty)
+            {
+                await socket.SendAsync(PortPreamble.Encode(use, Ticket), cancellation);
+            }
+
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>The address without the ticket, which is a secret.</summary>
+    public override string ToString() => EndPoint is DnsEndPoint named ? $"{named.Host}:{named.Port}" : $"{EndPoint}";
+}

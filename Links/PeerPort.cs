@@ -1,0 +1,104 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Links;
+
+/// <summary>A port on which other servers call. It hands on each connection as it was accepted.</summary>
+public sealed partial class PeerPort : IAsyncDisposable
+{
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
+
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly Socket _socket;
+    private readonly CancellationTokenSource _stopping = new();
+    private Task _accepting = Task.CompletedTask;
+    private int _isClosed;
+
+    /// <summary>Listens from here on; calls are taken after <see cref="Start"/>.</summary>
+    /// <exception cref="SocketException">The address is taken, or is not one of this machine.</exception>
+    public PeerPort(IPEndPoint address, TimeProvider time, ILogger logger)
+    {
+        _time = time;
+        _logger = logger;
+        _socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            if (address.Address.Equals(IPAddress.IPv6Any))
+            {
+                _socket.DualMode = true;
+            }
+
+            _socket.Bind(address);
+            _socket.Listen();
+            Endpoint = (IPEndPoint)_socket.LocalEndPoint!;
+        }
+        catch (SocketException)
+        {
+            _socket.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>The address, with the port that was taken.</summary>
+    public IPEndPoint Endpoint { get; }
+
+    /// <summary>Opens a port; <paramref name="callers"/> names its callers in the message of a failure.</summary>
+    /// <exception cref="IOException">The address is taken, or is not one of this machine.</exception>
+    public static PeerPort Open(string callers, IPEndPoint address, TimeProvider time, ILogger logger)
+    {
+        try
+        {
+            return new PeerPort(address, time, logger);
+        }
+        catch (SocketException exception)
+        {
+            throw new IOException($"Cannot listen for {callers} on {address}: {exception.Message}", exception);
+        }
+    }
+
+    /// <summary>Begins to accept. <paramref name="take"/> owns each socket, and must neither block nor throw.</summary>
+    public void Start(Action<Socket> take) => _accepting = AcceptAsync(take);
+
+    /// <summary>Closes the port. Connections that were handed on stay open.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (Interlocked.Exchange(ref _isClosed, 1) == 0)
+        {
+            await _stopping.CancelAsync();
+            _socket.Dispose();
+            await _accepting;
+            _stopping.Dispose();
+        }
+    }
+
+    private async Task AcceptAsync(Action<Socket> take)
+    {
+        var pause = FirstPause;
+        while (!_stopping.IsCancellationRequested)
+        {
+            try
+            {
+                take(await _socket.AcceptAsync(_stopping.Token));
+                pause = FirstPause;
+            }
+            catch (Exception exception) when (_stopping.IsCancellationRequested
+                && exception is SocketException or OperationCanceledException or ObjectDisposedException)
+            {
+                return;
+            }
+            catch (SocketException exception)
+            {
+                // A call broke off while it was taken, or there is no descriptor for it. Without a pause this loop would keep the thread of all sockets busy.
+                LogNotAccepted(exception.Message, (int)pause.TotalMilliseconds);
+                await Task.Delay(pause, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
+            }
+        }
+    }
+
+    [LoggerMessage(2305, LogLevel.Error, "Temporary Link Accept Error ({Reason}), sleeping {Milliseconds}ms")]
+    private partial void LogNotAccepted(string reason, int milliseconds);
+}

@@ -1,0 +1,141 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using System.Text.Json;
+using Bayou.ClusterTests.Chaos;
+using Bayou.ClusterTests.Hosting;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Xunit;
+
+namespace Bayou.ClusterTests.Topology;
+
+/// <summary>Servers with the files of nats-server, whose routes form one JetStream.</summary>
+public sealed class RouteFormationTests : IAsyncDisposable
+{
+    private const int Unavailable = 10008;
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly List<ClusterNode> _nodes = [];
+    private readonly NodeSettings[] _settings =
+        [.. ((string[])["a", "b", "c"]).Select(static name => new NodeSettings { Name = name, Folder = name, HasNatsFile = true })];
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var node in _nodes)
+        {
+            await node.DisposeAsync();
+        }
+
+        _directory.Dispose();
+    }
+
+    [Fact]
+    public async Task Single_server_grows_to_three_under_a_new_name_and_the_last_one_left_is_recovered()
+    {
+        var alone = await StartAloneAsync(0, "OLD");
+        await alone.StopAsync();
+
+        // An empty server that is first serves core NATS, and has no JetStream of its own.
+        var b = Begin(1);
+        await b.Process.WaitForLogAsync("Server is ready");
+        await using (var early = await NatsConnection.ConnectAsync(b.Endpoint.Port))
+        {
+            var answer = JsonElement.Parse((await early.RequestAsync("$JS.API.INFO", [])).Payload);
+            Assert.Equal(Unavailable, answer.GetProperty("error").GetProperty("err_code").GetInt32());
+        }
+
+        _settings[0] = _settings[0] with { Name = "renamed" };
+        var a = Begin(0);
+        await Task.WhenAll(a.ReadyAsync(), b.ReadyAsync());
+        var c = Begin(2);
+        await c.ReadyAsync();
+        await using (var connection = await ServerCluster.ConnectAsync(c))
+        {
+            await StreamApi.CreateAsync(connection, "NEW", replicas: 3);
+            await connection.RequestAsync("NEW", "new"u8);
+            Assert.Equal("OLD", await ReadAsync(c, "OLD"));
+            await UntilCurrentAsync(connection, "NEW");
+        }
+
+        Assert.Contains("renamed", await b.Process.AdministerAsync("cluster status"), StringComparison.Ordinal);
+        await AssertStrangerIsSentAwayAsync(_settings[0].RoutePort);
+
+        await Task.WhenAll(a.KillAsync(), c.KillAsync());
+        await b.Process.WaitForLogAsync("Cluster has no majority");
+        Assert.StartsWith("2 of 3 servers are down: c, renamed.", await b.Process.AdministerAsync("channel create x", exitCode: 3), StringComparison.Ordinal);
+        await b.StopAsync();
+        var (exitCode, output) = await Programs.TryAsync([ServerProgram.Path, "recover", "-dir", b.DataDirectory, "--confirm"]);
+        Assert.True(exitCode == 0, output);
+        Assert.Matches("newest messages and acks may be missing.*: NEW", output);
+        Assert.Contains("LOST, since this server has no replica: OLD", output, StringComparison.Ordinal);
+        await b.StartAsync();
+        Assert.Equal("new", await ReadAsync(b, "NEW"));
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Servers_that_both_have_streams_keep_them_and_say_how_to_merge()
+    {
+        var alone = await Task.WhenAll(StartAloneAsync(0, "ONE"), StartAloneAsync(1, "TWO"));
+        await Task.WhenAll(alone.Select(static node => node.StopAsync()));
+        var (a, b) = (Begin(0), Begin(1));
+        await Task.WhenAll(a.ReadyAsync(), b.ReadyAsync());
+        Assert.Contains("nats account backup", await a.Process.WaitForLogAsync("Server b has streams of its own"), StringComparison.Ordinal);
+        Assert.Equal(("ONE", "TWO"), (await ReadAsync(a, "ONE"), await ReadAsync(b, "TWO")));
+    }
+
+    /// <summary>The port of the routes takes links only with the ticket that a route is told.</summary>
+    private static async Task AssertStrangerIsSentAwayAsync(int port)
+    {
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, port);
+        await client.GetStream().WriteAsync((byte[])[.. "BYP\0"u8, .. Guid.NewGuid().ToByteArray()]);
+        using var patience = new CancellationTokenSource(Patience.Long);
+        using var reader = new StreamReader(client.GetStream());
+        Assert.Matches(@"^(INFO [^\n]*\n)?\z", await reader.ReadToEndAsync(patience.Token));
+    }
+
+    private static async Task UntilCurrentAsync(NatsConnection connection, string stream)
+    {
+        using var patience = new CancellationTokenSource(Patience.Long);
+        while ((await connection.AskJetStreamAsync("STREAM.INFO." + stream)).GetProperty("cluster").GetProperty("replicas").EnumerateArray()
+            .Count(static replica => replica.GetProperty("current").GetBoolean()) < 2)
+        {
+            await Task.Delay(100, patience.Token);
+        }
+    }
+
+    private static async Task<string> ReadAsync(ClusterNode node, string stream)
+    {
+        await using var connection = await ServerCluster.ConnectAsync(node);
+        return Encoding.UTF8.GetString((await StreamApi.ReadLastAsync(connection, stream, stream))!.Value.Payload);
+    }
+
+    /// <summary>Starts a server without routes, and stores the name of a stream in it.</summary>
+    private async Task<ClusterNode> StartAloneAsync(int index, string stream)
+    {
+        var node = Prepare(index);
+        var file = Path.Combine(Path.GetDirectoryName(node.DataDirectory)!, "bayou.conf");
+        var settings = _settings[index];
+        await File.WriteAllTextAsync(file, $"listen: {settings.Endpoint}\njetstream {{ store_dir: {settings.Data} }}", TestContext.Current.CancellationToken);
+        await node.StartAsync();
+        await using var connection = await ServerCluster.ConnectAsync(node);
+        await StreamApi.CreateAsync(connection, stream, replicas: 1);
+        await connection.RequestAsync(stream, Encoding.UTF8.GetBytes(stream));
+        return node;
+    }
+
+    private ClusterNode Begin(int index)
+    {
+        var node = Prepare(index);
+        node.Begin();
+        return node;
+    }
+
+    private ClusterNode Prepare(int index)
+    {
+        _nodes.Add(ServerCluster.Prepare(_directory.Path, _settings[index], _settings));
+        return _nodes[^1];
+    }
+}
