@@ -27,11 +27,13 @@ RUN dotnet restore Silo/Silo.csproj -a $TARGETARCH -p:PublishReadyToRun=true
 COPY . .
 # Compiled ahead of time it starts in half the time.
 RUN dotnet publish Silo/Silo.csproj -c Release --no-restore -a $TARGETARCH --self-contained false -p:PublishReadyToRun=true -o /app
-RUN mkdir /data
+# The Helm chart of NATS calls the server by that name before it stops a pod.
+RUN mkdir /data /links && ln -s /app/bayou /links/bayou && ln -s /app/bayou /links/nats-server
 
 # Podman 4 would go on with the platform of the first stage.
-FROM --platform=$TARGETPLATFORM mcr.microsoft.com/dotnet/aspnet:10.0
+FROM --platform=$TARGETPLATFORM mcr.microsoft.com/dotnet/aspnet:10.0 AS server
 COPY --from=build /app /app
+COPY --from=build /links /usr/local/bin
 # The working directory is where the server makes its bayou-data. Nothing is run here, so no emulator is needed for another processor.
 COPY --from=build --chown=$APP_UID /data /var/lib/bayou
 WORKDIR /var/lib/bayou
@@ -46,3 +48,9 @@ HEALTHCHECK --interval=10s --timeout=3s --start-period=15s --retries=3 \
 ENTRYPOINT ["/app/bayou"]
 # As the image of nats-streaming-server: arguments of `docker run` take the place of this.
 CMD ["-m", "8222"]
+
+# As root, like the image of nats-server, for volumes that only root may write: docker build --target root -t bayou:root .
+FROM server AS root
+USER 0
+
+FROM server

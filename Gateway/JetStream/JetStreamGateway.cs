@@ -55,7 +55,14 @@ public sealed class JetStreamGateway : IDisposable
     public void Dispose() => _catalog.Dispose();
 
     /// <summary>Tells clients that JetStream is not available, until it is. For a server that may wait long for its cluster.</summary>
-    public void RefuseForNow() => _accounts.Serve(account => Find(account.Name).Refuse(), static _ => { });
+    public void RefuseForNow()
+    {
+        NeedsCluster = true;
+        _accounts.Serve(account => Find(account.Name).Refuse(), static _ => { });
+    }
+
+    /// <summary>Whether routes form its cluster, so that it is not healthy without it.</summary>
+    internal bool NeedsCluster { get; private set; }
 
     /// <summary>Takes requests and acks while the streaming side is there for clients.</summary>
     internal void Offer(StreamingService service) => _accounts.Serve(

@@ -47,7 +47,7 @@ public static class MonitoringEndpoints
             : Results.NotFound());
         Map(endpoints, "/leafz", static context => MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildLeafz(context.Request.Query)));
         Map(endpoints, "/gatewayz", static context => MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildGatewayz(context.Request.Query)));
-        Map(endpoints, "/healthz", static context => MonitoringAnswer.Text(context, """{"status":"ok"}"""));
+        Map(endpoints, "/healthz", AnswerHealth);
         Map(endpoints, "/", static _ => Results.Text(IndexPage(), "text/html", Encoding.UTF8));
         return endpoints;
     }
@@ -86,6 +86,17 @@ public static class MonitoringEndpoints
         services.AddHostedService(static provider => provider.GetRequiredService<SystemService>());
         services.AddSingleton<IStartupFilter, RepeatedSlashes>();
     }
+
+    /// <summary>
+    /// A rolling update goes on to the next server when the plain page answers. The probes that decide about the life of a pod ask for less, as at nats-server.
+    /// </summary>
+    private static IResult AnswerHealth(HttpContext context) =>
+        context.RequestServices.GetService<JetStreamGateway>() is { NeedsCluster: true } && !Get<StreamingGateway>(context).IsServing
+        && !((string[])["js-enabled-only", "js-enabled", "js-server-only"]).Any(context.Request.Query.GetBool)
+            ? MonitoringAnswer.Text(
+                context, """{"status":"unavailable","error":"JetStream has not established contact with a meta leader"}""",
+                StatusCodes.Status503ServiceUnavailable)
+            : MonitoringAnswer.Text(context, """{"status":"ok"}""");
 
     private static void Map(IEndpointRouteBuilder endpoints, string path, Func<HttpContext, IResult> answer) =>
         Map(endpoints, path, context => Task.FromResult(answer(context)));

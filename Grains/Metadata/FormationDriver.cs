@@ -33,7 +33,6 @@ internal sealed class FormationDriver(
     private int _ticks;
     private MetadataReplica? _metadata;
     private volatile bool _isChanging;
-    private bool _hasHadMajority;
     private long _nextDismissal;
 
     /// <summary>
@@ -79,7 +78,6 @@ internal sealed class FormationDriver(
             return;
         }
 
-        _hasHadMajority = _hasHadMajority || _metadata.Replica.ReachesMajority;
         NoteGathering();
         if (cluster.Neighbours is { } neighbours)
         {
@@ -114,7 +112,7 @@ internal sealed class FormationDriver(
         else if (new Guid(word.Cluster.Span) != services.Peers.Current.Cluster)
         {
             _rivals.OnWord(peer, word);
-            GiveUpPlace(header.Silo);
+            GiveUpPlace(peer, header.Silo);
         }
         else if (word.Dismissed.Span.SequenceEqual(services.Peers.Current.OwnSilo.ToByteArray()))
         {
@@ -158,9 +156,10 @@ internal sealed class FormationDriver(
     {
         var known = services.Peers.Current;
         var reason = _metadata is null ? formation.Outlook
-            : !_hasHadMajority ? $"for a majority of its cluster: {owner.DescribeAbsent()}"
+            : services.SettingsKnown.Task.IsCompleted ? null
+            : !_metadata.Replica.ReachesMajority ? $"for a majority of its cluster: {owner.DescribeAbsent()}"
             : !Gathered.IsCompleted ? $"for more servers to join the JetStream cluster: it has {CountJoined()}, and needs {cluster.Neighbours!().Needed}"
-            : null;
+            : $"for the leader of its cluster to bring it up to date; {owner.DescribeAbsent()}";
         var failures = from peer in formation.Peers.Concat(known.Silos.Values.Select(static silo => silo.Name)).Distinct(StringComparer.Ordinal)
                        let failure = cluster.FailureOf(peer)
                        where failure is not null
@@ -212,10 +211,11 @@ internal sealed class FormationDriver(
     }
 
     /// <summary>A silo that had asked for a place here has joined another cluster. New channels would wait for its replicas in vain.</summary>
-    private void GiveUpPlace(Guid directory)
+    private void GiveUpPlace(string peer, Guid directory)
     {
         var silos = _metadata!.Machine.Silos;
-        if (!_isChanging && cluster.Neighbours is not null && silos.Find(directory) is var silo && silos.Active.Contains(silo)
+        var silo = silos.Find(directory) is var known && known != SiloNumber.None ? known : silos.BearerOf(peer);
+        if (!_isChanging && cluster.Neighbours is not null && silo != services.Peers.Current.Own && silos.Active.Contains(silo)
             && silos.All[silo].Start == SiloStart.None)
         {
             _isChanging = true;

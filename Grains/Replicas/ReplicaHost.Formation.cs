@@ -95,6 +95,9 @@ public sealed partial class ReplicaHost : IFormationOwner
                 _services.Peers.Replace(known.With(join.Silos, join.Silos.Keys.Max()));
                 OpenMetadata(new ReplicaId(join.Number), new MetadataStateMachine(), ConfState.Empty, default);
                 break;
+            case FormationStep.Deserted deserted when !_store.MayLackGroups && _store.Groups.All(static group => group.Group == GroupId.Metadata):
+                ((IFormationOwner)this).OnOutranked(deserted.Peer);
+                break;
             case FormationStep.Contradicted contradicted:
                 _formed.TrySetException(new IOException(contradicted.Reason));
                 break;

@@ -201,4 +201,7 @@ internal abstract record FormationStep
     internal sealed record Orphaned(string Reason) : FormationStep;
 
     private sealed record Waiting : FormationStep;
+
+    /// <summary>All servers are there, and none is in the cluster that took this silo in. <paramref name="Peer"/> is in another one.</summary>
+    internal sealed record Deserted(string Peer) : FormationStep;
 }

@@ -90,7 +90,9 @@ internal sealed class RouteFormation(PeerIdentity own, Func<Neighbours> neighbou
         if (bound != Guid.Empty)
         {
             _wanted = bound;
-            return FormationStep.Wait;
+            var other = _heard.Values.FirstOrDefault(static heard => heard.Cluster != Guid.Empty);
+            _readyTicks = other is not null && !Members.Any() && _heard.Count + 1 >= known.Expected ? _readyTicks + 1 : 0;
+            return _readyTicks > StragglerTicks ? new FormationStep.Deserted(other!.Identity.Name) : FormationStep.Wait;
         }
 
         var hasHeardAll = _heard.Count == known.Peers.Count;

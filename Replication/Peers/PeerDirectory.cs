@@ -84,16 +84,19 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
             Own != SiloNumber.None
             && header.Cluster == Cluster
             && header.To == Own
-            && header.From.CompareTo(Newest) > 0;
+            && header.From.CompareTo(Newest) > 0
+            && !Silos.ContainsKey(header.From);
 
-        /// <summary>The same with a newcomer, who takes the place of whoever bore its name.</summary>
-        public Picture WithNewcomer(string name, in FrameHeader header) => this with
+        /// <summary>
+        /// The same with a newcomer in the place of the older silo that bore its name. <see cref="Newest"/> stays, since newcomers with smaller
+        /// numbers may still be unknown here.
+        /// </summary>
+        public Picture WithNewcomer(string name, in FrameHeader header) => NumberOf(name).CompareTo(header.From) > 0 ? this : this with
         {
             Silos = Silos
                 .Where(silo => silo.Value.Name != name)
                 .Append(new(header.From, new PeerIdentity(name, header.Silo)))
                 .ToFrozenDictionary(),
-            Newest = header.From,
         };
 
         /// <param name="target">Whom the frame is for.</param>

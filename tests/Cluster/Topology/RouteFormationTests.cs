@@ -45,11 +45,15 @@ public sealed class RouteFormationTests : IAsyncDisposable
             Assert.Equal(Unavailable, answer.GetProperty("error").GetProperty("err_code").GetInt32());
         }
 
+        var unhealthy = await Assert.ThrowsAsync<HttpRequestException>(() => b.Process.GetPageAsync("healthz"));
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, unhealthy.StatusCode);
+        Assert.NotNull(await b.Process.TryGetPageAsync("healthz?js-enabled-only=true"));
         _settings[0] = _settings[0] with { Name = "renamed" };
         var a = Begin(0);
         await Task.WhenAll(a.ReadyAsync(), b.ReadyAsync());
         var c = Begin(2);
         await c.ReadyAsync();
+        Assert.NotNull(await c.Process.TryGetPageAsync("healthz"));
         await using (var connection = await ServerCluster.ConnectAsync(c))
         {
             await StreamApi.CreateAsync(connection, "NEW", replicas: 3);

@@ -37,6 +37,15 @@ public sealed class PeerDirectoryTests
         Assert.False(known.IsNewcomer(HeaderOf(2, 2)));
     }
 
+    [Fact]
+    public void TwoNewcomers_AreHeardInEitherOrder_ButNoneTakesTheNameOfANewerOne()
+    {
+        var known = Behind.WithNewcomer("e", HeaderOf(5, 5));
+        Assert.Equal((true, false), (known.IsNewcomer(HeaderOf(4, 4)), known.IsNewcomer(HeaderOf(5, 9))));
+        Assert.Equal(new SiloNumber(4), known.WithNewcomer("d", HeaderOf(4, 4)).NumberOf("d"));
+        Assert.Same(known, known.WithNewcomer("e", HeaderOf(4, 4)));
+    }
+
     [Theory]
     [InlineData(3UL)]
     [InlineData(2UL)]

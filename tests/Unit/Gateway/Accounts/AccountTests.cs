@@ -83,11 +83,12 @@ public sealed class AccountTests : IDisposable
     [Fact]
     public void ClientThatGoesToAnotherAccount_HearsNothingMoreOfTheFirst()
     {
+        var (east, west) = (_east.Connection.Account, _west.Connection.Account);
         _east.Subscribe("a");
-        Assert.True(_east.Connection.TryJoin(_accounts.Find("WEST"u8)!));
+        Assert.True(_east.Connection.TryJoin(west));
         Assert.Empty(_east.Connection.Subscriptions.Snapshot());
-        Assert.Equal(0, _accounts.Find("EAST"u8)!.Router.Tree.Count);
-        Assert.Equal((0, 2), (_accounts.Find("EAST"u8)!.ClientCount, _accounts.Find("WEST"u8)!.ClientCount));
+        Assert.Equal(0, east.Router.Tree.Count);
+        Assert.Equal((0, 2), (east.ClientCount, west.ClientCount));
         _east.Subscribe("a");
         Assert.Equal(1, Publish(_west, "a"));
     }

@@ -27,11 +27,14 @@ public sealed class BackupEndpointTests
         Assert.Equal(JsonValueKind.String, content.GetProperty("error").ValueKind);
     }
 
-    [Fact]
-    public async Task ClusterThatCannotAnswer_IsSaidBeforeTheFileBegins()
+    [Theory]
+    [InlineData(false, "nobody leads")]
+    [InlineData(true, "No answer in time.")]
+    public async Task ClusterThatCannotAnswer_IsSaidBeforeTheFileBegins_WithoutAStack(bool isLate, string expected)
     {
-        var port = new AdministrationPort { Backups = new() { Failure = new TimeoutException("nobody leads") } };
+        const string Message = "nobody leads\n   at Orleans.Runtime";
+        var port = new AdministrationPort { Backups = new() { Failure = isLate ? new TimeoutException(Message) : new IOException(Message) } };
         var (status, content) = await port.SendAsync("POST", Path);
-        Assert.Equal((503, "Not to be read now: nobody leads"), (status, content.GetProperty("error").GetString()));
+        Assert.Equal((503, "Not to be read now: " + expected), (status, content.GetProperty("error").GetString()));
     }
 }
