@@ -12,7 +12,7 @@ namespace Bayou.Hosting;
 internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, ISiloStore? store = null) : BackgroundService
 {
     /// <summary>A server that allocates less in an <see cref="Interval"/> is at rest: heartbeats and a few messages a second.</summary>
-    private const long RestBytes = 8 << 20;
+    private const long RestBytes = 4 << 20;
 
     /// <summary>Growth of the process that is worth a collection.</summary>
     private const long GrowthBytes = 16 << 20;
@@ -20,14 +20,22 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
     /// <summary>To compact a larger heap would stop the server for so long that others could suspect it.</summary>
     private const long MaxCompactedBytes = 96 << 20;
 
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+    /// <summary>Messages stay in memory for one or two times so many intervals. Else a server with little to do would fill its cache for hours.</summary>
+    private const int CacheIntervals = 12;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var timer = new PeriodicTimer(Interval, time);
         var (allocated, settled, steps) = (0L, 0L, 0);
-        while (await timer.WaitForNextTickAsync(stoppingToken))
+        for (var tick = 1L; await timer.WaitForNextTickAsync(stoppingToken); tick++)
         {
+            if (tick % CacheIntervals == 0)
+            {
+                store?.AgeCache();
+            }
+
             var before = allocated;
             allocated = GC.GetTotalAllocatedBytes();
             if (allocated - before > RestBytes)
@@ -40,7 +48,7 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
                 buffers.Release();
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
             }
-            else if (steps is 2 or 4 || Environment.WorkingSet > settled + GrowthBytes)
+            else if (steps is 2 or 8 || Environment.WorkingSet > settled + GrowthBytes)
             {
                 // Twice after work: grains and caches of what has ended go within half a minute.
                 Compact();

@@ -259,6 +259,9 @@ public sealed class PostgresStore : ISiloStore
     /// <inheritdoc />
     public void ReleaseCache() => _tails.ShrinkTo(0);
 
+    /// <inheritdoc />
+    public void AgeCache() => _tails.Age();
+
     /// <inheritdoc/>
     public void ReleaseRecovered() => Groups = [];
 

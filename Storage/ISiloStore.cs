@@ -159,6 +159,9 @@ public interface ISiloStore : IDisposable
     /// <summary>Drops the newest messages from memory, where they are kept for readers that keep up. Any thread.</summary>
     void ReleaseCache();
 
+    /// <summary>Drops the messages from memory that were there at the last call already. One thread at a time.</summary>
+    void AgeCache();
+
     /// <summary>
     /// Ends a replica that cannot be trusted, and keeps what it had where nobody uses it. Only groups with replicas elsewhere come to that.
     /// </summary>

@@ -394,6 +394,9 @@ public sealed partial class SiloStore : ISiloStore
     /// <inheritdoc />
     public void ReleaseCache() => _segments.Tails.ShrinkTo(0);
 
+    /// <inheritdoc />
+    public void AgeCache() => _segments.Tails.Age();
+
     /// <summary>Bytes that the disk can still take.</summary>
     public long FreeBytes => _disk.FreeBytes;
 

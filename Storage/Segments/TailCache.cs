@@ -10,7 +10,11 @@ internal sealed class TailCache(long capacity)
 {
     private readonly ConcurrentQueue<(WeakReference<ITail> Tail, ulong Last)> _byAge = [];
     private long _bytes;
-    private int _count;
+    private long _added;
+    private long _evicted;
+
+    /// <summary><see cref="_added"/> at the last call of <see cref="Age"/>.</summary>
+    private long _aged;
 
     public long Bytes => Interlocked.Read(ref _bytes);
 
@@ -19,7 +23,7 @@ internal sealed class TailCache(long capacity)
     {
         _byAge.Enqueue((tail, last));
         Interlocked.Add(ref _bytes, bytes);
-        Interlocked.Increment(ref _count);
+        Interlocked.Increment(ref _added);
         ShrinkTo(capacity);
     }
 
@@ -27,16 +31,37 @@ internal sealed class TailCache(long capacity)
     public void ShrinkTo(long bytes)
     {
         // Where trims keep the channels small, what is in the queue is mostly gone.
-        while ((Bytes > bytes || Volatile.Read(ref _count) > bytes / TailBatch.Overhead) && _byAge.TryDequeue(out var oldest))
+        while ((Bytes > bytes || Volatile.Read(ref _added) - Volatile.Read(ref _evicted) > bytes / TailBatch.Overhead) && TryEvictOldest())
         {
-            Interlocked.Decrement(ref _count);
-            if (oldest.Tail.TryGetTarget(out var owner))
-            {
-                owner.EvictThrough(oldest.Last);
-            }
         }
+    }
+
+    /// <summary>Lets the batches go that were here at the last call already. One thread at a time, without a channel's lock.</summary>
+    public void Age()
+    {
+        while (Volatile.Read(ref _evicted) < _aged && TryEvictOldest())
+        {
+        }
+
+        _aged = Volatile.Read(ref _added);
     }
 
     /// <summary>Counts out what a channel has let go.</summary>
     public void Remove(long bytes) => Interlocked.Add(ref _bytes, -bytes);
+
+    private bool TryEvictOldest()
+    {
+        if (!_byAge.TryDequeue(out var oldest))
+        {
+            return false;
+        }
+
+        Interlocked.Increment(ref _evicted);
+        if (oldest.Tail.TryGetTarget(out var owner))
+        {
+            owner.EvictThrough(oldest.Last);
+        }
+
+        return true;
+    }
 }

@@ -18,6 +18,9 @@ internal static class SoakVerb
     /// <summary>Up to this row the servers compile their code and fill their pools.</summary>
     private const int WarmRow = 3;
 
+    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(50);
+
     public static System.CommandLine.Command Create()
     {
         var minutes = new Option<double>("--minutes") { Description = "How long it goes on", DefaultValueFactory = static _ => 60 };
@@ -42,8 +45,8 @@ internal static class SoakVerb
         foreach (var workload in workloads)
         {
             var channel = history.Names.AddChannel(workload.Name);
-            await workload.StartAsync(
-                new Surroundings(cluster, tally, history, channel, MayBeAlone: true) { Rest = TimeSpan.FromSeconds(3) }, new Random(random.Next()));
+            var surroundings = new Surroundings(cluster, tally, history, channel, MayBeAlone: true) { Rest = Rest, Pace = Pace };
+            await workload.StartAsync(surroundings, new Random(random.Next()));
         }
 
         await WatchAsync(cluster, history.Calm, duration, cancellation);

@@ -126,6 +126,7 @@ internal sealed class StreamClient : IAsyncDisposable
     /// <summary>Sends something once and waits for the answer; null if that does not come, or the connection is lost.</summary>
     private async Task<NatsMessage?> AwaitAnswerAsync(Func<string, byte[]> encode)
     {
+        await Task.Delay(_surroundings.Pace);
         var (begun, interrupted) = (Stopwatch.GetTimestamp(), _interrupted.Task);
 
         // Each request has an inbox of its own, as with simple clients: the subscription must not be later than the answer.

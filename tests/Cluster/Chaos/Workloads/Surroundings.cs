@@ -20,6 +20,9 @@ internal sealed record Surroundings(ChaosCluster Cluster, Tally Tally, ChaosHist
     /// <summary>The pause between two rounds of a workload.</summary>
     public TimeSpan Rest { get; init; }
 
+    /// <summary>The pause before each request. Without one the clients keep the servers as busy as they can.</summary>
+    public TimeSpan Pace { get; init; }
+
     public Calm Calm => History.Calm;
 
     public IReadOnlyList<IPEndPoint> Servers(int first) => Cluster.Servers(first);
