@@ -108,6 +108,15 @@ public sealed class LoggingTests : IDisposable
     }
 
     [Fact]
+    public async Task CallThatMeetsALostServer_TakesOneLine()
+    {
+        var lost = new SiloUnavailableException("gone\n   at Orleans.Runtime");
+        await LogAsync(new LoggingOptions { LogTime = false }, "Bayou.Silo", logger => logger.LogError(lost, "what"));
+
+        Assert.Equal("[77] [ERR] what: gone\n", _output.ToString());
+    }
+
+    [Fact]
     public async Task AStuckLog_DropsAndCountsInsteadOfBlocking()
     {
         const int Capacity = 4;
