@@ -258,7 +258,7 @@ function alarm(cluster) {
   const effect = !hasMajority && stuck === cluster?.groups.total ? "Nothing can be stored."
     : stuck > 0 ? `${number(stuck)} of ${number(cluster.groups.total)} channels can store nothing.`
       : hasMajority ? "The others go on." : "Nothing can be created or changed.";
-  const names = down.map(silo => silo.node_id).join(", ");
+  const names = down.map(silo => silo.node_id).sort().join(", ");
   const text = down.length === 0 ? "" : plain(`${down.length} of ${cluster.silos.length} servers ${down.length > 1 ? "are" : "is"} down: ${names}. ${effect}`);
   if ($("alarm").textContent !== text) $("alarm").textContent = text;
   $("alarm").hidden = text === "";

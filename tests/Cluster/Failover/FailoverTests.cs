@@ -114,6 +114,12 @@ public sealed class FailoverTests(ThreeNodes nodes, ITestOutputHelper output)
         output.WriteLine($"Ready after {Stopwatch.GetElapsedTime(begun).TotalSeconds:F1} s");
         foreach (var node in cluster.Nodes)
         {
+            // Nobody has used the channel since the start, so it has no leader that could count.
+            await node.Process.WaitForPageAsync($"streaming/channelsz?channel={channel}", static page => page.GetProperty("msgs").GetInt32() == count + 1);
+        }
+
+        foreach (var node in cluster.Nodes)
+        {
             await using var connection = await ServerCluster.ConnectAsync(node);
             var reader = await StanClient.ConnectAsync(connection);
             var messages = await (await reader.SubscribeAsync(channel)).TakeAndAckAsync(count + 1);

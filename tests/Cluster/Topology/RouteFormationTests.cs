@@ -89,6 +89,33 @@ public sealed class RouteFormationTests : IAsyncDisposable
         Assert.Equal(("ONE", "TWO"), (await ReadAsync(a, "ONE"), await ReadAsync(b, "TWO")));
     }
 
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Dashboard_names_the_servers_that_are_down_and_shows_what_it_has()
+    {
+        var browser = Programs.Find("chromium");
+        Assert.SkipWhen(browser is null, "chromium is not installed.");
+        var port = FreePort.Find();
+        _settings[0] = _settings[0] with { More = $"bayou {{ dashboard: {port} }}" };
+        var (a, b, c) = (Begin(0), Begin(1), Begin(2));
+        await Task.WhenAll(a.ReadyAsync(), b.ReadyAsync(), c.ReadyAsync());
+        await using (var connection = await ServerCluster.ConnectAsync(a))
+        {
+            await StreamApi.CreateAsync(connection, "KEPT", replicas: 3);
+            await UntilCurrentAsync(connection, "KEPT");
+        }
+
+        await Task.WhenAll(b.KillAsync(), c.KillAsync());
+        await a.Process.WaitForLogAsync("Cluster has no majority");
+        var page = await Programs.RunAsync(
+        [
+            browser, "--headless", "--no-sandbox", "--disable-gpu", "--disable-background-networking", "--no-proxy-server", "--virtual-time-budget=3000",
+            $"--user-data-dir={_directory.File("browser")}", "--dump-dom", $"http://127.0.0.1:{port}/",
+        ]);
+        Assert.Contains("2 of 3 servers are down: b, c. Nothing can be stored.", page, StringComparison.Ordinal);
+        Assert.Contains("*KEPT", page, StringComparison.Ordinal);
+    }
+
     /// <summary>The port of the routes takes links only with the ticket that a route is told.</summary>
     private static async Task AssertStrangerIsSentAwayAsync(int port)
     {
