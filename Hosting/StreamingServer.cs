@@ -42,7 +42,7 @@ internal sealed class StreamingServer(
         gateway.Accept();
         if (options.Peers is { ByRoutes: true })
         {
-            jetStream?.RefuseForNow();
+            jetStream?.RefuseForNow(() => replicas.HasCluster);
         }
 
         if (!gateway.SharesClients)

@@ -63,8 +63,9 @@ internal sealed partial class JetStreamApi
     private string[] Prefixes => _domain is null ? [ApiSubject.Prefix] : [ApiSubject.Prefix, $"$JS.{_domain}.API."];
 
     /// <summary>Answers requests as nats-server does without a cluster behind it, until <see cref="Offer"/>.</summary>
-    public void Refuse() => _refusals = Array.ConvertAll(Prefixes, prefix => _router.Subscribe(
-        Encoding.UTF8.GetBytes(prefix + ">"), new Requests(this, prefix.Length, isRefusing: true), Streams.Account.TakeRequests, InterestScope.OwnClients));
+    /// <param name="hold">Has a request of so many bytes wait for the end of the start; false if it is to be refused.</param>
+    public void Refuse(Func<int, Task<bool>> hold) => _refusals = Array.ConvertAll(Prefixes, prefix => _router.Subscribe(
+        Encoding.UTF8.GetBytes(prefix + ">"), new Requests(this, prefix.Length, hold), Streams.Account.TakeRequests, InterestScope.OwnClients));
 
     /// <summary>Takes requests and acks while the streaming side is there for clients.</summary>
     public void Offer(StreamingService service, InterestScope scope)
@@ -146,10 +147,11 @@ internal sealed partial class JetStreamApi
         }
     }
 
-    private Task<Answer?> RefuseAsync(string subject) => Task.FromResult<Answer?>(
-        ApiSubject.Parse(subject)?.Operation is { } operation and < ApiOperation.ConsumerMsgNext
+    private async Task<Answer?> HandleEarlyAsync(Task<bool> held, string subject, byte[] body, string replyTo) =>
+        await held ? await HandleAsync(subject, body, replyTo)
+        : ApiSubject.Parse(subject)?.Operation is { } operation and < ApiOperation.ConsumerMsgNext
             ? Count(ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail))
-            : Answer.Status("503"));
+            : Answer.Status("503");
 
     /// <summary>Finds the message itself, which has its place in headers.</summary>
     private async Task<Answer> GetDirectAsync(ApiSubject subject, byte[] body)
@@ -192,7 +194,7 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>Takes requests, of which each is answered when it can be.</summary>
-    private sealed class Requests(JetStreamApi api, int prefixLength, bool isRefusing = false) : IInternalSubscriber
+    private sealed class Requests(JetStreamApi api, int prefixLength, Func<int, Task<bool>>? hold = null) : IInternalSubscriber
     {
         public void OnMessage(in PublishedMessage message)
         {
@@ -200,7 +202,8 @@ internal sealed partial class JetStreamApi
             {
                 var subject = ApiSubject.Prefix + Encoding.UTF8.GetString(message.Subject[prefixLength..]);
                 var (body, replyTo) = (message.Payload.ToArray(), Encoding.UTF8.GetString(message.ReplyTo));
-                _ = api.AnswerAsync(api.ClientOf(message), replyTo, () => isRefusing ? api.RefuseAsync(subject) : api.HandleAsync(subject, body, replyTo));
+                _ = api.AnswerAsync(api.ClientOf(message), replyTo, () =>
+                    hold is null ? api.HandleAsync(subject, body, replyTo) : api.HandleEarlyAsync(hold(body.Length), subject, body, replyTo));
             }
         }
 

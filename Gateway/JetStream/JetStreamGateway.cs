@@ -13,11 +13,20 @@ namespace Bayou.Gateway.JetStream;
 /// <summary>JetStream's side of a gateway: stores what is published to streams, and serves each account whose clients come.</summary>
 public sealed class JetStreamGateway : IDisposable
 {
+    /// <summary>Bytes that a waiting request costs beside its body.</summary>
+    private const int HeldOverheadBytes = 1024;
+
+    /// <summary>Less than the five seconds that clients wait for an answer.</summary>
+    private static readonly TimeSpan StartWait = TimeSpan.FromSeconds(4);
+
     private readonly AccountTable _accounts;
     private readonly StreamCatalog _catalog;
     private readonly ConditionalWeakTable<Account, JetStreamApi> _apis = [];
     private readonly Func<Account, JetStreamApi> _open;
     private readonly bool _hasStandbys;
+    private readonly TimeProvider _time;
+    private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private long _roomBytes;
     private Task _following = Task.CompletedTask;
 
     internal JetStreamGateway(
@@ -26,7 +35,7 @@ public sealed class JetStreamGateway : IDisposable
     {
         var stored = new StoredMessages(cipher, () => _catalog!.WantLevel(FormatLevels.EncryptedHeaders));
         var counts = new ApiCounts();
-        _accounts = accounts;
+        (_accounts, _time, _roomBytes) = (accounts, time, streaming.StartBufferBytes);
         _hasStandbys = streaming.FaultToleranceGroup.Length > 0;
         _catalog = new StreamCatalog(accounts, grains, Listen, _hasStandbys ? InterestScope.Cluster : InterestScope.ThisServer, gate, time, logger);
         _open = account => new JetStreamApi(account, _catalog, options, identity, grains, channels, stored, counts, time, logger);
@@ -55,10 +64,21 @@ public sealed class JetStreamGateway : IDisposable
     public void Dispose() => _catalog.Dispose();
 
     /// <summary>Tells clients that JetStream is not available, until it is. For a server that may wait long for its cluster.</summary>
-    public void RefuseForNow()
+    /// <param name="hasCluster">Says whether the cluster is there. Its other servers may serve already, so requests wait for the rest of the start.</param>
+    public void RefuseForNow(Func<bool> hasCluster)
     {
         NeedsCluster = true;
-        _accounts.Serve(account => Find(account.Name).Refuse(), static _ => { });
+        _accounts.Serve(account => Find(account.Name).Refuse(HoldAsync), static _ => { });
+
+        async Task<bool> HoldAsync(int bytes)
+        {
+            if (hasCluster() && Interlocked.Add(ref _roomBytes, -(bytes + HeldOverheadBytes)) >= 0)
+            {
+                await _begun.Task.WaitAsync(StartWait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            return _begun.Task.IsCompleted;
+        }
     }
 
     /// <summary>Whether routes form its cluster, so that it is not healthy without it.</summary>
@@ -70,7 +90,11 @@ public sealed class JetStreamGateway : IDisposable
         account => service.Leave(account.Router));
 
     /// <summary>Begins to store what is published to streams. The grains can be called.</summary>
-    internal void Begin() => _following = _catalog.FollowAsync();
+    internal void Begin()
+    {
+        _following = _catalog.FollowAsync();
+        _begun.SetResult();
+    }
 
     /// <summary>Stores nothing more.</summary>
     internal async Task StopAsync()

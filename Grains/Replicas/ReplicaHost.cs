@@ -112,6 +112,9 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
     /// </summary>
     public bool ReachesMajority => IsFormed && Metadata.Replica.ReachesMajority;
 
+    /// <summary>Whether this silo belongs to a cluster that has gathered its servers, and reaches a majority of them.</summary>
+    public bool HasCluster => ReachesMajority && _formation.Gathered.IsCompleted;
+
     /// <summary>The cluster that this silo belongs to; empty until it does. Any thread.</summary>
     public Guid Cluster => _services.Peers.Current.Cluster;
 
