@@ -124,9 +124,9 @@ internal static class FlagTable
         new(["cluster_node_id"], "id", "Name of this server in its cluster", "streaming:cluster:node_id"),
         new(["cluster_bootstrap"], null, "Form a cluster alone, for others to join", "streaming:cluster:bootstrap"),
         new(["cluster_peers"], "ids", "Names of the servers that form the cluster, separated by commas", "streaming:cluster:peers"),
-        new(["peer_port"], "port", "Port for the replicas on other servers (default: a free one)", "bayou:peer_port"),
-        new(["silo_port"], "port", "Port for the silos of other servers (default: a free one)", "bayou:silo_port"),
-        new(["gateway_port"], "port", "Port for gateways (default: a free one)", "bayou:gateway_port"),
+        new(["peer_port"], "port", "Port for the replicas on other servers (default: that of the routes)", "bayou:peer_port"),
+        new(["silo_port"], "port", "Port for the silos of other servers (default: that of the routes)", "bayou:silo_port"),
+        new(["gateway_port"], "port", "Port for gateways (default: that of the routes)", "bayou:gateway_port"),
     ];
 
     private static readonly Flag[] Common =

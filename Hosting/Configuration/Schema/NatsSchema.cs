@@ -24,7 +24,7 @@ internal static class NatsSchema
         [.. Listening, .. Limits, .. Logging, AuthorizationSchema.Authorization, AccountSchema.Accounts, MappingSchema.Mappings, .. OperatorSchema.Options,
             .. Later, TlsSchema.Block(tls),
             Option.Block("cluster", cluster)
-                .Means("Join other servers, Bayou or nats-server, for core NATS. `streaming.cluster` replicates channels over the same servers."),
+                .Means("Join other servers, Bayou or nats-server, for core NATS. With `jetstream` or `streaming.cluster` they replicate what they store."),
             WebSocketSchema.Block,
         ]);
 
@@ -37,7 +37,7 @@ internal static class NatsSchema
         Gateway<int>("port", Option.Int32, (g, value) => g with { Port = ClientPort(value) }).Within(-1, 65535)
             .Means("Port for clients; -1 picks a free one.", "4222"),
         Gateway<string>("server_name", Option.String, (g, value) => g with { ServerName = value.Length == 0 ? null : value })
-            .Means("Name that clients and monitoring pages show. Default: the id of the server."),
+            .Means("Name that clients, monitoring pages and a JetStream cluster know the server by. Default: the id of the server."),
         Gateway<string>("client_advertise", Option.String, (g, value) => g with { ClientAdvertise = value.Length == 0 ? null : value })
             .Means("`host:port` that clients are told to connect to, instead of the address of the server.").Reloads("Gateway.ClientAdvertise"),
         Option.Checked<ServerOptions>("http", Address, SetMonitoring)

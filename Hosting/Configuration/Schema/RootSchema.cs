@@ -24,11 +24,11 @@ internal static class RootSchema
         Option.Int32<ServerOptions>("replicas", (o, value) => o with { Replicas = value }).Within(1, 5)
             .Means("Replicas of each channel, as far as there are servers: 1, 3 or 5.", "3"),
         Option.Int32<ServerOptions>("peer_port", (o, value) => o with { PeerPort = value }).Within(0, 65535)
-            .Means("Port for the replicas on other servers; 0 picks a free one.", "0"),
+            .Means("Port for the replicas on other servers; 0 is the port of the routes.", "0"),
         Option.Int32<ServerOptions>("gateway_port", (o, value) => o with { GatewayPort = value }).Within(0, 65535)
-            .Means("Port for [gateways](FEATURES.md#gateways); 0 picks a free one.", "0"),
+            .Means("Port for [gateways](FEATURES.md#gateways); 0 is the port of the routes.", "0"),
         Option.Int32<ServerOptions>("silo_port", (o, value) => o with { SiloPort = value }).Within(0, 65535)
-            .Means("Port for the Orleans silos of other servers; 0 picks a free one.", "0"),
+            .Means("Port for the Orleans silos of other servers; 0 is the port of the routes.", "0"),
         Option.Checked<ServerOptions>("role", OptionType.String, SetRole)
             .Means("`gateway` makes this process a [gateway](FEATURES.md#gateways), which serves clients and stores nothing.", "server"),
         Option.Boolean<ServerOptions>("remote_admin", (o, value) => o with { Gateway = o.Gateway with { AllowRemoteAdministration = value } })
