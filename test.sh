@@ -7,15 +7,16 @@
 #   ./test.sh <suite> [class] [option]   one suite, by the name of its folder in tests/; options are those of xunit's runner
 set -uo pipefail
 cd "$(dirname "$0")"
-# Programs live for seconds here: to profile them costs more than it gives.
-export DOTNET_TieredPGO=0
+# Programs live for seconds here. To profile them, or to map their compiled code twice, costs more than it gives; and a thread that
+# spins while it waits takes the processor from another program.
+export DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 TESTINGPLATFORM_TELEMETRY_OPTOUT=1
 
 readonly CONFIGURATION=Release
 readonly CLIENTS=tests/Conformance/Clients # Has the lock file of the clients from npm.
 readonly SUITE_TIMEOUT=900                 # Seconds; what hangs has failed like anything else.
 readonly COMPILE_BETTER_AFTER=0x2710       # Milliseconds, as the runtime wants them: ten seconds.
-readonly PATIENT="Packages Simulation Mutants" # Suites that mind no other load.
+readonly PATIENT="Simulation Mutants"      # Suites that mind no other load.
 readonly STAGE="${1:-quick}"
 WORK=$(mktemp -d)
 readonly WORK
@@ -242,7 +243,7 @@ run_patient() {
   local name
   trap end_jobs EXIT
   trap exit TERM
-  renice -n 19 -p "$BASHPID" >/dev/null
+  renice -n 10 -p "$BASHPID" >/dev/null
   simulate 200
   printf '%d' $? >"$WORK/seeds.status"
   for name in $PATIENT; do

@@ -28,7 +28,7 @@ public sealed class ReadmeTests
         await using var server = ServerProcess.Begin(new ServerLaunch
         {
             Directory = directory.File("data"),
-            Wrapper = ["sh", "-c", "cd $0 && exec \"$@\"", clone, .. run],
+            Wrapper = ["sh", "-c", "cd $0 && exec \"$@\"", clone, .. run, .. isCloned ? [] : (string[])["--no-build"]],
             Program = "--",
         });
         await server.ReadyAsync(2 * Patience.Long);

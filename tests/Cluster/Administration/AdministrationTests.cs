@@ -65,6 +65,7 @@ public sealed class AdministrationTests(ThreeNodes nodes)
 
     [Fact]
     [Trait("Features", "H7")]
+    [Trait("Stage", "long")]
     public async Task Nodes_join_take_their_share_and_leave_alive_or_dead()
     {
         using var directory = new TemporaryDirectory();

@@ -9,6 +9,7 @@ namespace Bayou.ClusterTests.Failover;
 public sealed class PostgresTests
 {
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Channels_go_on_without_the_database_and_sessions_survive_the_loss_of_every_server()
     {
         RequirePrograms();

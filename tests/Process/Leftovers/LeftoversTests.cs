@@ -99,7 +99,13 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
     /// <summary>Without <paramref name="streaming"/> the process has no store.</summary>
     private async Task<ServerProcess> StartAsync(string name, string settings, string? streaming)
     {
-        var launch = new ServerLaunch { Directory = _directory.Path, ConfigurationFile = _directory.File(name + ".conf") };
+        // These servers work for minutes, so they optimize their code at once, unlike those of other tests.
+        var launch = new ServerLaunch
+        {
+            Directory = _directory.Path,
+            ConfigurationFile = _directory.File(name + ".conf"),
+            Wrapper = ["env", "-u", "DOTNET_TC_CallCountingDelayMs"],
+        };
         var store = streaming is null ? "" : $$"""
             dir: "{{_directory.File(name)}}", hb_interval: "5s"
             store_limits { max_channels: 0, max_subs: 0, channels { "brief.*": { max_inactivity: "1s" } } }

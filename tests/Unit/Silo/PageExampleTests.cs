@@ -26,21 +26,22 @@ public sealed partial class PageExampleTests
             .Select(match => (Page: page, Words: match.Groups["words"].Value.Split(' ', StringSplitOptions.RemoveEmptyEntries)))).ToList();
 
         Assert.True(lines.Count > 50, $"{lines.Count} commands");
-        Assert.Empty(lines.Where(static line => line.Words is not ["import" or "restore" or "help", ..])
+        Assert.Empty(lines.Where(static line => line.Words is not ["import" or "restore" or "recover" or "help", ..])
             .SelectMany(line => Unknown(commands, line.Words).Select(word => $"{line.Page}: bayou {string.Join(' ', line.Words)}: {word}")));
     }
 
-    /// <summary>These two also take the flags of the server.</summary>
+    /// <summary>These also take the flags of the server.</summary>
     [Fact]
-    public async Task EveryOptionOfImportAndRestore_IsThere()
+    public async Task EveryOptionOfCommandsOnStores_IsThere()
     {
         var environment = new ConfigurationEnvironment();
         using var help = new StringWriter();
         Assert.Equal(0, await ImportCommand.RunAsync(["--help"], environment, help, help));
         Assert.Equal(0, await RestoreCommand.RunAsync(["--help"], environment, help, help));
+        Assert.Equal(0, await RecoverCommand.RunAsync(["--help"], environment, help, help));
         var options = Pages.All.SelectMany(static page => Command().Matches(Pages.Read(page))).Select(static match => match.Groups["words"].Value.Split(' '))
-            .Where(static words => words[0] is "import" or "restore").SelectMany(static words => words).Where(static word => OptionName().IsMatch(word))
-            .ToList();
+            .Where(static words => words[0] is "import" or "restore" or "recover").SelectMany(static words => words)
+            .Where(static word => OptionName().IsMatch(word)).ToList();
 
         Assert.NotEmpty(options);
         Assert.All(options, option => Assert.True(

@@ -43,6 +43,9 @@ internal sealed class TrackedStream
             ["subjects"] = new[] { name + ".>" },
             ["num_replicas"] = surroundings.AnyReplicas(random),
             ["retention"] = retention,
+
+            // After several faults in a row a publish is repeated later than the two minutes of the default.
+            ["duplicate_window"] = TimeSpan.FromHours(1).Ticks * 100,
         });
         await client.AskAsync("STREAM.CREATE." + name, stream._config);
         return stream;
