@@ -12,6 +12,18 @@ internal sealed class UnclaimedGroups(ISiloStore store)
     private readonly Lock _gate = new();
     private readonly Dictionary<GroupId, RecoveredGroup> _groups = store.Groups.ToDictionary(group => group.Group);
 
+    /// <summary>Whether any of them is a channel.</summary>
+    public bool HasChannels
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _groups.Keys.Any(static group => group != GroupId.Metadata);
+            }
+        }
+    }
+
     /// <summary>A group of which the store cannot say whether it had anything.</summary>
     public static RecoveredGroup Lost(GroupId group) => new()
     {

@@ -229,12 +229,15 @@ internal sealed class FormationDriver(
 
         // A silo that has only just joined knows nothing yet. It stays for as long as a member is there to tell it.
         var hasChannels = silos == 0 ? services.Peers.Current.Silos.Keys.Any(services.Liveness.IsAlive) : _metadata!.MayHaveChannels();
-        var own = new ClusterRank(hasChannels, silos, services.Peers.Current.Cluster);
+
+        // To give way wipes the store, so the word of damaged metadata is not enough.
+        var isInDoubt = _rivals.Exist && (_metadata!.Replica.IsDamaged || owner.MayHaveUnlistedChannels);
+        var own = new ClusterRank(hasChannels || isInDoubt, silos, services.Peers.Current.Cluster);
         if (_rivals.Tick(own) is { } better)
         {
             owner.OnOutranked(better);
         }
-        else if (_metadata!.Machine.Channels.Count > 0 && _rivals.TakeNews() is { } rival)
+        else if ((_metadata!.Machine.Channels.Count > 0 || isInDoubt) && _rivals.TakeNews() is { } rival)
         {
             owner.OnRival(rival);
         }
@@ -327,6 +330,9 @@ internal sealed class FormationDriver(
 /// <summary>The silo for which a <see cref="FormationDriver"/> works. Called on the metadata's worker.</summary>
 internal interface IFormationOwner
 {
+    /// <summary>Whether the store has, or may have lost, channels that the metadata do not list.</summary>
+    bool MayHaveUnlistedChannels { get; }
+
     void OnStep(FormationStep step);
 
     /// <summary>The silo has been waiting for some seconds; the text follows the word "Waiting".</summary>

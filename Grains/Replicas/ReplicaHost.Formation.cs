@@ -20,6 +20,8 @@ public sealed partial class ReplicaHost : IFormationOwner
     /// <summary>Whether a server of this name belongs to this silo's cluster. Any thread.</summary>
     public bool IsMember(string peer) => _services.Peers.Current.NumberOf(peer) != SiloNumber.None;
 
+    bool IFormationOwner.MayHaveUnlistedChannels => _store.MayLackGroups || _unclaimed.HasChannels;
+
     void IFormationOwner.OnWaiting(string outlook) => LogWaiting(outlook);
 
     void IFormationOwner.OnDismissed() => Vacated?.Invoke();
@@ -95,7 +97,7 @@ public sealed partial class ReplicaHost : IFormationOwner
                 _services.Peers.Replace(known.With(join.Silos, join.Silos.Keys.Max()));
                 OpenMetadata(new ReplicaId(join.Number), new MetadataStateMachine(), ConfState.Empty, default);
                 break;
-            case FormationStep.Deserted deserted when !_store.MayLackGroups && _store.Groups.All(static group => group.Group == GroupId.Metadata):
+            case FormationStep.Deserted deserted when !((IFormationOwner)this).MayHaveUnlistedChannels:
                 ((IFormationOwner)this).OnOutranked(deserted.Peer);
                 break;
             case FormationStep.Contradicted contradicted:

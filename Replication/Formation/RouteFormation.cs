@@ -23,6 +23,9 @@ internal sealed class RouteFormation(PeerIdentity own, Func<Neighbours> neighbou
     /// <summary>Ticks in which the routes may bring news of one more server.</summary>
     private const int SettleTicks = 10;
 
+    /// <summary>Ticks that a server without routes waits to be called: it may be the seed of a cluster, with a new disk. Routes call each second.</summary>
+    private const int SeedTicks = 30;
+
     /// <summary>Ticks that a majority waits for the other servers, one of which may have data.</summary>
     private const int StragglerTicks = 100;
 
@@ -99,9 +102,8 @@ internal sealed class RouteFormation(PeerIdentity own, Func<Neighbours> neighbou
         ChooseCluster(hasHeardAll);
         var isReady = hasHeardAll && known.Peers.Count + 1 >= known.Needed && _heard.Values.All(IsForThisFounder) && Founder == own;
         _readyTicks = isReady ? _readyTicks + 1 : 0;
-        return _readyTicks > (known.Peers.Count + 1 >= known.Expected ? SettleTicks : StragglerTicks)
-            ? new FormationStep.Found(ClusterFormation.ClusterOf([own]), [own])
-            : FormationStep.Wait;
+        var patience = known.Peers.Count + 1 < known.Expected ? StragglerTicks : known.Peers.Count == 0 ? SeedTicks : SettleTicks;
+        return _readyTicks > patience ? new FormationStep.Found(ClusterFormation.ClusterOf([own]), [own]) : FormationStep.Wait;
     }
 
     private bool IsForThisFounder(Heard heard) =>

@@ -191,6 +191,8 @@ public sealed class OutdatedSiloTests : IDisposable
 
         public int Outdated { get; private set; }
 
+        public bool MayHaveUnlistedChannels => throw new NotSupportedException();
+
         public void OnStep(FormationStep step) => Steps.Add(step);
 
         public void OnOutdated() => Outdated++;
