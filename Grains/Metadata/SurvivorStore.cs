@@ -95,8 +95,12 @@ public sealed class SurvivorStore
     /// <summary>The replica of a channel that the store has; null if it has none.</summary>
     private ReplicaId? HeldOf(ChannelPlacement placement) => ChannelRegistry.IdOf(_groups.GetValueOrDefault(placement.Group));
 
-    private SurvivingChannel Describe(string name, ChannelPlacement placement) =>
-        new(name, placement.Stream?.Name, HeldOf(placement) is not null, placement.Replicas.Count > 1);
+    private SurvivingChannel Describe(string name, ChannelPlacement placement) => new(
+        name,
+        placement.Stream?.Name,
+        IsHere: HeldOf(placement) is not null,
+        HadOthers: placement.Replicas.Concat(placement.Leaving).Any(replica => new ReplicaId(replica).Silo != _own),
+        IsDamaged: _groups.GetValueOrDefault(placement.Group)?.Fault is not null);
 
     /// <summary>Gives a channel's replica the only vote. Changes of members that its log still has would bring the others back, so they are emptied.</summary>
     private GroupCheckpoint Isolate(RecoveredGroup recovered, ReplicaId own)
@@ -124,4 +128,5 @@ public sealed class SurvivorStore
 /// <param name="Stream">The name of its stream; null for a channel of NATS Streaming.</param>
 /// <param name="IsHere">Whether the server has a replica.</param>
 /// <param name="HadOthers">Whether other servers had replicas, which may have acknowledged messages without this one.</param>
-public sealed record SurvivingChannel(string Channel, string? Stream, bool IsHere, bool HadOthers);
+/// <param name="IsDamaged">Whether the disk has lost the end of the replica's log.</param>
+public sealed record SurvivingChannel(string Channel, string? Stream, bool IsHere, bool HadOthers, bool IsDamaged);

@@ -43,8 +43,11 @@ internal static class RecoverCommand
         }
 
         output.WriteLine($"Servers that are given up for good: {string.Join(", ", survivor.Lost)}. Their data directories must never be used again.");
-        List("Kept, but the newest messages and acks may be missing, and their sequences are then given again", static one => one.IsHere && one.HadOthers);
-        List("Kept whole", static one => one.IsHere && !one.HadOthers);
+        List(
+            "Kept, but the newest messages and acks may be missing, and their sequences are then given again",
+            static one => one is { IsHere: true, IsDamaged: false, HadOthers: true });
+        List("Kept up to where the journal is damaged; later messages and acks are LOST", static one => one is { IsHere: true, IsDamaged: true });
+        List("Kept whole", static one => one is { IsHere: true, IsDamaged: false, HadOthers: false });
         List("LOST, since this server has no replica", static one => !one.IsHere);
         output.WriteLine("Streams, consumers and sessions that were made or deleted while this server was away are not known here.");
         if (isConfirmed)
@@ -54,7 +57,7 @@ internal static class RecoverCommand
 
         output.WriteLine(isConfirmed
             ? "Done. Start this server; servers with empty data directories join it and get their replicas."
-            : "Nothing was changed. Copy the data directory to a safe place, then add --confirm.");
+            : "Nothing was given up yet. Copy the data directory to a safe place, then add --confirm.");
 
         void List(string heading, Func<SurvivingChannel, bool> isListed)
         {
@@ -74,7 +77,7 @@ internal static class RecoverCommand
             throw new IOException($"There is no store in {Path.GetFullPath(directory)}.");
         }
 
-        // A write that fails throws.
-        return SiloStore.Open(disk, new StorageOptions(), static _ => { });
+        // A write that fails throws. One damaged channel must not keep the others from being recovered.
+        return SiloStore.Open(disk, new StorageOptions(), static _ => { }, policy: DamagePolicy.Report);
     }
 }
