@@ -149,7 +149,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         }
 
         var subject = Encoding.UTF8.GetBytes(message.Subject);
-        return await channel.RemoveAsync(stream => (isErasure ? stream.Erase(subject, sequence) : stream.Remove(subject, sequence)) ? 1ul : 0) > 0;
+        return await channel.RemoveAsync(stream => stream.Delete(subject, sequence, isErasure) ? 1ul : 0) > 0;
     }
 
     /// <summary>Messages of NATS Streaming's clients have the name of their channel, and are stored without a subject.</summary>

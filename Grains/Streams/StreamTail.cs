@@ -187,8 +187,20 @@ internal sealed partial class StreamTail
         }
     }
 
-    /// <summary>The same as <see cref="Remove"/>, for a message of which no copy is to stay on the disk.</summary>
-    public bool Erase(ReadOnlySpan<byte> subject, ulong sequence) => _isErasure = Remove(subject, sequence);
+    /// <summary>Takes out a message for a client. An erased one leaves no copy on the disk.</summary>
+    public bool Delete(ReadOnlySpan<byte> subject, ulong sequence, bool isErasure)
+    {
+        // Older messages that it has replaced may still wait for their removal, and would be the newest ones after this.
+        var before = _removed.Count;
+        if (Settings.MaxMessagesPerSubject > 0)
+        {
+            RemoveOldest(subject, Settings.MaxMessagesPerSubject);
+        }
+
+        var isDeleted = Remove(subject, sequence) || _removed.Skip(before).Any(removed => removed.Sequence == sequence);
+        _isErasure = isErasure && isDeleted;
+        return isDeleted;
+    }
 
     /// <summary>Takes messages out; <see cref="TakeRemoved"/> has the entry for it.</summary>
     public bool Remove(ReadOnlySpan<byte> subject, ulong sequence)

@@ -91,6 +91,20 @@ public sealed class EarlyTailTests : IDisposable
     }
 
     [Fact]
+    public void DeletionOfAnEarlyMessage_DoesNotBringBackTheOneThatItReplaced()
+    {
+        _stream.Lead(Kinds["bucket"]);
+        _stream.Publish(["orders.a", "orders.b"]);
+        var finishReading = _stream.LeadEarly(Kinds["bucket"]);
+        _stream.Publish(["orders.b"]);
+        finishReading();
+        Assert.True(_stream.Stream.Delete("orders.b"u8, 3, isErasure: false));
+        _stream.Stream.RemoveExcess();
+        _stream.ApplyRemoved();
+        Assert.Equal([1], _stream.Messages);
+    }
+
+    [Fact]
     public void ManyIds_AreReadInTwoHalves_AndTheOldestGoFirst()
     {
         const int Count = 250_000;
