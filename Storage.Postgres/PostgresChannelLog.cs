@@ -80,8 +80,11 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
 
     public IBatchReader OpenTrimmed(long timestampNanoseconds)
     {
+        // Where the oldest message is too old, the trimmed ones before it are, too.
+        var (first, last, _, kept) = Messages;
+        var found = TryFindByTime(timestampNanoseconds, out var sequence) ? sequence : last + 1;
         var reader = new PostgresBatchReader(this, withTrimmed: true);
-        reader.Seek(Messages.Kept);
+        reader.Seek(found > first ? found : kept);
         return reader;
     }
 
