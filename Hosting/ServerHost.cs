@@ -112,8 +112,8 @@ internal static class ServerHost
 
     /// <summary>Adds Orleans, and the start of all that needs grains.</summary>
     private static IServiceCollection AddSilo(this IServiceCollection services, ServerOptions options, IReadOnlyList<ServerFeature> features) => services
-        .AddSingleton(provider => ActivatorUtilities.CreateInstance<SiloHost>(provider, options, features))
-        .AddHostedService(provider => ActivatorUtilities.CreateInstance<StreamingServer>(provider, options));
+        .AddSingleton(provider => ActivatorUtilities.CreateInstance<SiloHost>(provider, options, features, ClusterServices.Leave(provider)))
+        .AddHostedService(provider => ActivatorUtilities.CreateInstance<StreamingServer>(provider, options, ClusterServices.Leave(provider)));
 
     /// <summary>
     /// How long new clients wait for the streams. They have nowhere else to go where a server is alone. A server without channels may wait long for its

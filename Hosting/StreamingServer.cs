@@ -1,6 +1,7 @@
 using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan;
+using Bayou.Grains.Gateways;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
 using Bayou.Grains.Subscriptions;
@@ -18,9 +19,11 @@ internal sealed class StreamingServer(
     SiloHost silo,
     ReplicaHost replicas,
     StreamingGateway gateway,
+    GatewayDirectory gateways,
     Deliveries deliveries,
     EncryptionGuard encryption,
     ServerOptions options,
+    Action<string> leave,
     ILoggerFactory loggers,
     PartitionGuard? partition = null,
     IForeignTurn? turn = null,
@@ -38,6 +41,7 @@ internal sealed class StreamingServer(
 
     public Task StartingAsync(CancellationToken cancellationToken)
     {
+        silo.Replaced += gateways.ForgetAll;
         silo.Replaced += () => Volatile.Read(ref _replaced).TrySetResult();
         gateway.Accept();
         if (options.Peers is { ByRoutes: true })
@@ -93,7 +97,7 @@ internal sealed class StreamingServer(
     public async Task StopAsync(CancellationToken cancellationToken)
     {
         await _stopping.CancelAsync();
-        await _following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _following;
         await gateway.StopAsync();
         await deliveries.EndAsync();
         await silo.StopAsync(cancellationToken);
@@ -106,17 +110,27 @@ internal sealed class StreamingServer(
     /// <summary>Resumes the sessions of silos that are lost. A new silo of this server needs to know the gateway again, too.</summary>
     private async Task FollowAsync(CancellationToken stopping)
     {
-        while (true)
+        try
         {
-            using var life = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-            var recovery = await SiloRequests.InsistAsync(() => Task.FromResult(Recovery), stopping);
-            var watching = recovery.WatchAsync(life.Token);
-            await _replaced.Task.WaitAsync(stopping);
-            Volatile.Write(ref _replaced, new(TaskCreationOptions.RunContinuationsAsynchronously));
-            await life.CancelAsync();
-            await SiloRequests.InsistAsync(gateway.RegisterAsync, stopping);
-            await SiloRequests.InsistAsync(() => Recovery.ResumeAsync(), stopping);
-            watching.Ignore();
+            while (true)
+            {
+                using var life = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+                var recovery = await SiloRequests.InsistAsync(() => Task.FromResult(Recovery), stopping);
+                recovery.WatchAsync(life.Token).Ignore();
+                await _replaced.Task.WaitAsync(stopping);
+                Volatile.Write(ref _replaced, new(TaskCreationOptions.RunContinuationsAsynchronously));
+                await life.CancelAsync();
+                await SiloRequests.InsistAsync(gateway.RegisterAsync, stopping);
+                await SiloRequests.InsistAsync(() => Recovery.ResumeAsync(), stopping);
+            }
+        }
+        catch (Exception) when (stopping.IsCancellationRequested)
+        {
+            // The server stops, and the others resume its sessions.
+        }
+        catch (Exception exception)
+        {
+            leave($"Client sessions cannot be resumed: {exception.GetBaseException().Message}");
         }
     }
 }

@@ -31,6 +31,9 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
         }
     }
 
+    /// <summary>The silo of this server was replaced, and the old one's references lead nowhere.</summary>
+    public void ForgetAll() => _remote = null;
+
     /// <summary>
     /// Completed once no gateway that can be reached takes publishes for the session any more. Of the others none does after its lease, and each is told as
     /// soon as it is there: it may be cut off, or the registry may have begun anew and not know it yet.

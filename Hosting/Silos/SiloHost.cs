@@ -14,8 +14,8 @@ namespace Bayou.Hosting.Silos;
 /// replaced then. Sockets, core NATS, replicas and pages are outside it and go on.
 /// </summary>
 internal sealed partial class SiloHost(
-    IServiceProvider server, ServerOptions options, IReadOnlyList<ServerFeature> features, CurrentSilo current, TimeProvider time, ILogger<SiloHost> logger)
-    : IAsyncDisposable
+    IServiceProvider server, ServerOptions options, IReadOnlyList<ServerFeature> features, Action<string> leave, CurrentSilo current, TimeProvider time,
+    ILogger<SiloHost> logger) : IAsyncDisposable
 {
     /// <summary>Orleans tells silos at one address apart by the second of their start.</summary>
     private static readonly TimeSpan ShortestLife = TimeSpan.FromSeconds(1.1);
@@ -129,6 +129,11 @@ internal sealed partial class SiloHost(
         catch (Exception) when (stopping.IsCancellationRequested)
         {
             // The server stops. A silo that was still joining has no grains.
+        }
+        catch (Exception exception)
+        {
+            // Without a silo the server would look alive, and answer no request that needs a grain.
+            leave($"A new silo cannot be made: {exception.GetBaseException().Message}");
         }
     }
 
