@@ -12,8 +12,9 @@ public sealed class History
 
     /// <param name="settleWithin">How soon after the faults have ended replicas must be equal. Default 60 seconds.</param>
     /// <param name="arriveWithin">How long what was sent to a subscription may be on its way. Default zero.</param>
-    public History(TimeSpan? settleWithin = null, TimeSpan arriveWithin = default) =>
-        _checker = new HistoryChecker(Names, settleWithin: settleWithin, arriveWithin: arriveWithin);
+    /// <param name="mayOvertake">Whether deliveries of a new leader may arrive before those of a suspended one.</param>
+    public History(TimeSpan? settleWithin = null, TimeSpan arriveWithin = default, bool mayOvertake = false) =>
+        _checker = new HistoryChecker(Names, settleWithin: settleWithin, arriveWithin: arriveWithin, mayOvertake: mayOvertake);
 
     public Names Names { get; } = new();
 

@@ -17,12 +17,13 @@ public sealed class HistoryChecker
     /// <param name="acceptWithin">How soon after the faults have ended a channel must take a publish. Default 10 seconds.</param>
     /// <param name="settleWithin">How soon after the faults have ended replicas must be equal. Default 60 seconds.</param>
     /// <param name="arriveWithin">How long what was sent to a subscription may be on its way. Default zero.</param>
-    public HistoryChecker(Names names, TimeSpan? acceptWithin = null, TimeSpan? settleWithin = null, TimeSpan arriveWithin = default)
+    /// <param name="mayOvertake">Whether deliveries of a new leader may arrive before those of a suspended one.</param>
+    public HistoryChecker(Names names, TimeSpan? acceptWithin = null, TimeSpan? settleWithin = null, TimeSpan arriveWithin = default, bool mayOvertake = false)
     {
         ArgumentNullException.ThrowIfNull(names);
         _context = new CheckContext(names);
         _replays = new ReplayCheck(_context);
-        _subscriptions = new SubscriptionCheck(_context, arriveWithin);
+        _subscriptions = new SubscriptionCheck(_context, arriveWithin, mayOvertake);
         _counts = new DeliveryCountCheck(_context);
         _revisions = new RevisionCheck(_context);
         _convergence = new ConvergenceCheck(_context, acceptWithin ?? TimeSpan.FromSeconds(10), settleWithin ?? TimeSpan.FromSeconds(60));
@@ -88,10 +89,10 @@ public sealed class HistoryChecker
     }
 
     /// <summary>Judges a whole history.</summary>
-    public static Report Check(Names names, IEnumerable<HistoryEvent> history)
+    public static Report Check(Names names, IEnumerable<HistoryEvent> history, bool mayOvertake = false)
     {
         ArgumentNullException.ThrowIfNull(history);
-        var checker = new HistoryChecker(names);
+        var checker = new HistoryChecker(names, mayOvertake: mayOvertake);
         foreach (var item in history)
         {
             checker.Add(item);

@@ -2,9 +2,10 @@ namespace Bayou.Checker;
 
 /// <summary>
 /// Check of deliveries: new messages in order and none left out, repeated ones flagged as such, and everything again until it is acknowledged. A flagged
-/// message may also be a first delivery: after a failover no server knows for certain.
+/// message may also be a first delivery: after a failover no server knows for certain. Where servers are suspended (<paramref name="mayOvertake"/>), the next
+/// leader's deliveries can arrive before those that a suspended one had on their way. Even then no message is given twice as new.
 /// </summary>
-internal sealed class SubscriptionCheck(CheckContext context, TimeSpan arriveWithin)
+internal sealed class SubscriptionCheck(CheckContext context, TimeSpan arriveWithin, bool mayOvertake)
 {
     private readonly Dictionary<int, Progress> _subscriptions = [];
 
@@ -52,7 +53,7 @@ internal sealed class SubscriptionCheck(CheckContext context, TimeSpan arriveWit
 
         // Members of a group have separate connections: a first delivery to one of them may arrive after the flagged one to another.
         var isFirstOfMember = subscription.DeliveredTo(item.Member).Add(item.Sequence);
-        if (!item.IsRedelivered && (!subscription.Unflagged.Add(item.Sequence) || !isFirstOfMember))
+        if (!item.IsRedelivered && (!subscription.Unflagged.Add(item.Sequence) || !(isFirstOfMember || mayOvertake)))
         {
             Found(Anomaly.RedeliveryUnflagged, subscription, $"was given {item.Sequence} again without a flag");
         }
@@ -66,7 +67,7 @@ internal sealed class SubscriptionCheck(CheckContext context, TimeSpan arriveWit
     private void OnFirstDelivery(Progress subscription, ChannelRecord channel, in HistoryEvent item)
     {
         var highest = subscription.Highest.GetValueOrDefault(item.Member, subscription.StartAfter);
-        if (item.Sequence < highest && !item.IsRedelivered)
+        if (item.Sequence < highest && !item.IsRedelivered && !mayOvertake)
         {
             Found(Anomaly.NonmonotonicDelivery, subscription, $"was given {item.Sequence} as new after {highest}");
         }

@@ -7,14 +7,15 @@ namespace Bayou.ClusterTests.Chaos;
 /// <summary>The history of a run, as its clients tell it, with a clock.</summary>
 /// <param name="duration">How long the run is to last.</param>
 /// <param name="arriveWithin">How long what was sent to a subscription may be on its way.</param>
-internal sealed class ChaosHistory(TimeSpan duration = default, TimeSpan arriveWithin = default)
+/// <param name="mayOvertake">Whether deliveries of a new leader may arrive before those of a suspended one.</param>
+internal sealed class ChaosHistory(TimeSpan duration = default, TimeSpan arriveWithin = default, bool mayOvertake = false)
 {
     private const int MaxPayloadBytes = 512;
 
     /// <summary>
     /// History with a long limit for replicas: they are compared after everything else, which takes its time. The run itself waits for them for a minute.
     /// </summary>
-    private readonly History _history = new(settleWithin: TimeSpan.FromMinutes(10), arriveWithin);
+    private readonly History _history = new(settleWithin: TimeSpan.FromMinutes(10), arriveWithin, mayOvertake);
     private readonly long _begun = Stopwatch.GetTimestamp();
     private readonly ConcurrentDictionary<int, int> _channelOfConnection = new();
 

@@ -17,7 +17,9 @@ internal sealed class ChaosKeyClient(StreamPublisher session, ChaosHistory histo
             var key = random.Next(1, Keys + 1);
             if (await ReadAsync(key) is not { } revision || !await UpdateAsync(connection, key, revision))
             {
+                // The order holds only within one connection: a suspended server still takes what the old one has brought.
                 session.Drop();
+                connection = history.OpenConnection($"keys-{number}/", channel);
             }
 
             await Task.Delay(history.Pause, CancellationToken.None);

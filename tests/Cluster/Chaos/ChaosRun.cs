@@ -18,7 +18,9 @@ internal sealed class ChaosRun(IChaosTarget target, Fault fault, TimeSpan durati
     private static readonly TimeSpan SettleBudget = TimeSpan.FromMinutes(2);
 
     /// <summary>History that waits for late messages: one that is held up in a stopped process or network arrives once that continues.</summary>
-    private readonly ChaosHistory _history = new(duration, arriveWithin: fault.IsSudden ? ChaosStreams.AckWait : Patience.Long);
+    private readonly ChaosHistory _history = new(
+        duration, arriveWithin: fault.IsSudden ? ChaosStreams.AckWait : Patience.Long, mayOvertake: fault.Name == Fault.Busy);
+
     private readonly Random _random = new(seed);
     private readonly List<ChaosPublisher> _publishers = [];
     private readonly List<ChaosSubscriber> _subscribers = [];

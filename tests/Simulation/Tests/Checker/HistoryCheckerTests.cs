@@ -14,6 +14,14 @@ public sealed class HistoryCheckerTests
         Assert.All(report.Findings, finding => Assert.NotEmpty(finding.What));
     }
 
+    [Theory]
+    [InlineData("redeliver s1/1 1=a1\ndeliver s1/1 1=a1", true)]
+    [InlineData("deliver s1/1 2=a2\ndeliver s1/1 1=a1", true)]
+    [InlineData("deliver s1/1 1=a1\ndeliver s1/1 1=a1", false)]
+    [InlineData("deliver s1/1 1=a1\ndeliver s1/2 1=a1", false)]
+    public void DeliveriesOfASuspendedLeader_MayComeLate_ButNoMessageTwiceAsNew(string deliveries, bool isGood) =>
+        Assert.Equal(isGood, HistoryText.Check($"publish a1\npublish a2\nsubscribe s1 group\n{deliveries}", mayOvertake: true).IsGood);
+
     [Fact]
     public void EveryAnomaly_HasABadHistory()
     {

@@ -29,7 +29,7 @@ internal sealed class HistoryText
     {
     }
 
-    public static Report Check(string text)
+    public static Report Check(string text, bool mayOvertake = false)
     {
         var parser = new HistoryText();
         foreach (var line in text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
@@ -37,7 +37,7 @@ internal sealed class HistoryText
             parser.Read(line);
         }
 
-        return HistoryChecker.Check(parser._names, parser._events);
+        return HistoryChecker.Check(parser._names, parser._events, mayOvertake);
     }
 
     private void Read(string line)
