@@ -23,7 +23,13 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
     /// <summary>Messages stay in memory for one or two times so many intervals. Else a server with little to do would fill its cache for hours.</summary>
     private const int CacheIntervals = 12;
 
+    /// <summary>To collect a larger heap every minute would cost more than a hundredth of a processor.</summary>
+    private const long MaxSweptBytes = 512 << 20;
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+
+    /// <summary>Full collections up to the last <see cref="Sweep"/>.</summary>
+    private int _collections;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -34,6 +40,7 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
             if (tick % CacheIntervals == 0)
             {
                 store?.AgeCache();
+                Sweep(isAtRest: steps > 0);
             }
 
             var before = allocated;
@@ -55,6 +62,20 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
                 settled = Environment.WorkingSet;
             }
         }
+    }
+
+    /// <summary>
+    /// A server with steady, modest work is never at rest, and the runtime lets dead buffers gather for many minutes before it looks at them. This collection
+    /// runs beside the server's work.
+    /// </summary>
+    private void Sweep(bool isAtRest)
+    {
+        if (!isAtRest && GC.CollectionCount(GC.MaxGeneration) == _collections && GC.GetTotalMemory(forceFullCollection: false) <= MaxSweptBytes)
+        {
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+        }
+
+        _collections = GC.CollectionCount(GC.MaxGeneration);
     }
 
     private static unsafe void Compact()

@@ -57,8 +57,8 @@ internal static partial class ServerLog
     [LoggerMessage(5019, LogLevel.Information, "Server was removed from its cluster and stops; with an empty data directory it can join again")]
     public static partial void Removed(ILogger logger);
 
-    [LoggerMessage(5021, LogLevel.Error, "Unobserved exception in a background task")]
-    public static partial void Unobserved(ILogger logger, Exception exception);
+    [LoggerMessage(EventId = 5021, Message = "Unobserved exception in a background task")]
+    public static partial void Unobserved(ILogger logger, LogLevel level, Exception exception);
 
     [LoggerMessage(5022, LogLevel.Warning, "Cluster has no majority (quorum lost): {Absent}. Nothing can be stored, and requests get no responders")]
     public static partial void MajorityLost(ILogger logger, string absent);

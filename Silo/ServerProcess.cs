@@ -77,7 +77,10 @@ internal static class ServerProcess
         place?.Notes.WriteTo(logger);
 
         // What failed beside the ordinary course of things, and was not foreseen where it was begun, is said late rather than never.
-        TaskScheduler.UnobservedTaskException += (_, failed) => ServerLog.Unobserved(logger, failed.Exception);
+
+        // A proposal may fail with its leader after its caller has given up waiting for it. That is no fault of the program.
+        TaskScheduler.UnobservedTaskException += (_, failed) =>
+            ServerLog.Unobserved(logger, IsOutOfReach(failed.Exception) ? LogLevel.Debug : LogLevel.Error, failed.Exception);
         try
         {
             await ServerHost.StartAsync(server, loaded.Warnings, tooFew, CancellationToken.None);
