@@ -62,7 +62,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
                 return await LeaderCalls.RetryAsync(time, () => grain().InspectConsumersAsync(subject.Consumer)) is [var found, ..]
                     ? Describe(found)
                     : ApiErrors.ConsumerNotFound;
-            default:
+            case ApiOperation.ConsumerDelete:
                 _configs.Remove((stream.Name, subject.Consumer));
                 if (await LeaderCalls.RetryAsync(time, () => grain().DeleteConsumerAsync(subject.Consumer)) != true)
                 {
@@ -71,6 +71,8 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
 
                 advisories.Tell(AdvisoryAction.Delete, stream.Name, subject.Consumer);
                 return new Done();
+            default:
+                throw new NotSupportedException($"{subject.Operation} is no request about a consumer.");
         }
     }
 

@@ -55,7 +55,8 @@ internal sealed class StreamRequests(
         ApiOperation.StreamDelete => DeleteAsync(stream, body),
         ApiOperation.StreamPurge => PurgeAsync(stream, body),
         ApiOperation.StreamMsgGet => GetAsync(stream, body),
-        _ => EraseAsync(stream, body),
+        ApiOperation.StreamMsgDelete => EraseAsync(stream, body),
+        _ => throw new NotSupportedException($"{operation} is no request about a stream."),
     };
 
     /// <summary>Describes the account: what it has, and its limits.</summary>
