@@ -30,6 +30,22 @@ public sealed class PushedStreamTests(ThreeNodes nodes)
         await AskAsync(publisher, "STREAM.DELETE." + stream, body: null);
     }
 
+    /// <summary>One of the killed servers leads the metadata.</summary>
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Stream_is_deleted_at_the_first_try_just_after_a_server_was_killed()
+    {
+        for (var victim = 0; victim < 3; victim++)
+        {
+            var cluster = await nodes.GetAsync();
+            var stream = UniqueName.Next("brief");
+            await using var client = await ServerCluster.ConnectAsync(cluster.Except(cluster.Nodes[victim]).First());
+            await AskAsync(client, "STREAM.CREATE." + stream, new { name = stream, subjects = new[] { stream }, num_replicas = 3 });
+            await cluster.Nodes[victim].KillAsync();
+            await AskAsync(client, "STREAM.DELETE." + stream, body: null);
+        }
+    }
+
     private static async Task ReadAsync(ClusterNode node, string stream)
     {
         await using var client = await ServerCluster.ConnectAsync(node);

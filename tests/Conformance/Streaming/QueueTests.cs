@@ -37,6 +37,17 @@ public class QueueTests(StreamingServer server) : StreamingTests(server)
     }
 
     [Fact]
+    public async Task Thousand_members_that_join_at_once_all_get_in_and_have_their_turn()
+    {
+        const int count = 1000;
+        (var client, var channel) = await StartAsync();
+        var members = await Task.WhenAll(Enumerable.Range(0, count).Select(_ => JoinAsync(client, channel, static request => request.MaxInFlight = 1)));
+        await client.PublishAsync(channel, 1, count);
+        var messages = await Task.WhenAll(members.Select(static member => member.NextAsync()));
+        Assert.Equal(Range(1, count), messages.Select(static message => message.Sequence).Order());
+    }
+
+    [Fact]
     public async Task D26_Joining_a_group_ignores_the_start_position()
     {
         (var client, var channel) = await StartAsync();

@@ -102,6 +102,12 @@ await check({
     assert.deepEqual((await take(subscription)).map((message) => message.string()), ["x"]);
   },
 
+  async expectation_for_another_subject_needs_its_sequence({ js, jsm }) {
+    const name = await stream({ js, jsm });
+    const lacking = js.publish(`${name}.a`, "x", withHeader("Nats-Expected-Last-Subject-Sequence-Subject", `${name}.b`));
+    await refused(lacking, 10193, "missing sequence for expected last sequence per subject");
+  },
+
   async message_that_only_asks_for_its_way({ nc, js, jsm }) {
     // As nats-server has it from 2.11 on.
     const name = await stream({ js, jsm });
