@@ -81,6 +81,27 @@ public sealed partial class ChannelClient(IGrainFactory grains, ILocalChannels l
             ? found
             : await LeaderCalls.RetryAsync(time, () => grains.GetStream(channel.Value).ReadAsync(query));
 
+    /// <summary>
+    /// Gives acks to a consumer; false if there is none that takes acks. They go by the grain, in order with the client's other requests, and over a link while
+    /// a silo is being replaced.
+    /// </summary>
+    public Task<bool> AcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) => LeaderCalls.RetryAsync(time, async () =>
+    {
+        try
+        {
+            return await grains.GetStream(channel.Value).AcknowledgeAsync(consumer, acks, isConfirmed) == true;
+        }
+        catch (Exception exception) when (exception is not LeaderMovedException && LeaderCalls.IsPassing(exception))
+        {
+            if (!await locals.TryAcknowledgeAsync(channel, consumer, acks, isConfirmed))
+            {
+                throw;
+            }
+
+            return true;
+        }
+    });
+
     /// <inheritdoc cref="ILocalChannels.TryFollow"/>
     public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next) => locals.TryFollow(subscription, sequence, next);
 

@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Grains.Interfaces;
 
@@ -30,4 +31,7 @@ public interface ILocalChannels
 
     /// <summary>Takes acks to the silo that leads their channel; false where the subscription's grain has to be asked.</summary>
     Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks);
+
+    /// <summary>Takes acks to a consumer without a grain; false if they may not have reached it.</summary>
+    Task<bool> TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) => Task.FromResult(false);
 }

@@ -1,13 +1,13 @@
 using Bayou.Gateway.Channels;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>Gathers what clients say about the messages of one consumer: one call is under way, and what comes meanwhile forms the next.</summary>
-internal sealed partial class ConsumerAckCollector(
-    Func<ValueTask<StreamSettings?>> findStream, string consumer, IGrainFactory grains, TimeProvider time, ILogger logger)
+internal sealed partial class ConsumerAckCollector(Func<ValueTask<StreamSettings?>> findStream, string consumer, ChannelClient channels, ILogger logger)
 {
     private readonly Lock _gate = new();
     private readonly List<ConsumerAck> _acks = [];
@@ -58,8 +58,7 @@ internal sealed partial class ConsumerAckCollector(
             bool? isTaken = null;
             try
             {
-                isTaken = await findStream() is { } stream
-                    && await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).AcknowledgeAsync(consumer, acks, isConfirmed)) == true;
+                isTaken = await findStream() is { } stream && await channels.AcknowledgeAsync(new ChannelName(stream.Channel), consumer, acks, isConfirmed);
             }
             catch (Exception exception)
             {

@@ -18,7 +18,7 @@ namespace Bayou.Gateway.JetStream;
 internal sealed partial class JetStreamApi
 {
     private readonly SubjectRouter _router;
-    private readonly IGrainFactory _grains;
+    private readonly ChannelClient _channels;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly string? _domain;
@@ -32,7 +32,7 @@ internal sealed partial class JetStreamApi
         StoredMessages stored, ApiCounts counts, TimeProvider time, ILogger logger)
     {
         _router = account.Router;
-        _grains = grains;
+        _channels = channels;
         _time = time;
         _logger = logger;
         _domain = options.JetStream.Domain;
@@ -277,7 +277,7 @@ internal sealed partial class JetStreamApi
         }
 
         private ConsumerAckCollector Create(string stream, string consumer) =>
-            new(() => api.Streams.FindAsync(stream), consumer, api._grains, api._time, api._logger);
+            new(() => api.Streams.FindAsync(stream), consumer, api._channels, api._logger);
 
         /// <summary>If it is not known whether an ack was taken, its client finds out by its own timeout.</summary>
         private void Confirm(StreamingConnection client, string? replyTo, bool? isTaken)

@@ -3,6 +3,7 @@ using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Subscriptions;
 using Bayou.Records;
@@ -181,6 +182,9 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
     bool ILocalChannels.TryFollow(SubscriptionId subscription, ulong sequence, Action next) => Subscriptions.TryFollow(subscription, sequence, next);
 
     Task<bool> ILocalChannels.TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Subscriptions.TryAcknowledgeAsync(subscription, acks);
+
+    Task<bool> ILocalChannels.TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) =>
+        Subscriptions.TryAcknowledgeAsync(FindChannel(channel), consumer, acks, isConfirmed);
 
     /// <summary>Starts the journal and the clock, and begins to look for the cluster or to go on in it.</summary>
     public void Start()

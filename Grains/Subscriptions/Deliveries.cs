@@ -3,6 +3,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Wire;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Streams;
 using Bayou.Records;
@@ -94,6 +95,21 @@ public sealed class Deliveries(ReplicaHost host, IDeliveryPort port, IPublishPor
         catch (Exception)
         {
             // Whoever has them asks the grain next, and that one says what it is.
+            return false;
+        }
+    }
+
+    async Task<bool> ISubscriptionServer.TryAcknowledgeAsync(GroupId channel, string consumer, ConsumerAck[] acks, bool isConfirmed)
+    {
+        try
+        {
+            await (host.FindChannel(channel)?.RequireLeadingAsync(underLease: true) ?? Task.CompletedTask);
+            return ConsumersOf(channel) is { } consumers && await consumers.FindAsync(consumer) is { } delivery
+                && await delivery.AcknowledgeAsync(acks, isConfirmed);
+        }
+        catch (Exception)
+        {
+            // The sender asks the grain again, which says what is wrong.
             return false;
         }
     }

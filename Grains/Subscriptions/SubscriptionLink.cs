@@ -1,7 +1,9 @@
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Wire;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Links;
 using Bayou.Records;
 using Bayou.Replication;
@@ -46,15 +48,27 @@ internal sealed class SubscriptionLink(ReplicaServices services, Func<GroupId, C
             return server.TryAcknowledgeAsync(subscription, acks, SiloNumber.None);
         }
 
-        var leader = channel.RemoteLeader;
-        if (leader == SiloNumber.None)
+        return AskLeader(channel, channel.RemoteLeader, new SubscriptionWord { Acks = Encode(subscription, acks) });
+    }
+
+    /// <summary>Takes acks to a consumer; false if they may not have reached it. Any thread.</summary>
+    public Task<bool> TryAcknowledgeAsync(ChannelReplica? channel, string consumer, ConsumerAck[] acks, bool isConfirmed)
+    {
+        if (channel is null || Server is not { } server)
         {
             return Task.FromResult(false);
         }
 
-        var (request, answer) = _acks.Add(() => channel.RemoteLeader != leader);
-        Say(leader, subscription.Group, new SubscriptionWord { Request = request, Acks = Encode(subscription, acks) });
-        return answer;
+        if (channel.IsLeading)
+        {
+            return server.TryAcknowledgeAsync(channel.Group, consumer, acks, isConfirmed);
+        }
+
+        var leader = channel.RemoteLeader;
+        var content = new StreamAcks { Group = channel.Group.Value, Consumer = consumer, IsConfirmed = isConfirmed, Acks = { acks.Select(ToWire) } };
+        return services.Level.KnownBy(leader) >= FormatLevels.LinkedAcks
+            ? AskLeader(channel, leader, new SubscriptionWord { StreamAcks = content })
+            : Task.FromResult(false);
     }
 
     /// <summary>Acks for a subscription, as they are sent.</summary>
@@ -120,6 +134,9 @@ internal sealed class SubscriptionLink(ReplicaServices services, Func<GroupId, C
             case SubscriptionWord.WordOneofCase.Acks:
                 _ = AnswerAsync(from, word.Request, word.Acks);
                 break;
+            case SubscriptionWord.WordOneofCase.StreamAcks:
+                _ = AnswerAsync(from, word.Request, word.StreamAcks);
+                break;
             case SubscriptionWord.WordOneofCase.AcksTaken:
                 _acks.Answer(word.Request, word.AcksTaken.IsTaken);
                 break;
@@ -141,6 +158,30 @@ internal sealed class SubscriptionLink(ReplicaServices services, Func<GroupId, C
     {
         _acks.Tick();
         _relays.Tick();
+    }
+
+    private static StreamAcks.Types.Ack ToWire(ConsumerAck ack) =>
+        new() { Sequence = ack.Sequence, Meaning = (uint)ack.Meaning, DelayTicks = ack.Delay.Ticks, Deliveries = ack.Deliveries };
+
+    private static ConsumerAck FromWire(StreamAcks.Types.Ack ack) => new(ack.Sequence, (AckMeaning)ack.Meaning, new TimeSpan(ack.DelayTicks), ack.Deliveries);
+
+    private Task<bool> AskLeader(ChannelReplica channel, SiloNumber leader, SubscriptionWord word)
+    {
+        if (leader == SiloNumber.None)
+        {
+            return Task.FromResult(false);
+        }
+
+        (word.Request, var answer) = _acks.Add(() => channel.RemoteLeader != leader);
+        Say(leader, channel.Group, word);
+        return answer;
+    }
+
+    private async Task AnswerAsync(SiloNumber from, ulong request, StreamAcks acks)
+    {
+        var group = new GroupId(acks.Group);
+        var isTaken = Server is { } server && await server.TryAcknowledgeAsync(group, acks.Consumer, [.. acks.Acks.Select(FromWire)], acks.IsConfirmed);
+        Say(from, group, new SubscriptionWord { Request = request, AcksTaken = new AcksTaken { IsTaken = isTaken } });
     }
 
     private async Task AnswerAsync(SiloNumber from, ulong request, Acks acks)
@@ -179,11 +220,14 @@ internal sealed class SubscriptionLink(ReplicaServices services, Func<GroupId, C
     }
 }
 
-/// <summary>Requests between silos about subscriptions. Neither call throws.</summary>
+/// <summary>Requests between silos about subscriptions. No call throws.</summary>
 internal interface ISubscriptionServer
 {
     /// <summary>Takes acks for a subscription that is served here; false if it is not. They came from another silo's gateway, or from none.</summary>
     Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks, SiloNumber from);
+
+    /// <summary>Takes acks for a consumer that is served here; false if it is not.</summary>
+    Task<bool> TryAcknowledgeAsync(GroupId channel, string consumer, ConsumerAck[] acks, bool isConfirmed);
 
     /// <summary>A delivery that is under way here; null if there is none.</summary>
     SubscriptionDelivery? Find(SubscriptionId subscription);

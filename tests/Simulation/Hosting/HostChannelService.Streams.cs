@@ -33,6 +33,12 @@ internal sealed partial class HostChannelService
     public Task<ServiceReply> AcknowledgeAsync(string channel, string consumer, ConsumerAck[] acks, bool isConfirmed) =>
         AskConsumerAsync(channel, consumer, delivery => delivery.AcknowledgeAsync(acks, isConfirmed));
 
+    /// <summary>Takes acks as a gateway does while its silo is being replaced.</summary>
+    public async Task<ServiceReply> AcknowledgeByLinkAsync(string channel, string consumer, ConsumerAck[] acks) =>
+        await ((ILocalChannels)_host).TryAcknowledgeAsync(new ChannelName(channel), consumer, acks, isConfirmed: true)
+            ? ServiceReply.Served
+            : ServiceReply.Elsewhere(null);
+
     public Task<ServiceReply> InspectAsync(string channel, string consumer) => AskAsync(channel, async replica =>
         ServiceReply.Served with { Consumer = await (await FindAsync(replica, consumer)).InspectAsync() });
 

@@ -2,6 +2,8 @@ using System.Reflection;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Placement;
 using Bayou.Unit.Gateway.Stan;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -52,6 +54,15 @@ public sealed class ChannelClientTests
         Assert.InRange(patience.TotalSeconds, 0, 0.1);
     }
 
+    [Fact]
+    public async Task AcksOfAConsumer_GoOverTheLinksWhileThereIsNoSilo()
+    {
+        var links = new AckTaker();
+        var client = new ChannelClient(new CurrentSilo(), links, _time, NullLogger<ChannelClient>.Instance);
+        Assert.True(await client.AcknowledgeAsync(Channel, "worker", [new ConsumerAck(7)], isConfirmed: true).WaitAsync(TimeSpan.FromMinutes(1)));
+        Assert.Equal([new ConsumerAck(7)], links.Taken);
+    }
+
     private async Task<(PublishResult Result, TimeSpan Patience)> AppendAgainAsync(PublishResult first, Func<PublishResult> again)
     {
         // Without the tests' context all that is due runs within Advance.
@@ -64,5 +75,24 @@ public sealed class ChannelClientTests
         }
 
         return (await appending, _time.GetElapsedTime(start));
+    }
+
+    private sealed class AckTaker : ILocalChannels
+    {
+        public List<ConsumerAck> Taken { get; } = [];
+
+        public ILocalChannel? Find(ChannelName channel) => throw new NotSupportedException();
+
+        public Task<PublishResult?> CreateAsync(ChannelName channel) => throw new NotSupportedException();
+
+        public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next) => throw new NotSupportedException();
+
+        public Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => throw new NotSupportedException();
+
+        public Task<bool> TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed)
+        {
+            Taken.AddRange(acks);
+            return Task.FromResult(true);
+        }
     }
 }

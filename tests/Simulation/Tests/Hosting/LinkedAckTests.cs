@@ -1,0 +1,55 @@
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Simulation.Run;
+using Xunit;
+
+namespace Bayou.Simulation.Tests.Hosting;
+
+/// <summary>Acks of JetStream clients at a server that has no Orleans silo for the moment.</summary>
+public sealed class LinkedAckTests
+{
+    private const string Channel = "*JOBS";
+    private const string Consumer = "worker";
+
+    private static readonly TimeSpan Moment = TimeSpan.FromSeconds(5);
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Acks_ReachTheLogFromEachServer(int seed)
+    {
+        using var cluster = Start(seed, FormatLevels.LinkedAcks);
+        Assert.Equal([true, true, true], AcknowledgeAtEach(cluster));
+        cluster.Restart(isOrderly: false);
+        Assert.Equal(3ul, cluster.Ask(static silo => silo.InspectAsync(Channel, Consumer)).Consumer!.AckFloor);
+    }
+
+    /// <summary>An older leader would ignore the frame, and the client would wait for nothing.</summary>
+    [Fact]
+    public void OlderLeader_IsNotAsked()
+    {
+        using var cluster = Start(seed: 1, FormatLevels.Streams);
+        Assert.Single(AcknowledgeAtEach(cluster), static isTaken => isTaken);
+    }
+
+    private static QuietCluster Start(int seed, int level)
+    {
+        var cluster = new QuietCluster(seed, static workload => workload, knownLevelOf: _ => level);
+        cluster.Ask(static silo => silo.CreateStreamAsync(new StreamSettings { Name = "JOBS", Subjects = ["jobs"], Replicas = 3 }));
+        Array.ForEach(["a", "b", "c"], text => cluster.Publish(text, Channel));
+        cluster.Ask(static silo => silo.PutConsumerAsync(Channel, new ConsumerSettings { Name = Consumer, Protocol = 1, Stream = "JOBS" }));
+        var received = 0;
+        cluster.Inboxes.Listen("client", parcel => received += parcel.Messages.Count);
+        cluster.Ask(static silo => silo.PullAsync(Channel, Consumer, new PullOrder("client", 3, MaxBytes: 0, Moment, HasToWait: true, Heartbeat: default)));
+        Assert.True(cluster.RunUntil(() => received == 3, Moment));
+        return cluster;
+    }
+
+    private static bool[] AcknowledgeAtEach(QuietCluster cluster) => [.. cluster.Machines.Select((machine, index) =>
+    {
+        ServiceReply? reply = null;
+        machine.Serve(silo => silo.AcknowledgeByLinkAsync(Channel, Consumer, [new ConsumerAck((ulong)index + 1)]), answer => reply = answer);
+        Assert.True(cluster.RunUntil(() => reply is not null, TimeSpan.FromSeconds(1)));
+        return reply!.Value.IsServed;
+    })];
+}
