@@ -27,7 +27,7 @@ public enum Anomaly
     /// <summary>A reader saw a message that a later complete replay does not reach any more.</summary>
     Vanished,
 
-    /// <summary>A message that nobody published.</summary>
+    /// <summary>A message that no client published.</summary>
     Unexpected,
 
     /// <summary>A message whose publish was refused for certain.</summary>

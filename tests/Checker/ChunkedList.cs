@@ -1,6 +1,6 @@
 namespace Bayou.Checker;
 
-/// <summary>A list that grows without moving what it holds. Slots that nobody has set are default.</summary>
+/// <summary>A list that grows without moving its items. Slots that were never set hold the default value.</summary>
 internal sealed class ChunkedList<T>
     where T : struct
 {

@@ -89,7 +89,7 @@ public sealed class NKeyTests : IDisposable
     [Theory]
     [InlineData(ServerKind.Oracle)]
     [InlineData(ServerKind.Gateway)]
-    public async Task WhereNobodyHasAKey_NothingIsToBeSigned(ServerKind kind)
+    public async Task WithoutNKeyUsers_InfoHasNoNonce(ServerKind kind)
     {
         await using var server = await TestServer.StartAsync(kind, new GatewayOptions { User = "ann", Password = "p" });
         using var client = await server.ConnectAsync();

@@ -60,7 +60,7 @@ public sealed class OcspTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ClientWhoseCertificateIsRevoked_IsRefused_AndNobodyIsAskedAboutStrangers()
+    public async Task ClientWhoseCertificateIsRevoked_IsRefused_AndUnknownIssuersCauseNoOcspRequest()
     {
         _responder.Revoke("node");
         var log = new RecordingLog();

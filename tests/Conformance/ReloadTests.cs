@@ -66,7 +66,7 @@ public sealed class ReloadTests(ReloadTests.Servers servers) : IClassFixture<Rel
     [Theory]
     [InlineData(ServerKind.Oracle)]
     [InlineData(ServerKind.Gateway)]
-    public async Task WhereNobodyNeededAUser_OnlyTheyStayWhoGaveOne(ServerKind kind)
+    public async Task ReloadThatAddsTheFirstUser_KeepsOnlyClientsThatGaveItsCredentials(ServerKind kind)
     {
         var server = await servers.StartAsync(kind, "");
         using var ann = await server.LogInAsync(Ann);

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Bayou.Conformance;
 
-/// <summary>A server of either kind as a process of its own, whose configuration file can be written anew and reloaded.</summary>
+/// <summary>A server of either kind in its own process, whose configuration file can be rewritten and reloaded.</summary>
 public sealed class ReloadingServer : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory;

@@ -36,7 +36,7 @@ public sealed class ServiceLatencyTests
     private static string Summarize(JsonElement latency) => $"{latency.GetProperty("type")} {latency.GetProperty("status")} "
         + $"{(latency.TryGetProperty("description", out var text) ? text : default)} {latency.GetProperty("requestor").GetProperty("acc")}";
 
-    /// <summary>Messages about a request that is answered, one without an answer's subject, and one that nobody hears.</summary>
+    /// <summary>Latency messages for three requests: one that is answered, one without a reply subject, and one without a subscriber.</summary>
     private static async Task<List<JsonElement>> PlayAsync(ReloadingServer server)
     {
         using var service = await server.LogInAsync("\"user\":\"a\",\"pass\":\"p\"");

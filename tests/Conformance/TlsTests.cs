@@ -193,7 +193,7 @@ public sealed class TlsTests(TestCertificates certificates) : IClassFixture<Test
     [Theory]
     [InlineData(ServerKind.Oracle)]
     [InlineData(ServerKind.Gateway)]
-    public async Task WhoDoesNotBeginWithAHandshake_IsClosed_AndNobodyElseNotices(ServerKind kind)
+    public async Task ClientWithoutAValidHandshake_IsClosed_AndOtherClientsAreUnaffected(ServerKind kind)
     {
         await using var server = await StartAsync(kind, Tls);
         using var neighbour = await TlsClient.ConnectAsync(server.Port, certificates);

@@ -51,7 +51,7 @@ internal static class Transcripts
         Quiet + "SUB a 1\r\nPUB a 1\r\nx\r\nUNSUB 1 1\r\nSUB b 1\r\nPUB b 1\r\ny\r\n", Quiet + "SUB a 1\r\nUNSUB 1 2\r\nUNSUB 1\r\nPUB a 1\r\nx\r\n",
         Quiet + "SUB a 1\r\nUNSUB 1 1\r\nUNSUB 1 3\r\nPUB a 1\r\nx\r\nPUB a 1\r\ny\r\nPUB a 1\r\nz\r\nPUB a 1\r\nw\r\n",
 
-        // Answers from servers, and nobody to answer.
+        // Requests without responders, and subjects that are reserved for replies between servers.
         WithHeaders + "SUB r.* 1\r\nPUB x r.1 0\r\n\r\nHPUB x r.2 12 12\r\nNATS/1.0\r\n\r\n\r\n", WithHeaders + "PUB x r.1 0\r\n\r\n", WithHeaders
             + "SUB r.* 1\r\nSUB x 2\r\nPUB x r.1 0\r\n\r\n",
         WithHeaders + "SUB r g 1\r\nPUB x r 0\r\n\r\n", "CONNECT {\"headers\":true,\"no_responders\":true}\r\nSUB r 1\r\nPUB x r 0\r\n\r\n", Quiet

@@ -74,7 +74,7 @@ public sealed class WebSocketLoginTests
     [Theory]
     [InlineData(ServerKind.Gateway)]
     [InlineData(ServerKind.Oracle)]
-    public async Task JwtOfACookie_LetsInWhoeverNeedNotSign(ServerKind kind)
+    public async Task JwtOfACookie_IsAcceptedOnlyAsABearerToken(ServerKind kind)
     {
         using var trusted = new TestOperator();
         using var user = new TestUserKey();

@@ -40,7 +40,7 @@ public sealed class ChannelTests(RunningServer server) : IClassFixture<RunningSe
     }
 
     [Fact]
-    public async Task Durable_that_was_unsubscribed_begins_anew()
+    public async Task Durable_that_was_unsubscribed_loses_its_position()
     {
         var channel = UniqueName.Next("orders");
         var durable = new SubscriptionOptions { DurableName = "bills", StartAt = StartPosition.First };

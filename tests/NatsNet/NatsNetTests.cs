@@ -54,7 +54,7 @@ public sealed class NatsNetTests(RunningServer server) : IClassFixture<RunningSe
     }
 
     [Fact]
-    public async Task Request_that_nobody_answers_fails_at_once()
+    public async Task Request_without_responders_fails_at_once()
     {
         await using var connection = await ConnectAsync();
         await Assert.ThrowsAsync<NatsNoRespondersException>(async () => await connection.RequestAsync<int,

@@ -42,7 +42,7 @@ public sealed class LifecycleTests
     }
 
     [Fact]
-    public async Task Orderly_stop_keeps_acknowledgements_and_tells_whoever_waits_for_messages()
+    public async Task Orderly_stop_keeps_acknowledgements_and_answers_waiting_pull_requests_with_409()
     {
         using var directory = new TemporaryDirectory();
         await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
@@ -93,7 +93,7 @@ public sealed class LifecycleTests
     }
 
     [Fact]
-    public async Task Log_file_that_was_moved_is_begun_anew_when_told_so()
+    public async Task Log_file_that_was_moved_is_recreated_on_the_reopen_signal()
     {
         using var directory = new TemporaryDirectory();
         var log = directory.File("bayou.log");

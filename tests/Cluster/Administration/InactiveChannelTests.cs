@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Bayou.ClusterTests.Administration;
 
-/// <summary>Channels of a cluster that end because nobody uses them.</summary>
+/// <summary>Channels of a cluster that are deleted for inactivity.</summary>
 [Collection(ThreeNodes.Collection)]
 [Trait("Features", "C8")]
 public sealed class InactiveChannelTests(ThreeNodes nodes)
@@ -15,7 +15,7 @@ public sealed class InactiveChannelTests(ThreeNodes nodes)
 
     [Fact]
     [Trait("Features", "H2")]
-    public async Task Channels_EndOnEveryServerAndBeginAnewThroughAny()
+    public async Task IdleChannels_AreDeletedOnEveryServerAndRecreatedThroughAnother()
     {
         var cluster = await nodes.GetAsync();
         string[] channels = [.. Enumerable.Range(0, ChannelCount).Select(static _ => ThreeNodes.NewChannel("idle"))];

@@ -2,7 +2,7 @@ using Bayou.TestKit.Nats;
 
 namespace Bayou.ClusterTests.Chaos;
 
-/// <summary>A core NATS client on each node, which never reconnects: it notices a server that closes its connections or starts anew.</summary>
+/// <summary>A core NATS client on each node. These clients never reconnect, so they reveal a server that closes its connections or restarts.</summary>
 internal sealed class Bystanders : IAsyncDisposable
 {
     private readonly List<(string Node, NatsConnection Connection)> _clients = [];

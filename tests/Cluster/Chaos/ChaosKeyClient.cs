@@ -2,7 +2,7 @@ using Bayou.Checker;
 
 namespace Bayou.ClusterTests.Chaos;
 
-/// <summary>Reads a key of a bucket and updates it, if nobody else has meanwhile.</summary>
+/// <summary>Reads a key of a bucket and updates it, provided that its revision has not changed since the read.</summary>
 internal sealed class ChaosKeyClient(StreamPublisher session, ChaosHistory history, int number, string bucket, int channel, Random random)
 {
     private const int Keys = 3;

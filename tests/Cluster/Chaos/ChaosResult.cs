@@ -8,7 +8,7 @@ namespace Bayou.ClusterTests.Chaos;
 /// <param name="Recovery">From the end of all faults until every channel had taken a publish.</param>
 /// <param name="SlowestStart">The longest that it took until all nodes were ready.</param>
 /// <param name="Done">What clients did beside publishing to the channels, and how often.</param>
-/// <param name="Deaths">Nodes that ended though nobody had them end.</param>
+/// <param name="Deaths">Nodes that exited without being stopped by the test, or that closed the connection of a core NATS client.</param>
 /// <param name="Logs">What the nodes wrote.</param>
 internal sealed record ChaosResult(
     Report Report, int Injections, TimeSpan Recovery, TimeSpan SlowestStart, IReadOnlyList<string> Done, IReadOnlyList<string> Deaths, string Logs)

@@ -114,7 +114,7 @@ public sealed class FailoverTests(ThreeNodes nodes, ITestOutputHelper output)
         output.WriteLine($"Ready after {Stopwatch.GetElapsedTime(begun).TotalSeconds:F1} s");
         foreach (var node in cluster.Nodes)
         {
-            // Nobody has used the channel since the start, so it has no leader that could count.
+            // No client has used the channel since the restart, so it has no leader yet that could count its messages.
             await node.Process.WaitForPageAsync($"streaming/channelsz?channel={channel}", static page => page.GetProperty("msgs").GetInt32() == count + 1);
         }
 

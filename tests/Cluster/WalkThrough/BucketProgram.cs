@@ -16,7 +16,7 @@ namespace Bayou.ClusterTests.WalkThrough;
 /// </summary>
 internal sealed class BucketProgram(INatsKVStore keys, INatsObjStore files)
 {
-    /// <summary>For one request; whoever has no answer by then asks again.</summary>
+    /// <summary>Timeout of one request; a request that is still unanswered by then is sent again.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);

@@ -131,7 +131,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task ServerThatDoesNotAdvertise_IsNotNamedAndNamesNobody()
+    public async Task ServerThatDoesNotAdvertise_IsNotInConnectUrlsAndSendsNone()
     {
         await using var mesh = new Mesh();
         await mesh.AddAsync('B');

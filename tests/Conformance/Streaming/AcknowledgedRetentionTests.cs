@@ -28,7 +28,7 @@ public sealed class AcknowledgedRetentionTests(PolicyServer server) : StreamingT
     }
 
     [Fact]
-    public async Task C18_Messages_stay_for_a_durable_that_is_offline_and_while_nobody_subscribes()
+    public async Task C18_Messages_stay_for_a_durable_that_is_offline_and_while_there_is_no_subscription()
     {
         var client = await NewClientAsync();
         var channel = NewChannel("work.x");

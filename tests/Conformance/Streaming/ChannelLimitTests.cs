@@ -55,7 +55,7 @@ public sealed class ChannelLimitTests(StreamingServer shared) : StreamingTests(s
     }
 
     [Fact]
-    public async Task C8_Channel_that_nobody_uses_goes_with_its_offline_durables_and_begins_anew()
+    public async Task C8_Idle_channel_is_deleted_with_its_offline_durables_and_frees_its_place()
     {
         var server = await StartAsync("-mi", "1s", "-mc", "1");
         await using var nats = await NatsConnection.ConnectAsync(server.Port);

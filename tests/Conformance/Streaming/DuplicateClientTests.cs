@@ -24,7 +24,7 @@ public sealed class DuplicateClientTests(StreamingServer server) : StreamingTest
 
     /// <summary>The client answers heartbeats, so that its session would keep the id.</summary>
     [Fact]
-    public async Task Connect_that_nobody_waits_for_any_more_leaves_no_session()
+    public async Task Connect_request_whose_reply_inbox_has_no_subscriber_leaves_no_session()
     {
         var nats = await ConnectAsync();
         var heartbeats = nats.Subscribe(UniqueName.Inbox());
@@ -44,7 +44,7 @@ public sealed class DuplicateClientTests(StreamingServer server) : StreamingTest
         var first = await StanClient.ConnectAsync(doomed);
         var second = await ConnectAsync();
         await doomed.AbortAsync();
-        await NobodyListensAsync(second, first.HeartbeatInbox);
+        await WaitForNoRespondersAsync(second, first.HeartbeatInbox);
         var watch = Stopwatch.StartNew();
         var successor = await StanClient.ConnectAsync(second, first.Id);
         Assert.True(watch.Elapsed < TimeSpan.FromMilliseconds(450), $"It took {watch.Elapsed}.");
@@ -94,7 +94,7 @@ public sealed class DuplicateClientTests(StreamingServer server) : StreamingTest
     }
 
     /// <summary>Waits until the server has noticed that an inbox has no subscriber any more.</summary>
-    private static async Task NobodyListensAsync(NatsConnection connection, string inbox)
+    private static async Task WaitForNoRespondersAsync(NatsConnection connection, string inbox)
     {
         for (var isGone = false; !isGone;)
         {

@@ -146,7 +146,7 @@ public class DurableTests(StreamingServer server) : StreamingTests(server)
     }
 
     [Fact]
-    public async Task D22_Unsubscribed_durable_starts_anew()
+    public async Task D22_Unsubscribed_durable_loses_its_position()
     {
         var client = await NewClientAsync();
         var channel = NewChannel();

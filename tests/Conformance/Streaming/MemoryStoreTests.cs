@@ -33,7 +33,7 @@ public sealed class MemoryStoreTests
             Assert.Equal("client has been replaced or is no longer registered", PingResponse.Parser.ParseFrom((await client.PingAsync()).Payload).Error);
             Assert.Equal("stan: invalid publish request", (await client.TryPublishAsync(channel, "late"u8)).Error);
 
-            // The id is free, the durable begins anew, and so do the numbers.
+            // After the restart the client id is free, the durable has lost its position, and sequences start at 1 again.
             var successor = await StanClient.ConnectAsync(nats, client.Id);
             var anew = await successor.SubscribeAsync(channel, static request => request.DurableName = "d");
             await successor.PublishAsync(channel, "first");

@@ -79,7 +79,7 @@ public sealed class MirrorTests : IAsyncLifetime
     [Theory]
     [MemberData(nameof(Sources))]
     [Trait("Stage", "long")]
-    public async Task J3_What_the_other_server_dropped_while_nobody_copied_is_left_out(string source)
+    public async Task J3_What_the_source_dropped_while_the_mirror_was_stopped_is_left_out(string source)
     {
         await StartSourceAsync(source, "-mm", "5");
         await _there.PublishAsync(Channel, 1, 3);

@@ -41,7 +41,7 @@ public sealed class PartitioningTests(PartitionedServers servers) : IClassFixtur
     }
 
     [Fact]
-    public async Task C12_Channel_that_nobody_has_is_met_with_no_responders_by_publishers_and_with_silence_by_subscribers()
+    public async Task C12_Channel_outside_every_partition_gives_publishers_no_responders_and_subscribers_no_answer()
     {
         var nats = await servers.ConnectAsync(servers[0]);
         var client = await StanClient.ConnectAsync(nats);

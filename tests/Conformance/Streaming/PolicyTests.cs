@@ -100,7 +100,7 @@ public sealed class PolicyTests(PolicyServer server) : StreamingTests(server)
     }
 
     [Fact]
-    public async Task Connect_request_whose_sender_is_not_there_any_more_replaces_nobody()
+    public async Task Connect_request_with_a_dead_heartbeat_inbox_does_not_replace_the_registered_client()
     {
         var client = await NewClientAsync();
         (_, var late) = await StanClient.TryConnectAsync(await ConnectAsync(), client.Id, static request => request.HeartbeatInbox += ".gone");

@@ -71,7 +71,7 @@ public sealed class WildcardTests(PolicyServer server) : StreamingTests(server)
         Assert.Equal([3ul], SequencesOf(Of(messages, "a")));
         Assert.Equal(Range(1, 2), SequencesOf(Of(messages, "b")));
 
-        // Unsubscribed, it begins anew, and nothing is new any more.
+        // Unsubscribing deletes the durable. The next subscription asks for new messages only, so it misses the one published in between.
         Assert.Equal("", await second.UnsubscribeAsync());
         await publisher.PublishAsync(Channel("b"), "3");
         var third = await SubscribeNewAsync(again);

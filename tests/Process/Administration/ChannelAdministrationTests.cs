@@ -64,7 +64,7 @@ public sealed class ChannelAdministrationTests(RunningServer server) : IClassFix
     }
 
     [Fact]
-    public async Task C14_Deleted_message_goes_to_nobody_and_holds_after_a_crash()
+    public async Task C14_Deleted_message_is_not_delivered_and_stays_deleted_after_a_crash()
     {
         var durable = await _client.SubscribeAsync(_channel, static request => request.DurableName = "work");
         await _client.PublishAsync(_channel, 1, 4);
@@ -126,7 +126,7 @@ public sealed class ChannelAdministrationTests(RunningServer server) : IClassFix
     }
 
     [Fact]
-    public async Task C14_Deleted_channel_is_gone_with_its_durables_and_begins_anew_when_it_is_used()
+    public async Task C14_Deleted_channel_is_gone_with_its_durables_and_is_recreated_empty_when_it_is_used()
     {
         await (await _client.SubscribeAsync(_channel, static request => request.DurableName = "work")).CloseAsync();
         await _client.PublishAsync(_channel, 1, 3);
@@ -144,7 +144,7 @@ public sealed class ChannelAdministrationTests(RunningServer server) : IClassFix
     }
 
     [Fact]
-    public async Task C14_Channel_in_use_is_deleted_by_force_only_and_its_subscribers_can_subscribe_anew()
+    public async Task C14_Channel_in_use_is_deleted_by_force_only_and_its_subscribers_can_subscribe_again()
     {
         var subscription = await _client.SubscribeAsync(_channel);
         await _client.PublishAsync(_channel, "x");

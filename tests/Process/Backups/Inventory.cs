@@ -136,7 +136,7 @@ internal sealed class Inventory(NatsConnection connection, string user)
         return saved;
     }
 
-    /// <summary>Makes the streams anew.</summary>
+    /// <summary>Recreates the streams from their saved snapshots.</summary>
     public async Task RestoreStreamsAsync(List<(JsonNode Request, List<byte[]> Chunks)> saved)
     {
         foreach (var (request, chunks) in saved)

@@ -57,7 +57,7 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Stage", "long")]
-    public async Task Database_behind_a_pool_may_start_anew()
+    public async Task Server_survives_a_restart_of_the_database_behind_a_pool()
     {
         await using var database = await StartDatabaseAsync();
         await using var pool = await StartPoolAsync(database, "session");

@@ -62,7 +62,7 @@ public sealed class ImportTests : IDisposable
     }
 
     [Fact]
-    public async Task Server_does_not_begin_anew_where_the_old_one_has_its_store()
+    public async Task Server_refuses_to_start_on_a_nats_streaming_store_and_suggests_the_import()
     {
         foreach (var file in Directory.EnumerateFiles(SampleStore.Open("plain").Directory))
         {

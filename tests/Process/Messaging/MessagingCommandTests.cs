@@ -106,7 +106,7 @@ public sealed class MessagingCommandTests(MessagingServer server) : IClassFixtur
     }
 
     [Fact]
-    public async Task Request_that_nobody_answers_is_said() =>
+    public async Task Request_without_responders_fails_and_says_so() =>
         Assert.Equal((Refused, "No responders on nobody.\n"), await TryAsync("req", "nobody", "hello?"));
 
     [Fact]

@@ -84,7 +84,7 @@ public sealed class DashboardTests : IDisposable
     [Theory]
     [InlineData("authorization { user: ada, password: enigma }", "ada:enigma", "ada:wrong")]
     [InlineData("authorization { token: enigma }", "anybody:enigma", "anybody:wrong")]
-    public async Task Whoever_looks_gives_what_clients_give(string authorization, string right, string wrong)
+    public async Task Dashboard_requires_the_same_credentials_as_clients(string authorization, string right, string wrong)
     {
         await using var server = await StartAsync(authorization);
         using var http = Open();

@@ -54,7 +54,7 @@ public sealed partial class MetricsPageTests(RunningServer shared) : IClassFixtu
     }
 
     [Fact]
-    public async Task Channels_that_nobody_has_used_since_the_start_are_there()
+    public async Task Metrics_include_channels_that_are_unused_since_the_restart()
     {
         var server = await shared.GetAsync();
         await using (var nats = await NatsConnection.ConnectAsync(server.Port))

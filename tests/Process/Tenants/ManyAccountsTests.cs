@@ -56,7 +56,7 @@ public sealed class ManyAccountsTests(ITestOutputHelper output) : IDisposable
         using var http = new HttpClient();
         var page = JsonElement.Parse(await http.GetStringAsync(new Uri(server.Monitoring, "/accountz")));
 
-        // Beside those in the directory there are the system account and that of nobody.
+        // Besides the valid accounts in the directory, the page lists the system account and the global account ($G).
         Assert.Equal(accounts.Count + 2, page.GetProperty("accounts").GetArrayLength());
         process.Refresh();
         return (work, process.WorkingSet64);

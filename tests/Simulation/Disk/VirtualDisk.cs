@@ -56,7 +56,7 @@ public sealed class VirtualDisk
     public void StopSpoilingReads() => ReadFaults.Clear();
 
     /// <summary>Opens the disk for a new process.</summary>
-    /// <param name="wait">Called on the thread of whoever syncs, with the time that the sync takes.</param>
+    /// <param name="wait">Called on the thread that syncs, with the time that the sync takes.</param>
     /// <param name="powerFailed">Called when the power goes in the middle of a change, before that throws.</param>
     public DiskMount Mount(Action<TimeSpan>? wait = null, Action? powerFailed = null) => new(this, wait, powerFailed);
 

@@ -216,7 +216,7 @@ internal sealed class FormationRun
         }
     }
 
-    /// <summary>Replicas of a channel that sleeps catch up when somebody uses it.</summary>
+    /// <summary>Publishes first, because the replicas of a sleeping channel catch up only when a client uses it.</summary>
     private static bool IsKept(List<RoutedServer> members, string channel)
     {
         members.ForEach(server => server.Publish(channel, "later", static () => { }));

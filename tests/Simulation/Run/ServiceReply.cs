@@ -4,7 +4,7 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Simulation.Run;
 
 /// <summary>Answer of a silo to a subscriber or an operator.</summary>
-/// <param name="IsServed">It leads the channel and did what was asked for; otherwise nobody knows.</param>
+/// <param name="IsServed">True if the silo leads the channel and carried out the request; if false, the outcome is unknown.</param>
 /// <param name="Result">The answer to a request to subscribe.</param>
 /// <param name="Leader">Who leads the channel, if it is another silo and known.</param>
 public readonly record struct ServiceReply(bool IsServed, SubscribeResult? Result = null, string? Leader = null)

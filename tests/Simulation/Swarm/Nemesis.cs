@@ -352,8 +352,8 @@ internal sealed partial class Nemesis(SimulatedCluster cluster, Random random)
         var machine = Any();
 
         // An image is an old one once the program was started again.
-        void StartAnew() => To(_isOver ? null : machine, static machine => machine.Kill("killed"));
-        if (_images.Next(machine, taken: () => After(TimeSpan.FromSeconds(1), StartAnew)) is not { } image)
+        void KillToForceRestart() => To(_isOver ? null : machine, static machine => machine.Kill("killed"));
+        if (_images.Next(machine, taken: () => After(TimeSpan.FromSeconds(1), KillToForceRestart)) is not { } image)
         {
             return null;
         }

@@ -29,7 +29,9 @@ internal sealed class PublishBatch
         Bytes += message.Payload.Length;
     }
 
-    /// <summary>Batch as a gateway encodes it, anew for each try: the leader stamps it in place, and the batches ahead of it may have changed.</summary>
+    /// <summary>
+    /// Encodes the batch as a gateway does. Each try needs a fresh copy: the leader stamps it in place, and the batches ahead of it may have changed.
+    /// </summary>
     public byte[] Encode(ulong origin, int ahead)
     {
         var builder = new RecordBatchBuilder();

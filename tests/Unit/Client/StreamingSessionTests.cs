@@ -100,7 +100,7 @@ public sealed class StreamingSessionTests : IAsyncDisposable
 
     /// <summary>A server that starts, or a cluster between two leaders, has no listener.</summary>
     [Fact]
-    public async Task PublishesThatNobodyHeard_AreSentAgainInOrder()
+    public async Task PublishesWhileTheServerIsAway_AreSentAgainInOrder()
     {
         await _session.OpenAsync(Cancellation);
         _server.IsAway = true;
@@ -114,7 +114,7 @@ public sealed class StreamingSessionTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task ServerThatForgotTheClient_GetsItsPublishesAndSubscriptionsAnew()
+    public async Task ServerThatForgotTheClient_GetsItsPublishesAndSubscriptionsAgain()
     {
         await _session.OpenAsync(Cancellation);
         await SubscribeAsync(new SubscriptionOptions { DurableName = "bills", StartAt = StartPosition.First });

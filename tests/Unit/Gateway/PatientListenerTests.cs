@@ -23,7 +23,7 @@ public sealed class PatientListenerTests : IAsyncDisposable
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task FullServer_AcceptsAfterGrowingPauses_WhenSomebodyLeaves()
+    public async Task FullServer_AcceptsAfterGrowingPauses_WhenAConnectionCloses()
     {
         var end = new TaskCompletionSource();
         Task[] connections =

@@ -125,7 +125,7 @@ public sealed class ClusterHistoryTests : IDisposable
     }
 
     [Fact]
-    public void DeletedChannel_BeginsAnew()
+    public void DeletedChannel_IsRecreatedWithoutItsMessagesAndSubscriptions()
     {
         Connect("a");
         Subscribe("a", durable: "d");

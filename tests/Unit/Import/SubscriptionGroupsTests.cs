@@ -68,7 +68,7 @@ public sealed class SubscriptionGroupsTests
     }
 
     [Fact]
-    public void DurableOfAClientThatIsGone_IsOffline_EvenIfNobodyWroteThatItWasClosed()
+    public void DurableOfAClientThatIsGone_IsOffline_EvenIfItsCloseWasNotRecorded()
     {
         var old = Durable(1, "gone");
         old.IsDurable = false;

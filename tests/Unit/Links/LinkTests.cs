@@ -185,7 +185,7 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
     }
 
     [Fact]
-    public async Task LaneThatFails_IsMadeAnew()
+    public async Task LaneThatFails_TriesAgainAndConnects()
     {
         Listen(AnyPort);
         var attempts = 0;
@@ -196,7 +196,7 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
     }
 
     [Fact]
-    public async Task FrameThatCannotBeHandled_IsSaid_AndTheLinkMadeAnew()
+    public async Task FrameThatCannotBeHandled_IsLogged_AndTheLinkReconnects()
     {
         Listen(AnyPort, static frame => _ = frame[0] != 0 ? frame : throw new InvalidOperationException("broken"));
         var lane = Call(Listening);

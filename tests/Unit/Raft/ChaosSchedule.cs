@@ -42,7 +42,7 @@ internal sealed record ChaosSchedule(
             Activity: random.Next(3) == 0 ? 0.03 : 1,
             Hibernation: Sometimes(random, 0.5),
 
-            // After a change of members those with damaged logs could be all that is left, and would wait for an entry that nobody has.
+            // After a membership change, only replicas with damaged logs might remain, and they would wait for an entry that no member has.
             Rot: membershipChange > 0 ? 0 : Sometimes(random, 0.05),
             Amnesia: Sometimes(random, 1));
     }

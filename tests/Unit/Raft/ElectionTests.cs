@@ -159,7 +159,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void Voter_GivesItsVoteToTheFirstThatAsksAndToNobodyElse()
+    public void Voter_GivesItsVoteOnlyToTheFirstCandidateThatAsks()
     {
         var replica = TestReplica.Of(3);
         Assert.False(replica.Receive(AskFor(2)).Single().IsRejected);
@@ -179,7 +179,7 @@ public sealed class ElectionTests
     }
 
     [Fact]
-    public void Voter_ThatKnowsTheLeaderOfTheTerm_VotesForNobody()
+    public void Voter_ThatKnowsTheLeaderOfTheTerm_RejectsAVoteRequest()
     {
         var replica = TestReplica.Of(3);
         replica.Receive(new RaftMessage { Kind = MessageKind.Append, From = 2, To = 1, Term = 1 });

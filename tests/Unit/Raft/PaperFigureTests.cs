@@ -47,7 +47,7 @@ public sealed class PaperFigureTests
     public void SingleServerChangeBug_BothChangesNeedAMajorityOfTheMembersBeforeThem()
     {
         // S2 leads term 2 and removes S1, which reaches S3. {S2, S3} is a majority of its new members, {S1, S4, S5} is one of S1's, and they
-        // do not meet: whoever takes a membership from the log before it is committed loses entries here.
+        // do not overlap: an implementation that uses a membership from the log before it is committed loses entries here.
         var cluster = PlayLostAdditionOfS5();
         cluster.Loses = static m => m is { Kind: MessageKind.Append, To: 4 };
         CampaignUntilElected(cluster, 2);
@@ -116,7 +116,7 @@ public sealed class PaperFigureTests
 
     private static TestCluster PlayLostAdditionOfS5()
     {
-        // S1 leads term 1 and adds S5, but nobody hears of it.
+        // S1 leads term 1 and adds S5, but the entry reaches no other server.
         var cluster = new TestCluster(4);
         cluster.Elect(1);
         cluster.Add(5, TestReplica.Voters(4));

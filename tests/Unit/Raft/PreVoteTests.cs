@@ -28,7 +28,7 @@ public sealed class PreVoteTests
     }
 
     [Fact]
-    public void GrantedPreVote_BindsNobody()
+    public void GrantedPreVote_DoesNotBindTheVoter()
     {
         var replica = TestReplica.Of(3, WithPreVote);
         foreach (var candidate in new ulong[] { 2, 3 })

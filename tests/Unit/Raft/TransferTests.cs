@@ -114,7 +114,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void LeaderThatGoes_PassesOverWhoeverIsSilent()
+    public void LeaderThatGoes_PassesOverASilentFollower()
     {
         var cluster = new TestCluster(3, options => options with { CheckQuorum = true });
         cluster.Elect(1);
@@ -140,7 +140,7 @@ public sealed class TransferTests
     }
 
     [Fact]
-    public void WithoutAnotherVoter_NobodyTakesOver()
+    public void WithoutAnotherVoter_OrOnAFollower_TransferIsRefused()
     {
         var alone = new TestReplica(1, new ConfState { Voters = [1], Learners = [2] });
         alone.Lead();

@@ -262,7 +262,7 @@ public sealed class VoteRestrictionTests
     }
 
     [Fact]
-    public void WithoutAVote_NobodyIsElected()
+    public void ReplicaWithoutAVote_RejectsVotesAndPreVotes()
     {
         foreach (var kind in new[] { MessageKind.Vote, MessageKind.PreVote })
         {
@@ -330,7 +330,7 @@ public sealed class VoteRestrictionTests
     }
 
     [Fact]
-    public void LiftedReplica_VotesForNobodyInTheTermItMayHaveVotedIn()
+    public void LiftedReplica_DoesNotVoteInTheTermItMayHaveVotedIn()
     {
         var replica = Restricted(VoteRestriction.NoVote, 1);
         replica.Node.Lift(term: 7, new VoteRestriction(5, 3));
@@ -343,7 +343,7 @@ public sealed class VoteRestrictionTests
     }
 
     [Fact]
-    public void LiftInTheCurrentTerm_FollowsItsLeaderButVotesForNobody()
+    public void LiftInTheCurrentTerm_FollowsItsLeaderButCastsNoVote()
     {
         var replica = Restricted(VoteRestriction.NoVote, 1);
         replica.Receive(Append(1, 1));

@@ -63,7 +63,7 @@ public sealed class RecordBatchTests
     });
 
     [Fact]
-    public void Builder_StartsAnewAfterEachBatch()
+    public void Builder_StartsEmptyAfterEachBatch()
     {
         var builder = new RecordBatchBuilder();
         builder.Add([], [], "a"u8, [], "1"u8);

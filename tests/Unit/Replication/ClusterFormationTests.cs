@@ -31,7 +31,7 @@ public sealed class ClusterFormationTests
     }
 
     [Fact]
-    public void OnePeerUnheard_NobodyFounds()
+    public void OnePeerUnheard_TheOthersWaitInsteadOfFounding()
     {
         var silos = Three();
         silos.Remove("c");
@@ -92,7 +92,7 @@ public sealed class ClusterFormationTests
     }
 
     [Fact]
-    public void WordOfSomebodyWhoIsNoConfiguredPeer_CountsForNothing()
+    public void WordOfASiloThatIsNoConfiguredPeer_IsIgnored()
     {
         var a = new ClusterFormation(A, ["b"], mayFound: true);
         a.OnWord("stranger", C.Silo, Unformed(C));
@@ -118,7 +118,7 @@ public sealed class ClusterFormationTests
     }
 
     [Fact]
-    public void SiloThatLostTheMetadataOfItsCluster_IsNotCountedOnAndGivesUpWhenNobodyKnowsTheCluster()
+    public void SiloThatLostTheMetadataOfItsCluster_IsNotCountedOnAndGivesUpWhenNoPeerKnowsTheCluster()
     {
         var silos = Three();
         silos["b"] = new ClusterFormation(B, ["a", "c"], mayFound: true, Bound);

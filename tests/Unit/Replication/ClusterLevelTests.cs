@@ -37,7 +37,7 @@ public sealed class ClusterLevelTests
     }
 
     [Fact]
-    public void ServerThatWasStartedAnew_HasToSayAgainWhatItKnows()
+    public void RestartedServer_HasToReportItsLevelAgain()
     {
         var level = new ClusterLevel(known: 2, required: 1);
         Assert.True(level.OnHeartbeat(B, known: 2, required: 1));
@@ -79,7 +79,7 @@ public sealed class ClusterLevelTests
     }
 
     [Fact]
-    public async Task ServerAlone_AsksNobody()
+    public async Task ServerAlone_RaisesTheLevelByItselfUpToTheOneItKnows()
     {
         using var store = SiloStore.Open(new MemoryDisk(), new StorageOptions { Level = 2 }, static exception => Assert.Fail($"{exception}"));
         await using var host = new ReplicaHost(

@@ -45,7 +45,7 @@ public sealed class LogDigestTests
     }
 
     [Fact]
-    public void MarkOfALeaderThatKnewAnEarlierMark_AccusesNobody()
+    public void MarkOfALeaderWithAnotherPreviousMarkIndex_IsNoMismatch()
     {
         LogDigest follower = default;
         follower.TryPass(new LogDigest { MarkIndex = 0 }.NextMark(), 10, [1]);

@@ -36,7 +36,7 @@ public sealed class MembershipPlanTests
     }
 
     [Fact]
-    public void LearnerThatLags_KeepsNobodyElseWaiting()
+    public void LearnerThatLags_DoesNotDelayThePromotionOfAnother()
     {
         var members = ConfState.OfVoters(1, 2, 3, 4, 5) with { Learners = [6, 7] };
         var change = MembershipPlan.Next(members, [1, 2, 3, 6, 7], [], static replica => replica is not (5 or 7))!;

@@ -89,7 +89,7 @@ public sealed class PeerLivenessTests
         Hear(One, Start(3), 100);
         Assert.Equal((Start(3), Start(8)), _liveness.StartsFor(One));
 
-        // It was started anew, and knows less.
+        // The peer has restarted and now knows only an older start of this silo.
         _liveness.OnTold(One, Start(7));
         Assert.Equal((Start(3), Start(7)), _liveness.StartsFor(One));
     }
@@ -177,7 +177,7 @@ public sealed class PeerLivenessTests
     }
 
     [Fact]
-    public void GapBetweenEchoes_LongerThanALease_BeginsAnew()
+    public void GapBetweenEchoes_LongerThanALease_DiscardsTheEarlierEchoes()
     {
         Echo(One, 100);
         Echo(One, 451);
@@ -186,7 +186,7 @@ public sealed class PeerLivenessTests
     }
 
     [Fact]
-    public void SiloThatWasStartedAnew_HasHeardNothing()
+    public void RestartOfASilo_DiscardsItsEchoes()
     {
         Echo(One, 100);
         Hear(One, Start(2), 1, follows: Start(1));

@@ -175,7 +175,7 @@ public sealed class AuthorizationTests
     }
 
     [Fact]
-    public void CalloutThatLetsNobodyIn_IsWarnedOf()
+    public void CalloutWithAnUnknownAccountAndUser_IsWarnedOf()
     {
         var result = LoadText(
             "authorization { auth_callout { issuer: ABJHLOVMPA4CI6R5KLNGOB4GSLNIY7IOUPAJC4YFNDLQVIOBYQGUWVLA, account: AUTH, auth_users: [ auth ] } }");

@@ -46,7 +46,7 @@ public sealed class ForeignClientsTests : IDisposable
     }
 
     [Fact]
-    public void ForeignServer_IsServedAfterAMomentInWhichNobodyElseDoes()
+    public void ForeignServer_IsServedAfterAMomentWithoutAnotherStreamingServer()
     {
         // A long time alone proves nothing about a server that appears now.
         LookAfter(ForeignClients.Moment);

@@ -25,7 +25,7 @@ public sealed class DatabaseOutageTests
     }
 
     [Fact]
-    public void ConnectionThatIsMadeAnewAtOnce_IsNotWorthAWord()
+    public void ConnectionThatIsRestoredAtOnce_IsNotLogged()
     {
         Fail("57P01");
         _outage.End();

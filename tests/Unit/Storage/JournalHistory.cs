@@ -13,7 +13,7 @@ internal sealed class JournalHistory : IDisposable
 {
     public const ulong SiloSeed = 0x1234_5678_9ABC_DEF0;
 
-    /// <summary>Encoder for all cases, since its buffer is too large to be made anew for each.</summary>
+    /// <summary>Encoder that the test cases of a thread share, since its buffer is too large to allocate for each case.</summary>
     [ThreadStatic]
     private static BatchEncoder? encoder;
 

@@ -60,7 +60,7 @@ public sealed class OwnerFileTests : IDisposable
 
     /// <summary>A network file system that hangs does so for both servers, and the one that has the directory may continue a moment later.</summary>
     [Fact]
-    public void WaitThatWasHeldUp_BeginsAnew()
+    public void WaitThatWasHeldUp_StartsOver()
     {
         using var first = Claim("first");
         var looks = 0;

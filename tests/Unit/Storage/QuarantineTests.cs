@@ -102,7 +102,7 @@ public sealed class QuarantineTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void GroupDeletedAndBegunAnew_KeepsTheFilesOfItsNewLife(bool afterARestart)
+    public void GroupDeletedAndRecreated_KeepsItsNewFiles(bool afterARestart)
     {
         Delete();
         if (afterARestart)
@@ -124,7 +124,7 @@ public sealed class QuarantineTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void GroupBegunAnewDuringACheckpoint_KeepsTheFilesOfItsNewLife(bool fromASnapshot)
+    public void GroupRecreatedDuringACheckpoint_KeepsItsNewFiles(bool fromASnapshot)
     {
         Delete();
         var checkpoint = _store.BeginCheckpoint();

@@ -338,7 +338,7 @@ public sealed class SegmentImportTests : IDisposable
     }
 
     [Fact]
-    public void BytesNobodyAskedFor_AreRefused()
+    public void BytesOutsideTheManifest_AreRefused()
     {
         Append(_their, 1, 30);
         using var import = _log.BeginImport(_their.Describe());

@@ -83,7 +83,7 @@ public sealed class SegmentRepairTests : IDisposable
     [InlineData(0)]
     [InlineData(3)]
     [InlineData(4)]
-    public void MissingFile_IsMadeAnew(int number)
+    public void MissingFile_IsFetchedAgainInFull(int number)
     {
         _disk.Delete(PathOf(number));
         var log = Restart();

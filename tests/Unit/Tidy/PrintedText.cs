@@ -4,7 +4,7 @@ namespace Bayou.Unit.Tidy;
 
 /// <summary>
 /// Parts of the pages that are printed from the code, between <c>&lt;!-- printed: name --&gt;</c> and <c>&lt;!-- end --&gt;</c>. Tests compare them, and
-/// write them anew if <c>BAYOU_PRINT_PAGES=1</c> is in the environment.
+/// rewrite them if <c>BAYOU_PRINT_PAGES=1</c> is in the environment.
 /// </summary>
 internal static class PrintedText
 {

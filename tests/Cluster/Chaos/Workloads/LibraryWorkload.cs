@@ -28,7 +28,7 @@ internal abstract class LibraryWorkload(string name) : Workload(name)
 
     protected override async Task OpenAsync() => (Writer, Reader) = (await ConnectAsync(0), await ConnectAsync(1));
 
-    /// <summary>Repeats a call until it succeeds. What was done though nobody said so must do no harm if it is done again.</summary>
+    /// <summary>Repeats a call until it succeeds. The call must be safe to repeat: it may have taken effect although its reply was lost.</summary>
     protected Task<T> AgainAsync<T>(string what, string details, Func<CancellationToken, ValueTask<T>> call) =>
         Surroundings.RepeatAsync(what, details, async () =>
         {

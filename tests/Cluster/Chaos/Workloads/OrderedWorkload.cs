@@ -5,7 +5,7 @@ using NATS.Client.JetStream.Models;
 
 namespace Bayou.ClusterTests.Chaos.Workloads;
 
-/// <summary>An ordered consumer, which its client makes anew whenever something is missing: it sees every message once, in order.</summary>
+/// <summary>An ordered consumer, which the client library recreates whenever it detects a gap. The reader must see every message once, in order.</summary>
 internal sealed class OrderedWorkload() : LibraryWorkload("ordered consumers")
 {
     private ulong _last;
@@ -44,7 +44,7 @@ internal sealed class OrderedWorkload() : LibraryWorkload("ordered consumers")
             }
             catch (Exception exception) when (exception is NatsException or OperationCanceledException)
             {
-                // It is over, or no server could make it anew: it goes on from there.
+                // Either the round is over, or no server could create the consumer. In the latter case the loop resumes after the last message read.
             }
         }
     }

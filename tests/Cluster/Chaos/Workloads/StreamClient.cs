@@ -13,7 +13,7 @@ namespace Bayou.ClusterTests.Chaos.Workloads;
 /// <summary>A client of JetStream that asks again until it is answered, as applications do.</summary>
 internal sealed class StreamClient : IAsyncDisposable
 {
-    /// <summary>Time after which a request is repeated that nobody answers, as servers come and go.</summary>
+    /// <summary>Time after which an unanswered request is sent again, since servers stop and start during the run.</summary>
     private static readonly TimeSpan TryBudget = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(250);
@@ -93,7 +93,7 @@ internal sealed class StreamClient : IAsyncDisposable
     /// <summary>Sends a request once; null if no answer comes.</summary>
     public Task<NatsMessage?> TryAskAsync(string subject, byte[] payload) => AwaitAnswerAsync(inbox => Operations.Publish(subject, inbox, payload));
 
-    /// <summary>Acknowledges a message; true once the server has confirmed that, and false if nobody knows.</summary>
+    /// <summary>Acknowledges a message; true once the server has confirmed the ack, false if the outcome is unknown.</summary>
     public async Task<bool> ConfirmAsync(NatsMessage message)
     {
         var begun = Stopwatch.GetTimestamp();

@@ -22,7 +22,7 @@ internal sealed class TrackedConsumer(TrackedStream stream, string name)
 
     public string Name => name;
 
-    /// <summary>Messages of the stream that nobody was given yet.</summary>
+    /// <summary>Messages of the stream that no client has received from this consumer yet.</summary>
     public IEnumerable<ulong> Missing => stream.Kept.Select(static message => message.Key).Where(sequence => !_received.ContainsKey(sequence));
 
     /// <summary>Creates it. Messages are pushed to an <paramref name="address"/>, if there is one, where a <paramref name="group"/> may share them.</summary>

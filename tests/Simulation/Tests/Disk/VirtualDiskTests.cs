@@ -229,7 +229,7 @@ public sealed class VirtualDiskTests
     }
 
     [Fact]
-    public void SectorWrittenAnewAfterAFailedSync_IsDurableAgain()
+    public void SectorRewrittenAfterAFailedSync_IsDurableAgain()
     {
         var disk = Make(5, out var mount);
         using var file = mount.Open("f");

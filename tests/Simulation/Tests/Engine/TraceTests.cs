@@ -6,7 +6,7 @@ namespace Bayou.Simulation.Tests.Engine;
 public sealed class TraceTests
 {
     [Fact]
-    public void Hash_IsTheSameWhetherOrNotSomebodyReads()
+    public void Hash_IsTheSameWithAndWithoutATextWriter()
     {
         using var text = new StringWriter();
         var read = new Trace(text);

@@ -15,7 +15,7 @@ public sealed class FullDiskTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void ChannelsOfAServerWithAFullDisk_AreLedWhereThereIsRoom_AndNobodyIsRefused(int seed)
+    public void ChannelsOfAServerWithAFullDisk_AreLedWhereThereIsRoom_AndPublishesFailOnlyWhenAllDisksAreFull(int seed)
     {
         using var cluster = new QuietCluster(seed, static workload => workload);
         cluster.Publish("one");

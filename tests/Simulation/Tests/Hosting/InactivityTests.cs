@@ -24,7 +24,7 @@ public sealed class InactivityTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void ChannelThatNobodyUses_EndsEverywhereAndBeginsAnew(int seed)
+    public void IdleChannel_IsDeletedEverywhereAndRecreatedByTheNextPublish(int seed)
     {
         using var cluster = Start(seed);
         Assert.Equal(1UL, cluster.Publish("one"));
@@ -77,11 +77,11 @@ public sealed class InactivityTests
         Assert.Equal(2UL, cluster.Publish("two"));
     }
 
-    /// <summary>The limit is one of NATS Streaming. A stream keeps its messages however long nobody writes to it, also where it is shared.</summary>
+    /// <summary>The inactivity limit applies to NATS Streaming only. An idle stream keeps its messages, even if it is shared as a channel.</summary>
     [Theory]
     [InlineData("", "*STREAM")]
     [InlineData("shared", "shared")]
-    public void Stream_StaysThoughNobodyUsesIt(string sharedAs, string channel)
+    public void IdleStream_KeepsItsMessages(string sharedAs, string channel)
     {
         using var cluster = Start(seed: 1);
         cluster.Ask(silo => silo.CreateStreamAsync(new StreamSettings { Name = "STREAM", Channel = sharedAs, Subjects = ["shared"], Replicas = 3 }));
@@ -92,7 +92,7 @@ public sealed class InactivityTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void ChannelThatAConsumerIsPushedTo_EndsWhenNobodyListensAnyMore(int seed)
+    public void ChannelWithAPushConsumer_EndsOnceTheDeliverSubjectHasNoSubscriber(int seed)
     {
         using var cluster = Start(seed);
         cluster.Publish("one");

@@ -16,7 +16,7 @@ public sealed class InterestTests
 
     [Theory]
     [MemberData(nameof(Clusters))]
-    public void StreamThatComesToKeepMessagesForConsumers_KeepsThoseThatNobodyHasAcknowledged(int seed, bool isAlone)
+    public void StreamChangedToInterestRetention_KeepsUnacknowledgedMessages(int seed, bool isAlone)
     {
         using var cluster = Start(seed, isAlone);
         cluster.Ask(static silo => silo.CreateStreamAsync(Stream));

@@ -11,7 +11,7 @@ public sealed class LateSiloTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void SilosThatAreLateAgainAndAgain_AreGivenUpByNobody(int seed)
+    public void SilosThatAreLateAgainAndAgain_AreNotGivenUpByTheirPeers(int seed)
     {
         using var cluster = Started(seed);
         var random = new Random(seed);
@@ -29,10 +29,10 @@ public sealed class LateSiloTests
         Assert.InRange(cluster.Loop.Now - calmAt, TimeSpan.Zero, 3 * Second);
     }
 
-    /// <summary>The first to run again has heard nobody for a minute, which says nothing about the others.</summary>
+    /// <summary>The first silo to resume has heard no peer for a minute. As it was suspended itself, that does not show that its peers are dead.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
-    public void SuspendedMachine_AccusesNobody(int seed)
+    public void SilosResumedAfterAllWereSuspended_DoNotGiveUpTheirPeers(int seed)
     {
         using var cluster = Started(seed);
         var processes = cluster.Machines.Select(static machine => machine.Process!).ToList();

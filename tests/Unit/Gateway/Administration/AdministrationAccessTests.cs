@@ -75,7 +75,7 @@ public sealed class AdministrationAccessTests
     public void WrongLogin_IsRefused(string login) => Assert.Equal(401, Refuse(ByUser, "10.0.0.7", authorization: Basic(login))!.StatusCode);
 
     [Fact]
-    public void WithoutAnyCredentialsConfigured_NobodyMayFromAnotherMachine() =>
+    public void WithoutAnyCredentialsConfigured_RemoteCallersAreRefused() =>
         Assert.Equal(401, Refuse(new GatewayOptions { AllowRemoteAdministration = true }, "10.0.0.7", authorization: "Bearer ")!.StatusCode);
 
     private static AdministrationRefusal? Refuse(GatewayOptions options, string? remote, string? origin = null, string? authorization = null) =>

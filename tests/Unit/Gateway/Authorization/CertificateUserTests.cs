@@ -18,7 +18,7 @@ public sealed class CertificateUserTests
     };
 
     [Fact]
-    public void WithoutACertificate_NobodyIsAnybody()
+    public void WithoutACertificate_ClaimedCredentialsIdentifyNoUser()
     {
         var authenticator = new Authenticator(Options);
         var connect = authenticator.Identify(new ConnectOptions { User = "bob", Password = "b", NKey = "CN=ann, O=Bayou" }, certificate: null);
@@ -45,7 +45,7 @@ public sealed class CertificateUserTests
     }
 
     [Fact]
-    public void KeyThatNobodyChecks_IsNoName()
+    public void NKeyOnAServerWithoutNKeyUsers_IsNotUsedAsTheLogin()
     {
         var authenticator = new Authenticator(Options with { Tls = null });
         Assert.Equal("bob", authenticator.Identify(new ConnectOptions { User = "bob", NKey = "ann" }, certificate: null).Login);

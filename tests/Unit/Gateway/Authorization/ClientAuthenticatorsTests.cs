@@ -19,7 +19,7 @@ public sealed class ClientAuthenticatorsTests
     [InlineData(false, true, true, false)]
     [InlineData(true, false, true, true)]
     [InlineData(false, true, false, true)]
-    public void UserWithoutAPassword_IsNobodyWhereItsCertificateIsNotAskedFor(bool isWebSocket, bool mayConnectPlainly, bool mayUseWebSocket, bool isLetIn)
+    public void UserWithoutAPassword_IsRefusedWhereItsCertificateIsNotAskedFor(bool isWebSocket, bool mayConnectPlainly, bool mayUseWebSocket, bool isLetIn)
     {
         var mapped = new TlsOptions { MapUsers = true };
         var authenticators = new ClientAuthenticators(new GatewayOptions

@@ -124,7 +124,7 @@ public sealed class ConnectionPermissionsTests
     }
 
     [Fact]
-    public void SecondRequestWithTheSameInbox_StartsAnew()
+    public void SecondRequestWithTheSameInbox_ResetsTheResponseCount()
     {
         var permissions = Permissions(new UserPermissions { Responses = new ResponsePermission { MaxMessages = 2 } });
         Deliver(permissions, "service", "inbox");

@@ -79,7 +79,7 @@ public sealed class CalloutUsersTests
     }
 
     [Fact]
-    public void AnswerThatDoesNotHold_LetsNobodyIn()
+    public void InvalidAnswer_RefusesTheClient()
     {
         Refuse("Wrong issuer", new Jwt<UserClaims> { Issuer = "B", Audience = "SHOP" });
         Refuse("Wrong issuer", new Jwt<UserClaims> { Audience = "SHOP", Claims = new UserClaims { IssuerAccount = Issuer } });

@@ -19,7 +19,7 @@ public sealed class ChannelPublisherTests
     private static readonly SubscriptionId Subscription = new(new Bayou.Records.GroupId(5), 6);
 
     [Fact]
-    public async Task CallAnsweredAtOnce_WhileEarlierAnswersArePassedOn_StopsNobody()
+    public async Task CallAnsweredAtOnce_WhileEarlierAnswersArePassedOn_DoesNotDeadlock()
     {
         var channel = new LocalChannel();
         var client = new StalledClient();

@@ -59,9 +59,9 @@ public sealed class FastPublisherTests : IAsyncDisposable
         Assert.Equal(0, registry.OpenCount);
     }
 
-    /// <summary>To wait would be of no use. Whoever waits for no answer learns it from nobody but the log.</summary>
+    /// <summary>Stalling the publisher would not help. A publish without a reply subject gets no error, so only the log shows the refusal.</summary>
     [Fact]
-    public async Task StoreThatRefuses_HoldsNobodyBack_AndIsInTheLogOnce()
+    public async Task StoreThatRefuses_DoesNotStallThePublisher_AndIsInTheLogOnce()
     {
         await using var client = await _gateway.ConnectAsync();
         _gateway.Channel.Refusal = "the disk is full";

@@ -8,7 +8,7 @@ public class SlowStreams : DispatchProxy
 {
     private SlowStreams? _factory;
 
-    /// <summary>Ends when somebody looks for one.</summary>
+    /// <summary>Completes when the gateway looks up a stream.</summary>
     public TaskCompletionSource Asked { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public TaskCompletionSource<StreamSettings?> Answer { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -20,7 +20,7 @@ public sealed class ConnectionRegistryTests : IDisposable
 
     /// <summary>A client that closes a connection and opens another may be faster than the news of the first.</summary>
     [Fact]
-    public async Task FullServer_TakesWhoeverFollowsAClientThatLeaves()
+    public async Task FullServer_AcceptsAWaitingClientWhenAnotherLeaves()
     {
         Assert.True(await _registry.TryAddAsync(_first.Connection, maxCount: 1, _time));
         var added = _registry.TryAddAsync(_second.Connection, maxCount: 1, _time);
@@ -35,7 +35,7 @@ public sealed class ConnectionRegistryTests : IDisposable
     }
 
     [Fact]
-    public async Task FullServer_RefusesWhenNobodyLeaves()
+    public async Task FullServer_RefusesWhenNoClientLeavesInTime()
     {
         Assert.True(await _registry.TryAddAsync(_first.Connection, maxCount: 1, _time));
         var added = _registry.TryAddAsync(_second.Connection, maxCount: 1, _time);

@@ -138,7 +138,7 @@ public sealed class OutboundQueueTests
     }
 
     [Fact]
-    public async Task Close_ReleasesWhoeverWaits()
+    public async Task Close_EndsTheWaitForTheQueueToDrain()
     {
         using var client = new FakeClient(_router);
         client.Outbound.Append("a"u8);

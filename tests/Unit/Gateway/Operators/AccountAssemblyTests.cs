@@ -96,14 +96,14 @@ public sealed class AccountAssemblyTests : IDisposable
         Assert.Null(after.Changes);
         Assert.Equal((1, 0), (OptionsOf(before)[1].Imports.Count, OptionsOf(after)[^1].Imports.Count));
 
-        // Nobody imports from the importer, so it can come and go alone.
+        // No account imports from the importer, so it can be added or removed without affecting the others.
         Assert.Equal((0, 3), (OptionsOf(with.Without([_importer.Public], Now))[^1].Imports.Count, with.Count));
         Assert.NotNull(with.Without([_importer.Public], Now).Changes);
         Assert.Null(with.Without([_operator.Account.Public], Now).Changes);
     }
 
     [Fact]
-    public void WhatNobodyHasSigned_IsFoundOutWhenItIsNeeded_AndLeftOut()
+    public void ForgedActivationOrAccount_IsDetectedWhenItIsNeeded_AndLeftOut()
     {
         var exporter = _operator.SignAccount(new { exports = new object[] { new { subject = "a", type = "stream", token_req = true } } });
         (string, string, (int, int))[] cases =

@@ -28,7 +28,7 @@ public sealed class AccountCacheTests : IDisposable
     }
 
     [Fact]
-    public void AccountThatNobodyUses_GoesAfterItsTime()
+    public void UnusedAccount_GoesAfterItsTime()
     {
         Assert.Empty(Find(Hour));
         _time.Advance(Hour / 2);

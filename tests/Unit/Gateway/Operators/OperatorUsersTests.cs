@@ -99,7 +99,7 @@ public sealed class OperatorUsersTests : IDisposable
     }
 
     [Fact]
-    public void RevokedUser_IsRefused_UntilItIsSignedAnew()
+    public void RevokedUser_IsRefused_UntilItsJwtIsReissued()
     {
         foreach (var key in new[] { _user.Public, "*" })
         {

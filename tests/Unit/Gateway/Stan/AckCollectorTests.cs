@@ -47,7 +47,7 @@ public sealed class AckCollectorTests
 
     /// <summary>A caller that waits, to close a subscription for example, does not wait for later acks, perhaps for ever.</summary>
     [Fact]
-    public async Task SteadyAcks_HoldNobodyUp()
+    public async Task WaitForDelivery_IsNotProlongedByLaterAcks()
     {
         var first = new TaskCompletionSource();
         var second = new TaskCompletionSource();

@@ -19,7 +19,7 @@ public sealed class ChannelArrivalsTests
     }
 
     [Fact]
-    public async Task ChangesWithoutANewGroup_WakeNobody()
+    public async Task ChangesWithoutANewGroup_DoNotEndTheWait()
     {
         _arrivals.Note(new GroupId(3));
         var waiting = Wait(3);

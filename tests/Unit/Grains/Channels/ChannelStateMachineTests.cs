@@ -177,7 +177,7 @@ public sealed class ChannelStateMachineTests
         Assert.Equal(6ul, machine.FirstUnacknowledged);
     }
 
-    /// <summary>Somebody who looks on acknowledges nothing, so that nothing is removed for it.</summary>
+    /// <summary>A volatile consumer only observes: it acknowledges nothing, so no message is removed on its account.</summary>
     [Fact]
     public void VolatileConsumer_HasAcknowledgedNothing()
     {
@@ -258,7 +258,7 @@ public sealed class ChannelStateMachineTests
     }
 
     [Fact]
-    public void EndByAnOperator_TakesMessagesAndDurablesAndNobodyWhoReceives()
+    public void EndByAnOperator_TakesMessagesAndOfflineDurables_ButIsIgnoredWhileASubscriberIsActive()
     {
         var machine = new ChannelStateMachine("channel");
         machine.Apply(Create(1, "durable", "", 2));

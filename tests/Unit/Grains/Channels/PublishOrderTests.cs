@@ -27,7 +27,7 @@ public sealed class PublishOrderTests
     }
 
     [Fact]
-    public void BatchWithNothingAhead_WaitsForNobody()
+    public void BatchWithNothingAhead_IsDueAtOnce()
     {
         var order = new PublishOrder(_machine, Origin);
         Take(order, 5, ahead: 0);

@@ -61,7 +61,7 @@ public sealed class LinkedChannelsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task BatchOfABrokenLink_IsForSomebodyElse()
+    public async Task BatchOfABrokenLink_IsToBeRetriedElsewhere()
     {
         var orders = await FindAsync(Orders);
         _second.IsMute = true;
@@ -72,7 +72,7 @@ public sealed class LinkedChannelsTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task ChannelThatNobodyLeads_IsForItsGrain()
+    public async Task ChannelWithoutALeader_IsLeftToItsGrain()
     {
         _first.Leader = _second.Leader = "";
         while (!_first.IsAsked && !_second.IsAsked)
@@ -89,7 +89,7 @@ public sealed class LinkedChannelsTests : IAsyncDisposable
     {
         await FindAsync(Orders);
 
-        // Nobody knows yet who that is: their grain is asked, and the next ones find the way.
+        // The gateway does not know the leader yet, so the first acks are left to the grain. The next ones go straight to the leader.
         Assert.False(await _channels.TryAcknowledgeAsync(Subscription, Acks));
         Assert.True(await _channels.TryAcknowledgeAsync(Subscription, Acks));
         Assert.Equal((Subscription.Number, Acks.Secret), (_second.Acks!.Subscription, _second.Acks.Secret));

@@ -34,7 +34,7 @@ public sealed class MetadataMembershipTableTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task SignOfLife_MakesNobodysWriteFail()
+    public async Task SignOfLife_DoesNotFailAWriteBasedOnAnEarlierRead()
     {
         var table = await StartAsync();
         var first = Entry(1, SiloStatus.Active);
@@ -47,7 +47,7 @@ public sealed class MetadataMembershipTableTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task EarlierLifeOfTheNode_IsDeadToWhoeverReads()
+    public async Task EarlierLifeOfTheNode_IsReadAsDeadAfterARestart()
     {
         var table = await StartAsync();
         Assert.True(await table.InsertRow(Entry(1, SiloStatus.Joining), (await table.ReadAll()).Version.Next()));

@@ -64,7 +64,7 @@ public sealed class OutdatedSiloTests : IDisposable
     }
 
     [Fact]
-    public void SiloThatWasStartedAnew_IsHeardWhenItHasLearnedWhatIsKnownOfIt()
+    public void RestartedSilo_IsHeardOnceItNamesItsLastKnownStart()
     {
         var known = new SiloStart(epoch: 9, nonce: 1);
         _liveness.Raise(new SiloNumber(2), known);
@@ -133,7 +133,7 @@ public sealed class OutdatedSiloTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void FrameForAnotherSilo_ConcernsNobodyHere(bool isOfAnotherCluster)
+    public void FrameForAnotherSilo_IsIgnored(bool isOfAnotherCluster)
     {
         var header = HeaderOf(new SiloStart(epoch: 2, nonce: 0), new SiloStart(epoch: 6, nonce: 0));
         Receive(isOfAnotherCluster ? header with { Cluster = Other.Silo } : header with { To = new SiloNumber(3) });

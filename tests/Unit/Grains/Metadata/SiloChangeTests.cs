@@ -54,7 +54,7 @@ public sealed class SiloChangeTests
     }
 
     [Fact]
-    public void WithNobodyToTakeAReplica_TheChannelHasOneLess()
+    public void WithoutASpareSilo_TheChannelHasOneReplicaLess()
     {
         var machine = Founded(3);
         var group = Create(machine, "orders");

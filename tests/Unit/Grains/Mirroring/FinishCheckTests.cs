@@ -11,7 +11,7 @@ public sealed class FinishCheckTests
     private static readonly SourceState Quiet = new() { Channels = [new MonitoredChannel { Name = "a", LastSeq = 7, Msgs = 3 }] };
 
     [Fact]
-    public void NothingStandsInTheWay_WhenAllIsHereAndNobodyIsThere() => Assert.Empty(Find(Quiet));
+    public void NothingStandsInTheWay_WhenAllMessagesAreCopied() => Assert.Empty(Find(Quiet));
 
     [Fact]
     public void Obstacle_IsNamed()

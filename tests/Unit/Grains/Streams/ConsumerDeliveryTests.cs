@@ -33,7 +33,7 @@ public sealed class ConsumerDeliveryTests
     [Theory]
     [InlineData(true, null)]
     [InlineData(false, ReceiverNotice.NoMessages)]
-    public async Task RequestThatNobodyListensForYet_IsAnsweredWhenSomebodyDoes(bool hasMessage, ReceiverNotice? notice)
+    public async Task RequestWhoseInboxHasNoSubscriberYet_IsAnsweredOnceItHasOne(bool hasMessage, ReceiverNotice? notice)
     {
         await using var fixture = await ConsumerFixture.StartAsync();
         var client = fixture.Inboxes["inbox"];
@@ -188,7 +188,9 @@ public sealed class ConsumerDeliveryTests
         Assert.Equal([1UL, 3], (await fixture.Inboxes["again"].ReceiveAsync(2)).Select(static arrival => arrival.Sequence));
     }
 
-    /// <summary>Its client notices by the numbers that messages are missing, and asks anew for them; without a message it would wait for heartbeats.</summary>
+    /// <summary>
+    /// The client sees a gap in the sequence numbers and requests the missing messages again. Without a message it would have to wait for heartbeats.
+    /// </summary>
     [Fact]
     public async Task ReaderOfMuch_HearsOfTheNextLeader_AlthoughItsConsumerIsGone()
     {
@@ -205,9 +207,9 @@ public sealed class ConsumerDeliveryTests
         Assert.Equal(10_000UL, (await fixture.Inboxes[reader.Address].ReceiveAsync(2))[1].Sequence);
     }
 
-    /// <summary>A client that was away takes messages for lost where the numbers begin anew.</summary>
+    /// <summary>If the sequence numbers started over, a client that had been disconnected would conclude that messages were lost.</summary>
     [Fact]
-    public async Task Heartbeats_GoOnCounting_WhoeverWasAwayMeanwhile()
+    public async Task Heartbeats_KeepTheirSequenceNumbers_AfterALeaderChange()
     {
         await using var fixture = await ConsumerFixture.StartAsync();
         await fixture.PublishAsync("s.1", "s.2");

@@ -115,7 +115,7 @@ internal sealed class ConsumerFixture : IAsyncDisposable
         await Channel.Replica.QueryAsync(static () => true);
     }
 
-    /// <summary>Waits until the log knows of a consumer, of which nobody is told.</summary>
+    /// <summary>Waits until the log holds a consumer. No notification announces that, so this checks again whenever the log advances.</summary>
     public async Task LogHasConsumerAsync()
     {
         for (var next = _log.Next; !await Channel.QueryAsync(static machine => machine.Consumers.Count > 0); next = _log.Next)

@@ -29,7 +29,7 @@ public sealed class ConsumerPlanTests
     }
 
     [Fact]
-    public void Progress_BeginsTheWaitAnew()
+    public void Progress_RestartsTheAckWait()
     {
         var plan = PlanWith(Settings, sent: 1);
         Assert.Null(plan.Take(new ConsumerAck(1, AckMeaning.Progress), now: 4 * Second));
@@ -185,7 +185,7 @@ public sealed class ConsumerPlanTests
 
     /// <summary>A client whose request got no answer reports it to the next leader as well; and no other client may have taken the message since.</summary>
     [Fact]
-    public void ADeliveryInVain_CountsOnceWhoeverLeads()
+    public void AFailedDelivery_CountsOnceAcrossLeaderChanges()
     {
         var failed = new Dictionary<ulong, uint>();
         for (var leader = 1; leader <= 3; leader++)

@@ -19,7 +19,7 @@ public sealed class InterestRetentionTests : IDisposable
     public void Dispose() => _stream.Dispose();
 
     [Fact]
-    public void AWorkQueue_KeepsWhatNobodyHasAcknowledged()
+    public void AWorkQueue_KeepsUnacknowledgedMessages()
     {
         AddConsumer(1, "jobs.a");
         _stream.Publish(["jobs.a", "jobs.b", "jobs.a", "jobs.a"]);
@@ -29,7 +29,7 @@ public sealed class InterestRetentionTests : IDisposable
     }
 
     [Fact]
-    public void AStreamOfInterest_DropsWhatNobodyWants()
+    public void AStreamOfInterest_DropsMessagesThatNoConsumerNeeds()
     {
         Lead(StreamRetention.Interest);
         _stream.Publish(["jobs.a"]);
@@ -86,7 +86,9 @@ public sealed class InterestRetentionTests : IDisposable
         Assert.Equal([2, 3], _stream.Messages);
     }
 
-    /// <summary>The stream kept everything until now, or they come from a backup. Nobody has ever wanted them, so nobody is done with them.</summary>
+    /// <summary>
+    /// These messages predate the retention policy or come from a backup. No consumer has been interested in them yet, so they do not count as consumed.
+    /// </summary>
     [Theory]
     [InlineData(StreamRetention.Interest)]
     [InlineData(StreamRetention.WorkQueue)]
@@ -110,7 +112,7 @@ public sealed class InterestRetentionTests : IDisposable
         Assert.Equal([2, 3, 4], _stream.Messages);
     }
 
-    /// <summary>How far somebody has read who only looks on is not in the log, so that nothing can be done with for it.</summary>
+    /// <summary>The position of a volatile consumer is not in the log, so no message may be removed because that consumer has read it.</summary>
     [Fact]
     public void AVolatileConsumer_HasNothingRemoved()
     {
@@ -137,12 +139,14 @@ public sealed class InterestRetentionTests : IDisposable
         Assert.Equal([2], _stream.Messages);
     }
 
-    /// <summary>A message that nobody wants is as if it had never come: what it would have taken the place of stays.</summary>
+    /// <summary>
+    /// A message that matches no consumer is dropped without effect: messages that its rollup or the per-subject limit would have removed stay.
+    /// </summary>
     [Theory]
     [InlineData("Nats-Rollup: all")]
     [InlineData("Nats-Rollup: sub")]
     [InlineData("K: v")]
-    public void AMessageThatNobodyWants_TakesNothingAway(string header)
+    public void AMessageThatMatchesNoConsumer_DisplacesNoStoredMessage(string header)
     {
         var settings = Settings(StreamRetention.Interest) with { AllowsRollup = true, MaxMessagesPerSubject = 1 };
         _stream.Lead(settings with { Retention = StreamRetention.Limits });

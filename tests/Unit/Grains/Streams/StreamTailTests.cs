@@ -77,7 +77,7 @@ public sealed class StreamTailTests : IDisposable
         Assert.Equal([1, 2, 3, 4], _stream.Messages);
     }
 
-    /// <summary>A feed begins anew after each trouble, and perhaps before its last batch has come.</summary>
+    /// <summary>A feed restarts after every failure, possibly before its last batch has arrived, so it may send a message twice.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

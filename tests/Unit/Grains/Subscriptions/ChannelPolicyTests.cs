@@ -127,7 +127,7 @@ public sealed class ChannelPolicyTests
     }
 
     [Fact]
-    public void SingleActive_OneThatDoesNotAnswer_StaysWhereNobodyElseDoes()
+    public void SingleActive_UnresponsiveMember_StaysActiveIfTheOthersAreUnresponsiveToo()
     {
         (var plan, var members) = Plan(isQueueGroup: true, SingleActive, 2);
         plan.SetHealth(members[1].State.Client, answers: false);

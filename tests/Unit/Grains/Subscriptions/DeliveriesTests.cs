@@ -116,7 +116,7 @@ public sealed class DeliveriesTests : IAsyncDisposable
         return (channel, subscription);
     }
 
-    /// <summary>Messages that each of the two has sent and nobody has acknowledged, as far as the log knows.</summary>
+    /// <summary>Delivered but unacknowledged messages of the subscription and of the consumer, according to the log.</summary>
     private static Task<SequenceRange[][]> UnacknowledgedAsync(ChannelReplica channel) => channel.QueryAsync(static machine =>
         machine.Subscriptions.Concat(machine.Consumers).Select(static subscription => subscription.Pending.Ranges.ToArray()).ToArray());
 

@@ -81,7 +81,7 @@ internal sealed class DeliveryPlanModel(bool isQueueGroup)
         Settle();
     }
 
-    /// <summary>Nobody listens on the inbox of a member.</summary>
+    /// <summary>Pushes to a member whose inbox has no subscriber, so the messages return to the plan.</summary>
     public void Miss(int which)
     {
         if (Pick(which) is not { } member)

@@ -126,7 +126,7 @@ public sealed class DeliveryPlanTests
     }
 
     [Fact]
-    public void AckOfAnybody_CountsWhoeverOwnsTheMessage()
+    public void Ack_CountsWhicheverMemberOwnsTheMessage()
     {
         (var plan, var members) = Group(1);
         plan.Assign(1, 3);
@@ -153,7 +153,7 @@ public sealed class DeliveryPlanTests
     }
 
     [Fact]
-    public void PushThatFoundNobody_WaitsAndGoesAgainUnflagged()
+    public void PushToAnInboxWithoutASubscriber_WaitsAndGoesAgainUnflagged()
     {
         (var plan, var members) = Group(1);
         plan.Assign(1, 3);
@@ -273,7 +273,7 @@ public sealed class DeliveryPlanTests
     }
 
     [Fact]
-    public void MemberThatNobodyStarts_IsStartedInTheEnd()
+    public void MemberThatIsNotStartedExplicitly_StartsAtItsDeadline()
     {
         var plan = new DeliveryPlan(isQueueGroup: false);
         var member = Plans.NewMember(1);
@@ -331,7 +331,7 @@ public sealed class DeliveryPlanTests
         Assert.Equal([(1ul, 1u)], plan.PushAll(member, 6 * Second));
     }
 
-    /// <summary>Pushes everything planned for a member, on whose inbox nobody listens.</summary>
+    /// <summary>Pushes everything planned for a member whose inbox has no subscriber, so the messages return to the plan.</summary>
     private static void MissAll(DeliveryPlan plan, PlannedMember member, long now) =>
         plan.Return(member, [.. plan.PushAll(member, now).Select(static pushed => pushed.Sequence)], now);
 

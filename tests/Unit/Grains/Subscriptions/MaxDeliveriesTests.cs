@@ -16,7 +16,7 @@ public sealed class MaxDeliveriesTests
     private readonly PlannedMember _member = Plans.NewMember(1);
 
     [Fact]
-    public void Message_IsGivenUpWhenItsLastAckWaitIsOver_AndPendingUntilSomebodyEndsIt()
+    public void Message_IsGivenUpWhenItsLastAckWaitIsOver_AndPendingUntilItIsAcknowledged()
     {
         var plan = Plan(Twice);
         plan.Assign(1, 2);
@@ -53,7 +53,7 @@ public sealed class MaxDeliveriesTests
     }
 
     [Fact]
-    public void PushThatReachedNobody_DoesNotCount()
+    public void PushThatReachedNoSubscriber_DoesNotCount()
     {
         var plan = Plan(new ChannelPolicy { MaxDeliveries = 1 });
         plan.Assign(1, 1);

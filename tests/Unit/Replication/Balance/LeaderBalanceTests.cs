@@ -37,7 +37,7 @@ public sealed class LeaderBalanceTests
     }
 
     [Fact]
-    public void NobodyToGiveTo_NothingIsGiven() => Assert.Empty(Plan(1, Led(), Groups(4, 2, 3)));
+    public void WithoutKnownLoads_NoLeadershipIsTransferred() => Assert.Empty(Plan(1, Led(), Groups(4, 2, 3)));
 
     /// <summary>All silos plan at the same time, from figures that are as old as the last round.</summary>
     [Fact]

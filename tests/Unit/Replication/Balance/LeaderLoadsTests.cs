@@ -29,7 +29,7 @@ public sealed class LeaderLoadsTests
     }
 
     [Fact]
-    public void SiloThatCameBack_BeginsAnew()
+    public void SiloThatCameBack_RestartsItsProbation()
     {
         _loads.OnHeartbeat(Silo, 0, mayLead: true, now: 0);
         _loads.Forget(Silo);
