@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Connections;
 namespace Bayou.Gateway;
 
 /// <summary>
-/// Stands in for the listener for clients where this server has none of its own: no socket is opened, and nobody ever comes. Without any address Kestrel would
-/// choose one.
+/// Placeholder for the client listener on a server that has none: it opens no socket and never accepts a client. Without any address, Kestrel would choose one
+/// itself.
 /// </summary>
 internal sealed class AbsentListener(EndPoint endpoint) : IConnectionListener
 {

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Hosting;
 namespace Bayou.Gateway;
 
 /// <summary>
-/// Sends clients away while everything behind the gateway still works, so that nobody waits in vain for an answer. What else of the server stops then has no
-/// clients any more.
+/// Disconnects clients while everything behind the gateway still works, so that no client waits in vain for an answer. The parts of the server that stop later
+/// have no clients left.
 /// </summary>
 internal sealed class ClientFarewell(GatewayListeners listeners, InProcessClients inProcess, ConnectionRegistry registry, RouteMesh? mesh)
     : IHostedLifecycleService

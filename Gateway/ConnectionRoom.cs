@@ -3,8 +3,8 @@ using Microsoft.AspNetCore.Connections;
 namespace Bayou.Gateway;
 
 /// <summary>
-/// Counts the connections that were accepted, whoever made them, against <see cref="GatewayOptions.MaxSockets"/>. Each is accepted into
-/// room that was taken before, and gives it back when it has ended.
+/// Counts accepted connections of every kind against <see cref="GatewayOptions.MaxSockets"/>. A slot is taken before a connection is accepted, and released
+/// when the connection has ended.
 /// </summary>
 internal sealed class ConnectionRoom(int capacity)
 {

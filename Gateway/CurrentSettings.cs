@@ -14,6 +14,8 @@ public sealed class CurrentSettings(GatewayOptions options, TimeProvider? time =
     /// <summary>All of them.</summary>
     public GatewaySettings Now => Volatile.Read(ref _now);
 
-    /// <summary>A full fence: whoever registers a connection afterwards, and asks then, sees these settings.</summary>
+    /// <summary>
+    /// Replaces the settings with a full fence: a thread that registers a connection afterwards and then reads the settings sees the new ones.
+    /// </summary>
     internal void Replace(GatewaySettings settings) => Interlocked.Exchange(ref _now, settings);
 }

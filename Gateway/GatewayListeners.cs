@@ -76,7 +76,7 @@ internal sealed class GatewayListeners(
         }
         catch (Exception exception) when (exception is AddressInUseException or SocketException)
         {
-            // Whoever waits for a listener learns it at once, however long the rest of the host takes to start: the others are not opened any more.
+            // The other listeners will not be opened now. Fail every caller that waits for one at once, however long the rest of the host takes to start.
             var failure = new IOException($"Failed to bind to address {endpoint}: {exception.Message}", exception);
             foreach (var waited in (TaskCompletionSource<IConnectionListener>[])[_client, _webSocket, _monitoring, _cluster, _dashboard])
             {

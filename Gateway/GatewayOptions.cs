@@ -79,7 +79,7 @@ public sealed record GatewayOptions
     /// </summary>
     public int MaxSockets { get; init; } = int.MaxValue;
 
-    /// <summary>Clients that are let in at once. They leave some room for the other servers and for whoever wants to look what is wrong.</summary>
+    /// <summary>Clients that may be connected at once. Some sockets are kept free for other servers and for monitoring.</summary>
     internal int MaxClients => Math.Clamp(MaxConnections, 0, MaxSockets - Math.Min(SocketsForOthers, MaxSockets / 4));
 
     /// <summary>Subscriptions per connection; 0 for no limit.</summary>

@@ -50,7 +50,7 @@ public sealed partial class GatewayReload
     {
         lock (_gate)
         {
-            // Accounts may have been signed anew since these settings were made ready.
+            // Account JWTs may have been updated since these settings were prepared.
             var isBehind = settings.Accounts is not null && settings.Version <= _current.Now.Version;
             Follow((isBehind ? Prepare(settings.Options) : settings) with { LoadTime = _time.GetUtcNow() });
             Report(_current.Now.Accounts?.Problems ?? []);

@@ -16,7 +16,10 @@ public sealed class InProcessClient : IDuplexPipe, IAsyncDisposable
     /// <summary>Bytes that the server gets.</summary>
     public PipeWriter Output => _toServer.Writer;
 
-    /// <summary>Ends the connection. The server must not wait for room that nobody makes any more, nor a reader for what does not come.</summary>
+    /// <summary>
+    /// Ends the connection. Cancels the server's pending flush, since the client will not drain the pipe any more, and the client's pending read, since no more
+    /// data will come.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         await Output.CompleteAsync();

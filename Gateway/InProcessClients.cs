@@ -44,7 +44,7 @@ public sealed class InProcessClients
         connection.RemoteEndPoint = new IPEndPoint(IPAddress.Loopback, 0);
         connection.Features.Set(this);
 
-        // Where a socket would be closed, nothing more comes in, and nobody waits for room.
+        // Act like a closed socket: when the connection closes, cancel the server's pending read and the pending flushes of both sides.
         await using var aborted = connection.ConnectionClosed.Register(static input => ((PipeWriter)input!).CancelPendingFlush(), toServer.Writer);
         await using var ended = connection.ConnectionClosed.Register(static input => ((PipeReader)input!).CancelPendingRead(), toServer.Reader);
         await using var full = connection.ConnectionClosed.Register(static output => ((PipeWriter)output!).CancelPendingFlush(), toClient.Writer);

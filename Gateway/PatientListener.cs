@@ -9,8 +9,8 @@ namespace Bayou.Gateway;
 /// system's queue.
 /// </summary>
 /// <remarks>
-/// It never lets the process run out of descriptors: Kestrel would try to accept again and again without a pause, on the thread that
-/// hears of sockets, and so would not even notice that somebody hung up.
+/// The listener never lets the process run out of descriptors: Kestrel would retry the accept without a pause, on the thread that handles socket events, and so
+/// would not even notice that a client has disconnected.
 /// </remarks>
 internal sealed partial class PatientListener(
     IConnectionListener inner, IPEndPoint configured, string kind, ConnectionRoom room, TimeProvider time, ILogger<PatientListener> logger,

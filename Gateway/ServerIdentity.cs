@@ -29,7 +29,7 @@ public sealed class ServerIdentity
     /// <summary>56 letters and digits that begin with N, in the form of a NATS server's public key.</summary>
     public string Id { get; }
 
-    /// <summary>Private half of <see cref="Id"/>; null where nobody has it.</summary>
+    /// <summary>Private half of <see cref="Id"/>; null if the server signs nothing, and its id is just random.</summary>
     internal KeyPair? Key { get; }
 
     /// <summary>The name shown to people.</summary>
@@ -45,11 +45,11 @@ public sealed class ServerIdentity
     /// <summary>The runtime, where a NATS server names its Go version.</summary>
     public static string Runtime { get; } = RuntimeInformation.FrameworkDescription;
 
-    /// <summary>A name that nobody else has, for what was given none.</summary>
+    /// <summary>A random unique name, for inboxes, event ids and a cluster without a configured name.</summary>
     internal static string NewName() => RandomNumberGenerator.GetString("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz", 22);
 
     /// <summary>
-    /// A public key that nobody has the private half of: a prefix byte, 32 bytes and a CRC-16 of both, in base 32. Who gets it checks the form, and that it is
+    /// A random public key without a private half: a prefix byte, 32 bytes and a CRC-16 of both, in base 32. Receivers check only its format, and that it is
     /// the same as before.
     /// </summary>
     internal static string NewPublicKey(PrefixByte kind)

@@ -4,7 +4,7 @@ using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>A tenant: its clients share subjects with each other and with nobody else.</summary>
+/// <summary>A tenant: its clients share subjects with each other, but not with clients of other accounts.</summary>
 internal sealed class Account(string name, SubjectRouter router, TimeProvider? time = null)
 {
     private static readonly AccountLimits NoLimits = new();
@@ -95,7 +95,7 @@ internal sealed class Account(string name, SubjectRouter router, TimeProvider? t
         var added = wanted.Where(options => options.IsService && !used.Contains(options))
             .Select(options => new ServiceImport(accounts, this, accounts.GetOrAdd(options.Account), options)).ToList();
 
-        // Before the subscriptions change: whoever matches a subject from then on asks for these.
+        // Set before the subscriptions change: a publisher that matches a subject after that change must already see the new imports.
         _serviceImports = [.. kept, .. added];
         foreach (var gone in services.Except(kept))
         {

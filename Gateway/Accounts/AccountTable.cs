@@ -37,7 +37,7 @@ internal sealed class AccountTable : IStorageQuotas
         Latencies = new RemoteLatencies(this);
     }
 
-    /// <summary>The account of whoever has none.</summary>
+    /// <summary>The global account, for clients that are not assigned to another one.</summary>
     public Account Global { get; }
 
     /// <summary>The account of those who look after the server.</summary>
@@ -55,14 +55,14 @@ internal sealed class AccountTable : IStorageQuotas
     /// <summary>Times of services whose responders are at other servers.</summary>
     public RemoteLatencies Latencies { get; }
 
-    /// <summary>The name of this server; null while nobody has said it.</summary>
+    /// <summary>The name of this server; null if none was set.</summary>
     public string? ServerName { get; init; }
 
     /// <summary>The name of its cluster, where one is configured.</summary>
     public string? ClusterName { get; private set; }
 
     /// <summary>
-    /// Whether clients of other servers are served here, too. Nobody knows beforehand in which accounts these are: so each that is configured counts as used.
+    /// Whether clients of other servers are served here, too. Their accounts are not known in advance, so every configured account counts as used.
     /// </summary>
     public bool HasRemoteClients { get; init; }
 

@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>Place where this server learns of accounts when somebody needs them.</summary>
+/// <summary>Source from which this server fetches accounts on demand.</summary>
 internal interface IAccountSource
 {
     /// <summary>Looks for an account. False where that is of no use now, as it was done a moment ago.</summary>

@@ -110,7 +110,7 @@ internal sealed class ServiceMeasurement
         End();
     }
 
-    /// <summary>Ends without an answer, or with nobody who takes it.</summary>
+    /// <summary>Ends the measurement with an error status: the request got no reply, or the reply found no subscriber.</summary>
     public void Fail(int status, string description) => Tell(new ServiceLatency { Status = status, Description = description });
 
     /// <summary>Tells what is known by now.</summary>
@@ -138,7 +138,7 @@ internal sealed class ServiceMeasurement
     }
 
     /// <param name="elapsed">Time until the answer came.</param>
-    /// <param name="responder">Who has answered; null for somebody unknown.</param>
+    /// <param name="responder">The client that replied; null if it is unknown.</param>
     /// <param name="service">How long that took there.</param>
     /// <param name="system">How long the message was on its way between servers.</param>
     private void Tell(long elapsed, RequestInfo? responder, long service, long system) => Tell(new ServiceLatency

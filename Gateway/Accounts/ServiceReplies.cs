@@ -7,8 +7,8 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>
-/// Where the answers go that an account owes to others. Each request from another account has a reply subject of its own here, which nobody can guess, and
-/// which leads back to the subject where the requester waits.
+/// Routes an account's replies back to requesters in other accounts. Each request from another account gets its own unguessable reply subject here, which maps
+/// back to the subject on which the requester waits.
 /// </summary>
 internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : IForwarder
 {
@@ -50,7 +50,7 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
     /// <param name="requester">That account.</param>
     /// <param name="replyTo">Where the answer is awaited there.</param>
     /// <param name="export">How many answers there may be, and when.</param>
-    /// <param name="measurement">Times the first one; null where nobody wants to know.</param>
+    /// <param name="measurement">Measures the latency of the first reply; null if this request is not measured.</param>
     public byte[] Expect(ServiceReplies requester, ReadOnlySpan<byte> replyTo, ExportOptions export, ServiceMeasurement? measurement = null)
     {
         Span<byte> name = stackalloc byte[NameBytes];

@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Administration;
 
 /// <summary>
-/// Checks who may change the cluster: everybody on this machine, and, where that is allowed, everybody with the credentials that clients need. A web page that
-/// somebody on this machine looks at is not somebody on this machine.
+/// Checks which callers may change the cluster: any caller on this machine and, where that is allowed, any caller with the credentials that clients need. A
+/// request that a web page sends from a browser on this machine does not count as local.
 /// </summary>
 internal sealed class AdministrationAccess(CurrentSettings settings)
 {
@@ -43,7 +43,7 @@ internal sealed class AdministrationAccess(CurrentSettings settings)
             : new(StatusCodes.Status401Unauthorized, "The user and password, or the token, of the authorization block are missing or wrong.");
     }
 
-    /// <summary>Why somebody may not read what clients sent, although <see cref="Refuse"/> admits them; null if they may.</summary>
+    /// <summary>Why a caller that <see cref="Refuse"/> admits may still not read what clients sent; null if it may.</summary>
     /// <param name="remote">Where the request came from. For reading, a browser does not say which site it is for.</param>
     /// <param name="host">The host that was asked; empty if none was named, as no browser does.</param>
     public static AdministrationRefusal? RefuseReading(IPAddress? remote, string host) =>

@@ -121,7 +121,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
             {
                 if (context.Response.HasStarted)
                 {
-                    // Whoever reads the file must not take it for whole.
+                    // Abort the response, so that the client does not take a partial file for a complete one.
                     context.Abort();
                     return;
                 }

@@ -11,10 +11,10 @@ namespace Bayou.Gateway.Administration;
 /// </summary>
 public sealed class AdministratorCredentials(GatewayOptions options)
 {
-    /// <summary>Whether they must be given where the request does not come from this machine. There may be nobody who has them.</summary>
+    /// <summary>Whether requests from other machines must give credentials. This can be true even if no administrator is configured.</summary>
     public bool Exist => options.IsLoginRequired;
 
-    /// <summary>Whether somebody has them.</summary>
+    /// <summary>Whether the options define at least one administrator: a single user, a token, or a listed user who qualifies.</summary>
     public static bool AnybodyHas(GatewayOptions options) =>
         options is { User: not null } or { AuthToken: not null } || options.Users.Any(user => CanGive(options, user));
 

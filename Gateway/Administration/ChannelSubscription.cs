@@ -33,7 +33,7 @@ internal sealed record ChannelSubscription
         var any = members[0];
         var (durable, group) = NamesOf(any);
 
-        // What is below the first message is gone, and nobody lacks it.
+        // Messages before the channel's first sequence are gone, so they do not count as lag.
         var passed = Math.Max(any.SubscriptionLastSent, channel.FirstSequence - Math.Min(1, channel.FirstSequence));
         return new ChannelSubscription
         {

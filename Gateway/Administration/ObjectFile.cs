@@ -4,7 +4,7 @@ using Microsoft.Net.Http.Headers;
 
 namespace Bayou.Gateway.Administration;
 
-/// <summary>An object as a file to save. Nobody is to take a part of it for the whole.</summary>
+/// <summary>Sends an object as a file download. Aborts the response if reading fails, so that a partial download is not taken for a complete one.</summary>
 internal sealed class ObjectFile(string name, ObjectContent content) : IResult
 {
     public async Task ExecuteAsync(HttpContext httpContext)

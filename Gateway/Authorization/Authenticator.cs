@@ -47,8 +47,8 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     public OperatorUsers? OperatorUsers { get; } = accounts is null ? null : new OperatorUsers(accounts, options.SystemAccount);
 
     /// <summary>
-    /// Takes from what a client says of itself the names that nobody checks: a key where there are none, and any name where certificates say who is who. It
-    /// is the user of its certificate then.
+    /// Removes from a client's CONNECT the identities that this server does not verify: the nkey if no user has one, and the user name if certificates identify
+    /// clients. In that case the client becomes the user of its certificate.
     /// </summary>
     public ConnectOptions Identify(ConnectOptions connect, CertificateNames? certificate)
     {
@@ -122,7 +122,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
 
     /// <summary>Finds out whether a client may be who a service says it is.</summary>
     /// <param name="answer">The answer.</param>
-    /// <param name="address">Address of the client; null where nobody knows.</param>
+    /// <param name="address">Address of the client; null if it is unknown.</param>
     /// <param name="now">The time in seconds since 1970.</param>
     public LoginAttempt Find(CalloutAnswer answer, IPAddress? address, long now) =>
         answer.User is not { } user ? new RefusedAttempt(answer.Refusal)

@@ -16,7 +16,9 @@ internal sealed class ExpectedReplies(ResponsePermission permission, TimeProvide
     private readonly Dictionary<byte[], LinkedListNode<Reply>> _bySubject = new(Utf8KeyComparer.Instance);
     private readonly LinkedList<Reply> _oldestFirst = new();
 
-    /// <summary>A request with this reply subject is about to be delivered. Where that is in use already, it starts anew.</summary>
+    /// <summary>
+    /// Records the reply subject of a request that is about to be delivered. An existing entry for that subject is replaced, which resets its limits.
+    /// </summary>
     public void Expect(ReadOnlySpan<byte> replyTo)
     {
         lock (_gate)

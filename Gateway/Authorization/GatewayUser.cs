@@ -14,7 +14,7 @@ public sealed record GatewayUser
     /// <summary>Its password, plain or bcrypt; null for none.</summary>
     public string? Password { get; init; }
 
-    /// <summary>The account whose subjects it uses (<c>accounts { name { users } }</c>). Default: that of whoever has none.</summary>
+    /// <summary>The account whose subjects the user uses (<c>accounts { name { users } }</c>). Default: the global account.</summary>
     public string Account { get; init; } = AccountNames.Global;
 
     /// <summary>

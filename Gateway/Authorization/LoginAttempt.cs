@@ -16,7 +16,7 @@ internal abstract record LoginAttempt(UserRules? Rules)
     /// <summary>When it has to log in again; null for never.</summary>
     public LoginEnd? End { get; init; }
 
-    /// <summary>Where nobody needs to give anything.</summary>
+    /// <summary>The login of a client that needs no credentials.</summary>
     public static readonly LoginAttempt OfAnybody = new PasswordAttempt("", "", Rules: null);
 
     /// <summary>Whether finding out takes so long that it is not for a thread that reads from connections.</summary>

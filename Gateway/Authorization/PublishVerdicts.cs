@@ -10,7 +10,7 @@ internal sealed class PublishVerdicts(PublishRules rules)
 {
     private const int SlotCount = 128;
 
-    /// <summary>Longer subjects are judged anew each time; they would make a connection's memory large.</summary>
+    /// <summary>Longer subjects are checked on every publish: caching them would take too much memory per connection.</summary>
     private const int MaxSubjectBytes = 256;
 
     // Most connections never publish.

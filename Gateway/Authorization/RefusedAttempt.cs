@@ -7,7 +7,7 @@ namespace Bayou.Gateway.Authorization;
 /// <param name="Notice">What a client is told that was let in before; nothing for <see cref="ProtocolError.None"/>.</param>
 internal sealed record RefusedAttempt(string Reason, ProtocolError Notice = ProtocolError.AuthorizationViolation) : LoginAttempt(Rules: null)
 {
-    /// <summary>Whether another answer is possible once its account is fetched anew.</summary>
+    /// <summary>Whether the login might succeed after its account has been fetched again.</summary>
     public bool MayChange { get; init; }
 
     public override bool IsTrue() => false;

@@ -73,10 +73,10 @@ internal sealed class CalloutClient(
 
     public void OnReadCompleted(Connection publisher)
     {
-        // Whoever asks has the answer.
+        // Nothing to flush: OnMessage has already handed each reply to the waiting caller.
     }
 
-    /// <summary>Sends a request; false where nobody hears it.</summary>
+    /// <summary>Sends a request; false if no subscriber received it.</summary>
     private bool Send(CalloutQuestion question, string replyTo, byte[] request)
     {
         var replies = _accounts.GetOrAdd(question.Account, static (name, self) => new(() => self.Listen(name)), this).Value;

@@ -57,7 +57,7 @@ internal sealed class CalloutMessages(
     /// <param name="question">The question.</param>
     /// <param name="user">Key that the user must have.</param>
     /// <param name="reply">The answer.</param>
-    /// <exception cref="NKeysException">It is encrypted by somebody else.</exception>
+    /// <exception cref="NKeysException">The reply cannot be decrypted, as when it was encrypted with a key other than the service's.</exception>
     public CalloutAnswer Read(CalloutQuestion question, string user, byte[] reply)
     {
         if (reply.Length == 0)
@@ -86,7 +86,7 @@ internal sealed class CalloutMessages(
 
     private ClientClaims Describe(ClientConnection client, ConnectOptions connect)
     {
-        // Without an operator nobody has looked whether that is one.
+        // Without an operator the server has not validated the client's JWT, so it is not decoded.
         Jwt<UserClaims>? user = null;
         if (settings.Options.Operator.IsUsed)
         {

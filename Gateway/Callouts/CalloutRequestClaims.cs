@@ -94,7 +94,7 @@ internal sealed record EncryptionClaims
     public string? Version { get; init; }
     public string? Cipher { get; init; }
 
-    /// <summary>Certificates that nobody has checked.</summary>
+    /// <summary>Client certificates that the server has not verified.</summary>
     public IReadOnlyList<string>? Certs { get; init; }
 
     /// <summary>Certificates that lead from the client's own to a root that the server trusts.</summary>

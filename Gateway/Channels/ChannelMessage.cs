@@ -9,7 +9,7 @@ internal readonly ref struct ChannelMessage
     /// <summary>Subject on which the message was published; empty for the channel's own name.</summary>
     public ReadOnlySpan<byte> Subject { get; init; }
 
-    /// <summary>Where whoever receives it may answer.</summary>
+    /// <summary>Subject to which a subscriber may reply.</summary>
     public ReadOnlySpan<byte> ReplyTo { get; init; }
 
     /// <summary>The publisher's own id of it.</summary>

@@ -11,9 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>
-/// Brings the publishes of all this gateway's clients to one channel. What arrives while calls are under way forms the next
-/// batch; nobody waits for a timer. Calls leave in order and their answers are passed on in order, so the pub acks of a channel
-/// come in the order of its publishes.
+/// Brings the publishes of all this gateway's clients to one channel. Publishes that arrive while calls are under way form the next batch; no timer delays a
+/// batch. Calls leave in order and their answers are passed on in order, so the pub acks of a channel come in the order of its publishes.
 /// </summary>
 internal sealed partial class ChannelPublisher(
     ChannelName channel,
@@ -33,7 +32,10 @@ internal sealed partial class ChannelPublisher(
     /// <summary>A batch is closed at this size: large enough to fill a call, small enough to stay off the large object heap.</summary>
     private const int TargetBatchBytes = 64 * 1024;
 
-    /// <summary>Closed batches that may wait before publishes of other servers, and of this one itself, are refused: nobody can hold them back.</summary>
+    /// <summary>
+    /// Closed batches that may wait before publishes from other servers, and from this server itself, are refused. Unlike a client with its own connection,
+    /// those senders cannot be slowed down.
+    /// </summary>
     private const int MaxClosedBatches = 1024;
 
     private readonly Lock _gate = new();
@@ -103,7 +105,7 @@ internal sealed partial class ChannelPublisher(
     /// <summary>Sends what waits, as far as the window allows.</summary>
     public void Send()
     {
-        // Outside the gate, as a call may be answered at once: whoever passes on answers takes the gate, and not the other way round.
+        // Outside the gate, as a call may be answered at once. The lock order is _answering, then _gate, never the reverse.
         while (TrySendNext(out var batch, out var call))
         {
             _ = AwaitAnswerAsync(batch, call);
@@ -340,7 +342,7 @@ internal sealed partial class ChannelPublisher(
         }
         catch (Exception exception)
         {
-            // Whoever waits for the end of these publishes must not wait for ever.
+            // Only log it: the publishes must still be marked completed below, or callers that wait for them would hang.
             LogNotPassedOn(exception, channel);
         }
 
@@ -434,7 +436,7 @@ internal sealed partial class ChannelPublisher(
         /// <summary>Whether they have waited for their client to go elsewhere.</summary>
         public bool AreForwarded { get; init; }
 
-        /// <summary>Where the first of them goes; null if nobody waits for any.</summary>
+        /// <summary>The first ack inbox among these publishes; null if none of them asks for an ack.</summary>
         public string? FindInbox()
         {
             ReadOnlySpan<byte> rest = Publishes;

@@ -68,7 +68,9 @@ internal sealed class ChannelPublishers(
 
     private ChannelPublisher Create(string name) => new(new ChannelName(prefix + name), channels, backlog, replies, acks, Forget, logger, cipher);
 
-    /// <summary>A channel that refuses may not exist at all: names that somebody made up must not pile up here.</summary>
+    /// <summary>
+    /// Drops the publisher of a channel that refused. The channel may not exist at all, and names that clients make up must not pile up here.
+    /// </summary>
     private void Forget(ChannelName channel)
     {
         var name = channel.Value[prefix.Length..];

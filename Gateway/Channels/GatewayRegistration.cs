@@ -53,7 +53,7 @@ internal sealed class GatewayRegistration(
         }
         catch (Exception exception) when (exception is OrleansException or TimeoutException or ObjectDisposedException)
         {
-            // The silo went down before us, as after a start that failed. The lease ends the registration then, and nobody need know.
+            // The silo went down before us, as after a failed start. The registration then expires with its lease, so there is nothing to report.
         }
     }
 

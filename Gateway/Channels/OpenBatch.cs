@@ -56,7 +56,7 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
         return batch;
     }
 
-    /// <summary>The same batch to be sent again: a copy, since whoever got the first may still use it.</summary>
+    /// <summary>Copies the batch for a resend, because the receiver of the first call may still be using the original buffer.</summary>
     public Memory<byte> Rebuild(int ahead)
     {
         Memory<byte> copy = _sent.ToArray();
@@ -78,7 +78,7 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
         return all[..^rest.Length];
     }
 
-    /// <summary>Somebody else answers a sender, and tells it when that is done.</summary>
+    /// <summary>Takes a sender's publishes out of this batch's count: a deferred answer will ack them and tell the sender that they are completed.</summary>
     public void LeaveToOthers(int sender) => _senders[sender] = _senders[sender] with { Count = 0 };
 
     /// <summary>The next publish to answer, in the order in which they were added.</summary>

@@ -43,7 +43,7 @@ internal sealed class OpenPublishes
         var answered = Volatile.Read(ref _caughtUp);
         if (answered is null or { Task.IsCompleted: true })
         {
-            // Otherwise somebody waits for it already: this is called for each stream that the read has brought something for.
+            // A pending task is kept, because the read loop already waits for it: this method is called once for each stream that the read published to.
             answered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             Interlocked.Exchange(ref _caughtUp, answered);
         }

@@ -46,13 +46,13 @@ internal sealed partial class PublishBacklog
     /// <summary>Bytes that a client may have open now.</summary>
     public long ShareBytes => Math.Max(LeastBytes, (_limit - Interlocked.Read(ref _bytes)) / Share);
 
-    /// <summary>Publishes that were answered with an error, or would have been if somebody had waited for an answer.</summary>
+    /// <summary>Publishes that were answered with an error, or would have been if their client had asked for an ack.</summary>
     public long RefusedCount => Interlocked.Read(ref _refusedCount);
 
     /// <summary>Adds what is on its way to a channel, or takes it off.</summary>
     public void Add(long bytes) => Interlocked.Add(ref _bytes, bytes);
 
-    /// <summary>Counts a publish that was wrong. Its client is told, and nobody else needs to know.</summary>
+    /// <summary>Counts an invalid publish. Its client gets the error, so nothing is logged.</summary>
     public void CountInvalid() => Interlocked.Increment(ref _refusedCount);
 
     /// <summary>

@@ -2,7 +2,7 @@ using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Channels;
 
-/// <summary>When a request is given up: after some time, or because whoever should answer is out of reach.</summary>
+/// <summary>Cancels a request when it times out, or when the cluster that should answer it is out of reach.</summary>
 internal sealed class RequestLimit : IDisposable
 {
     private readonly CancellationTokenSource _overdue;

@@ -45,7 +45,7 @@ internal sealed class StreamingConnection : IOpenRequests
     private int _requestCount;
     private TaskCompletionSource? _requestsEnded;
 
-    /// <summary>Called with each publish and request while somebody wants to know.</summary>
+    /// <summary>Called on each publish and request while WhenWaitingAsync watches for the client to fall silent; otherwise null.</summary>
     private Action? _issuing;
 
     /// <summary>
@@ -82,7 +82,7 @@ internal sealed class StreamingConnection : IOpenRequests
     /// <summary>Collectors that got something in the present read of the connection.</summary>
     public List<AckCollector> TouchedAcks { get; } = [];
 
-    /// <summary>Whether publishes wait for somebody to find out who sent them. Those that come later wait behind them.</summary>
+    /// <summary>Whether publishes are queued until their sender's session has been looked up. Later publishes queue behind them.</summary>
     public bool IsDeferring { get; private set; }
 
     /// <summary>The state of a connection, made when it first speaks STAN. On its read loop only.</summary>

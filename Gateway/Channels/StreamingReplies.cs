@@ -47,7 +47,7 @@ internal sealed class StreamingReplies(SubjectRouter router)
     /// <summary>Says how things stand, as NATS does it: by a line of headers.</summary>
     public void SendStatus(string subject, string status) => SendWithHeaders(subject, Encoding.ASCII.GetBytes($"NATS/1.0 {status}\r\n\r\n"), payload: []);
 
-    /// <summary>Whether somebody listens there, as far as it can be known.</summary>
+    /// <summary>Whether any subscription matches the subject, as far as this server can tell.</summary>
     public bool Reaches(string subject)
     {
         var publisher = Rent();
@@ -56,7 +56,7 @@ internal sealed class StreamingReplies(SubjectRouter router)
         return reaches;
     }
 
-    /// <summary>Whether somebody has subscribed to exactly this subject, as far as it can be known.</summary>
+    /// <summary>Whether there is a subscription to exactly this subject, as far as this server can tell.</summary>
     public bool HasSubscriber(string subject)
     {
         var publisher = Rent();

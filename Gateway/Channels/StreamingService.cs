@@ -6,10 +6,9 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>
-/// The one that knows whether the streaming side is there for clients, and holds its subscriptions. Those that are of no use without a cluster
-/// behind them are withdrawn while that is out of reach, so that core NATS tells clients at once that nobody responds; and whoever waits
-/// for an answer at that moment is told so. It listens from the start of the server on, since clients come as soon as the port is open: what they ask for
-/// waits, as much of it as there is room for, and no longer than a request may take. Any thread.
+/// Tracks whether the streaming side is available to clients, and holds its subscriptions. Subscriptions that need the cluster are withdrawn while it is out of
+/// reach, so that core NATS gives clients no-responders at once; requests under way at that moment get an error. The service listens from the start of the
+/// server, since clients connect as soon as the port is open: their requests wait, as far as there is room, and no longer than the request timeout. Any thread.
 /// </summary>
 internal sealed class StreamingService : IDisposable
 {
@@ -136,7 +135,7 @@ internal sealed class StreamingService : IDisposable
         }
     }
 
-    /// <summary>Listens to nobody any more. What is under way goes on.</summary>
+    /// <summary>Ends all subscriptions of the service. Requests under way go on.</summary>
     public void End()
     {
         lock (_gate)
@@ -185,7 +184,7 @@ internal sealed class StreamingService : IDisposable
             return;
         }
 
-        // The former one is not disposed of: somebody may be about to ask for its token.
+        // The previous source is not disposed: another thread may be about to read its token.
         Volatile.Write(ref _withdrawal, new CancellationTokenSource());
         if (!_hasEnded)
         {

@@ -6,7 +6,7 @@ internal enum AppendResult
     /// <summary>Nothing: the connection is closed or the subscription has ended.</summary>
     Refused,
 
-    /// <summary>The bytes are queued, and somebody else will write them.</summary>
+    /// <summary>The bytes are queued, and the caller need not flush: a flush is already owed or a write is under way.</summary>
     Queued,
 
     /// <summary>The bytes are queued, and the caller owes a <see cref="OutboundQueue.Flush"/>.</summary>

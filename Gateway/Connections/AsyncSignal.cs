@@ -2,7 +2,9 @@ using System.Threading.Tasks.Sources;
 
 namespace Bayou.Gateway.Connections;
 
-/// <summary>Lets one waiter sleep until it is set; resets itself when the waiter wakes. Sets while nobody waits are remembered once.</summary>
+/// <summary>
+/// Lets one waiter sleep until the signal is set; resets itself when the waiter wakes. Any number of sets without a waiter are remembered as one.
+/// </summary>
 internal sealed class AsyncSignal : IValueTaskSource
 {
     private readonly Lock _gate = new();

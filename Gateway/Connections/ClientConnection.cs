@@ -35,7 +35,7 @@ public sealed class ClientConnection : Connection
     /// <summary>Credentials in cookies, for a client that sends none itself; null without a WebSocket.</summary>
     internal ConnectOptions? Cookies { get; init; }
 
-    /// <summary>Where a proxy says that the client is, which nobody can check; null for none.</summary>
+    /// <summary>The client's address according to a proxy (X-Forwarded-For), which the server cannot verify; null for none.</summary>
     internal IPAddress? ForwardedFor { get; init; }
 
     /// <summary>How it is encrypted; null for not at all.</summary>
@@ -54,7 +54,7 @@ public sealed class ClientConnection : Connection
 
     internal ClientSubscriptions Subscriptions { get; }
 
-    /// <summary>Whose subjects it uses: until it has logged in, those of whoever has no account.</summary>
+    /// <summary>The account whose subjects the client uses; the global account until it has logged in.</summary>
     internal Account Account { get; private set; }
 
     /// <summary>Session that serves the connection; null where nothing does.</summary>

@@ -105,7 +105,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
             if (authenticator.OperatorUsers is { } users && _authenticator?.OperatorUsers is { } before
                 && users.AreSameFor(connection.Account.Name, before))
             {
-                // Another account was signed anew.
+                // Only another account was updated, so this client's login still holds.
                 _authenticator = authenticator;
                 return;
             }
@@ -213,7 +213,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
         }
     }
 
-    /// <summary>Where nobody can say whether the password is right, it is not.</summary>
+    /// <summary>Verifies the password again. If the check itself fails, the password counts as wrong.</summary>
     private async Task VerifyAgainAsync(LoginAttempt attempt, Authenticator authenticator)
     {
         var verdict = false;

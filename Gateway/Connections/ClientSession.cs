@@ -181,7 +181,7 @@ internal sealed partial class ClientSession : IDisposable
         LogSubscriptionViolation(_services.Logger, Connection, UserName, GoQuote.Quote(subject), queue, Encoding.UTF8.GetString(sid));
     }
 
-    /// <summary>Tells the requester that nobody took its request, if one of its own subscriptions takes the reply.</summary>
+    /// <summary>Sends the requester a no-responders status, if one of its own subscriptions matches the reply subject.</summary>
     public void SendNoResponders(ReadOnlySpan<byte> replyTo)
     {
         foreach (var subscription in Connection.Dispatcher.Match(replyTo).Plain)

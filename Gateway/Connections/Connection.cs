@@ -68,7 +68,7 @@ public abstract class Connection
     /// <summary>When a message went either way, or a subscription changed. Pings are no activity.</summary>
     internal Moment LastActivity => Statistics.Start.At(Outbound.LastDelivery > Statistics.LastUse ? Outbound.LastDelivery : Statistics.LastUse);
 
-    /// <summary>Shows what goes in and out; null where nobody asked for it.</summary>
+    /// <summary>Logs what goes in and out; null if tracing is off for this connection.</summary>
     internal ProtocolTrace? Trace { get; set; }
 
     internal OutboundQueue Outbound { get; }
@@ -203,7 +203,7 @@ public abstract class Connection
         }
     }
 
-    /// <summary>Ends deliveries, and tells whoever wants to know.</summary>
+    /// <summary>Ends deliveries, and runs the callbacks that were registered for the end of the connection.</summary>
     internal void OnEnded()
     {
         EndInterest();

@@ -73,9 +73,9 @@ internal sealed partial class ConnectionReader
     public void NoteChange() => _hasChanged = true;
 
     /// <summary>
-    /// Holds the publisher back where a receiver is falling behind, be it the publisher itself. Of the last quarter of what may be pending there, as much
-    /// may be used as the receiver has used of its time, however many publish. So a client that is busy for a while, with publishing for example, loses
-    /// nothing, and one that never reads again holds nobody up for good.
+    /// Holds the publisher back if a receiver is falling behind, even if that is the publisher itself. The receiver may fill the last quarter of its pending
+    /// limit only in proportion to the time that it has used up, however many clients publish. So a client that is busy for a while, with publishing for
+    /// example, loses nothing, and a client that never reads again does not block publishers for good.
     /// </summary>
     public ProtocolError Watch(Connection? receiver)
     {
@@ -153,7 +153,7 @@ internal sealed partial class ConnectionReader
         }
         catch (Exception e)
         {
-            // A defect of this server must not leave a connection in the books that nobody reads any more.
+            // A bug in this server must not leave a connection registered after its read loop has ended.
             LogReadFailed(_services.Logger, _connection, e);
             _connection.NoteReason(ClosedReason.InternalError);
         }
@@ -227,7 +227,7 @@ internal sealed partial class ConnectionReader
         _connection.Dispatcher.Flush();
     }
 
-    /// <summary>While nobody listens to the client, it does not count as silent.</summary>
+    /// <summary>Pauses reading. The client does not count as silent meanwhile, because the server is not reading from it.</summary>
     private async Task HoldAsync(Task until, TimeSpan limit)
     {
         var begun = _services.Time.GetTimestamp();

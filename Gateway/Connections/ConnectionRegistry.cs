@@ -52,7 +52,7 @@ internal sealed class ConnectionRegistry(int maxClosedCount)
         return _open.TryAdd(connection.Id.Value, connection);
     }
 
-    /// <summary>The client of a connection that was added is gone. What is left to do about it keeps nobody out.</summary>
+    /// <summary>Frees the slot of an added connection as soon as its client is gone, so that the remaining cleanup does not keep new clients out.</summary>
     public void GiveRoom(ClientConnection connection)
     {
         connection.Account.Close();

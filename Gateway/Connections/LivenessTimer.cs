@@ -26,7 +26,7 @@ internal sealed class LivenessTimer(Connection connection, Func<LivenessLimits> 
         }
     }
 
-    /// <summary>The other end has said who it is, and somebody else has a time of his own to judge that.</summary>
+    /// <summary>Stops the CONNECT timeout: the client has sent its credentials, and the auth callout that checks them has its own timeout.</summary>
     public void OnAsked()
     {
         lock (_gate)

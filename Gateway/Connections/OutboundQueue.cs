@@ -10,10 +10,10 @@ namespace Bayou.Gateway.Connections;
 /// whole slabs are written, by one writer at a time.
 /// </summary>
 /// <remarks>
-/// Writing is decoupled from appending. The first append after the writer went idle owes a <see cref="Flush"/>; whoever made it
-/// pays once, at the end of the read it is processing, so that one write carries everything that a publisher sent together.
-/// Appends while a write is under way owe nothing, because the writer looks again before it goes idle. The debtor writes on its
-/// own thread; only when the socket does not take the bytes at once does the writing move to <see cref="RunAsync"/>.
+/// Writing is decoupled from appending. The first append after the writer went idle owes a <see cref="Flush"/>; its caller flushes once, at the end of the read
+/// it is processing, so that one write carries everything that a publisher sent together. Appends while a write is under way owe nothing, because the writer
+/// looks again before it goes idle. The caller that flushes writes on its own thread; only when the socket does not take the bytes at once does the writing
+/// move to <see cref="RunAsync"/>.
 /// </remarks>
 internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
 {

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Connections;
 
 /// <summary>
-/// Writes to the log what goes in and out of one connection, in nats-server's form. A connection has one only where tracing
-/// was asked for, so that nobody else pays for it.
+/// Logs what goes in and out of one connection, in nats-server's format. A connection has a trace only if tracing was asked for, so that other connections do
+/// not pay for it.
 /// </summary>
 internal sealed partial class ProtocolTrace(ILogger logger, Connection connection, int maxPayloadBytes, bool showsHeadersOnly = false)
 {

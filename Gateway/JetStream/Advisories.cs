@@ -3,7 +3,7 @@ using Bayou.Gateway.Channels;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Tells whoever listens which streams and consumers come, change and go.</summary>
+/// <summary>Publishes advisories when streams and consumers are created, updated or deleted.</summary>
 internal sealed class Advisories(StreamingReplies replies, string? domain, TimeProvider time)
 {
     public void Tell(AdvisoryAction action, string stream, string? consumer = null)

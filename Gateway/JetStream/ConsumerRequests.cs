@@ -104,7 +104,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, intent));
         if (change is { Outcome: ConsumerOutcome.Exists, Consumer.Settings: { } other } && intent != (ConsumerIntent)request.Action)
         {
-            // Somebody else has created it meanwhile, and there are rules for what may change.
+            // Another request has created the consumer meanwhile. Try again against its config, because only some settings may change.
             known[name] = SettingsCodec.ConfigOf(other);
             return await PutAsync(request, stream, known);
         }

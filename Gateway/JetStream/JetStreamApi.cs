@@ -108,7 +108,7 @@ internal sealed partial class JetStreamApi
         }
     }
 
-    /// <summary>Does what a client asks for; null where somebody else answers.</summary>
+    /// <summary>Handles a client's request. Returns null if the reply is sent separately: by the consumer for a pull, or by the snapshot sender.</summary>
     private async Task<Answer?> HandleAsync(string subject, byte[] body, string replyTo)
     {
         try
@@ -213,7 +213,7 @@ internal sealed partial class JetStreamApi
         }
     }
 
-    /// <summary>Takes acks. A client that wants an answer gets an empty one once the ack is in the log, or hears that nobody takes it.</summary>
+    /// <summary>Takes acks. A client that wants a reply gets an empty one once the ack is in the log, or a 503 status if no consumer takes the ack.</summary>
     private sealed class Acks(JetStreamApi api) : IInternalSubscriber
     {
         private readonly RecentlyUsed<(string Stream, string Consumer), ConsumerAckCollector> _collectors = new(api._time);

@@ -45,7 +45,7 @@ internal sealed class JetStreamPage(
         var hasConfig = query.GetBool("config");
         var (offset, limit) = (Math.Max(0, query.GetInt("offset")), query.GetInt("limit"));
 
-        // Every server answers for the whole cluster, whoever leads.
+        // These options are parsed but ignored: every server answers for the whole cluster, whether or not it is a leader.
         query.GetBool("leader-only");
         query.GetBool("raft");
         query.GetBool("stream-leader-only");
@@ -108,7 +108,7 @@ internal sealed class JetStreamPage(
         };
     }
 
-    /// <summary>Describes the accounts that have streams, and the one of whoever has none, with some of the streams if they are shown.</summary>
+    /// <summary>Describes the global account and the accounts that have streams, with one page of the streams if they are shown.</summary>
     private async Task<IReadOnlyList<JetStreamAccount>> DescribeAsync(Func<JetStreamApi, StreamSettings, Task<StreamDetail>>? detail, int offset, int limit)
     {
         var streams = await grains.GetGrain<IStreamsGrain>(0).ListAsync();

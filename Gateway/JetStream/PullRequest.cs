@@ -12,7 +12,7 @@ internal sealed record PullRequest
     /// <summary>Messages wanted; at least one.</summary>
     public long Batch { get; init => field = Math.Max(value, 1); } = 1;
 
-    /// <summary>How long it may wait; zero for as long as somebody listens.</summary>
+    /// <summary>How long the request may wait; zero for as long as its reply inbox has a subscriber.</summary>
     public TimeSpan Expires { get; init; }
 
     /// <summary>Bytes wanted; zero for any number.</summary>

@@ -103,7 +103,7 @@ internal static class SettingsCodec
         where T : class, new() =>
         json.Length == 0 ? null : (T?)Known.GetValue(json, static bytes => ApiJson.TryRead<T>(bytes, out var config) ? config : null);
 
-    /// <summary>0 for no limit. Nobody ever has more than an integer can count.</summary>
+    /// <summary>Converts a limit to an int; 0 for no limit. Larger limits are clamped, since no real count exceeds an int.</summary>
     private static int CountOf(long limit) => (int)Math.Clamp(limit, 0, int.MaxValue);
 
     private static long LimitOf(long limit) => limit == 0 ? -1 : limit;

@@ -16,7 +16,7 @@ internal sealed partial class StreamCatalog(
     AccountTable accounts, IGrainFactory grains, Func<StreamSettings, IInternalSubscriber> listen, InterestScope scope, ClientGate gate, TimeProvider time,
     ILogger logger) : IDisposable
 {
-    /// <summary>How soon to ask again where nobody answers.</summary>
+    /// <summary>Pause before the next attempt after a call to the streams grain has failed.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>A failover ends within this time, and is no news.</summary>
@@ -29,7 +29,7 @@ internal sealed partial class StreamCatalog(
     private volatile int _level;
     private volatile int _wantedLevel;
 
-    /// <summary>Accounts that have such streams, and the one of whoever has none.</summary>
+    /// <summary>Number of accounts that have such streams; the global account always counts.</summary>
     public int AccountCount => _streams.Keys.Select(static stream => ChannelKey.Parse(stream).Account).Append(ChannelKey.Global).Distinct().Count();
 
     /// <summary>Servers that can have replicas; 1 for a server alone.</summary>

@@ -6,7 +6,7 @@ using Bayou.Gateway.Stan;
 
 namespace Bayou.Gateway.Monitoring;
 
-/// <summary>Metrics of the gateway, which are read only when somebody collects. docs/TELEMETRY.md lists them.</summary>
+/// <summary>Metrics of the gateway, which are read only when a collector asks for them. docs/TELEMETRY.md lists them.</summary>
 public sealed class GatewayMetrics
 {
     /// <summary>The meter that they belong to.</summary>

@@ -4,8 +4,8 @@ using System.Text;
 namespace Bayou.Gateway.Monitoring;
 
 /// <summary>
-/// Spans for messages whose publishers trace them, which they say with a <c>traceparent</c> header (W3C Trace Context). Where nobody collects spans, and for
-/// messages without headers, this costs nothing.
+/// Spans for messages that their publishers trace with a <c>traceparent</c> header (W3C Trace Context). This costs nothing if no listener collects spans, or
+/// for messages without headers.
 /// </summary>
 public static class MessageTracing
 {

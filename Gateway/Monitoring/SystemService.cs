@@ -15,8 +15,8 @@ using Microsoft.Extensions.Hosting;
 namespace Bayou.Gateway.Monitoring;
 
 /// <summary>
-/// The server's voice in the system account: answers requests for the monitoring pages, and tells of clients that come and go, as nats-server does. While that
-/// account has no users nobody could hear it, and it is silent. To clients of every account it says who they are.
+/// The server's service in the system account: answers requests for the monitoring pages, and announces clients that connect and disconnect, as nats-server
+/// does. It is silent while that account has no users, because no client could subscribe. Clients of every account can ask it for their own user info.
 /// </summary>
 internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisposable
 {
@@ -146,7 +146,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         }
     }
 
-    /// <summary>Null for what nobody here knows.</summary>
+    /// <summary>Builds the answer to a system request; null if this server does not know what it asks for.</summary>
     private async Task<object?> AnswerAsync(string subject, SystemQuery wishes)
     {
         var tokens = subject.Split('.');
@@ -292,7 +292,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         });
     }
 
-    /// <summary>Tells those who listen; where nobody does, nothing is made up.</summary>
+    /// <summary>Publishes an event if its subject has a subscriber; otherwise the event is not even built.</summary>
     private void Publish(string subject, Func<object> describe)
     {
         if (_replies.Reaches(subject))

@@ -143,7 +143,10 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
             && ChannelPattern.Matches(claims.Subject, import.Options.Subject);
     }
 
-    /// <summary>Nobody would be everybody, so the exporter itself stands for nobody.</summary>
+    /// <summary>
+    /// Accounts that may import an export. An empty list means all accounts, so the list of an export that requires a token always contains the exporter
+    /// itself.
+    /// </summary>
     private IReadOnlyList<string> ImportersOf(ExportClaims export, string exporter) =>
         export.TokenReq ? [exporter, .. _activated.GetValueOrDefault(export) ?? []] : [];
 }

@@ -3,14 +3,15 @@ using Bayou.Gateway.Accounts;
 namespace Bayou.Gateway.Operators;
 
 /// <summary>
-/// Finds accounts that a server need not keep which has only those of its clients (<c>resolver { type: cache }</c>): what nobody has used for some time, and
-/// above the limit what nobody has used for longest. Accounts with clients, and those from which these import, are in use; what is configured stays as well.
+/// Finds the accounts to evict on a server that only caches those of its clients (<c>resolver { type: cache }</c>): accounts that have been unused for some
+/// time and, above the limit, the least recently used ones. Accounts with clients, and the accounts they import from, are in use; configured accounts stay as
+/// well.
 /// </summary>
 internal sealed class AccountCache(AccountTable table, TimeProvider time)
 {
     private const int DefaultLimit = 1000;
 
-    /// <summary>Clients that an account had in all when somebody last used it, and the time.</summary>
+    /// <summary>For each account: its total client count when it was last seen in use, and the time of that.</summary>
     private readonly Dictionary<string, (long ClientCount, long Used)> _uses = new(StringComparer.Ordinal);
 
     /// <summary>Accounts that need not be kept. To be asked every few seconds: a use counts for the time at which it is noticed.</summary>

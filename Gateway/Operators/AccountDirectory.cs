@@ -57,7 +57,7 @@ internal static class AccountDirectory
         }
     }
 
-    /// <summary>Puts one aside, for whoever deletes it by mistake, or deletes it for good.</summary>
+    /// <summary>Deletes an account's file for good, or renames it to .deleted so that an operator can undo a mistaken deletion.</summary>
     /// <exception cref="IOException">That cannot be done.</exception>
     public static void Delete(string directory, string name, bool isForGood)
     {

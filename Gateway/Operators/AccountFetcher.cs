@@ -5,8 +5,7 @@ using NATS.NKeys;
 namespace Bayou.Gateway.Operators;
 
 /// <summary>
-/// Fetches accounts from elsewhere when somebody needs one that is not known here, or has expired. An account is asked for once a second at most, whatever the
-/// answer.
+/// Fetches an account from elsewhere when it is needed and is unknown here or has expired. An account is asked for once a second at most, whatever the answer.
 /// </summary>
 /// <param name="lookup">Has them.</param>
 /// <param name="store">Takes them.</param>

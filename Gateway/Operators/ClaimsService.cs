@@ -13,8 +13,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Operators;
 
 /// <summary>
-/// Takes accounts that an operator has signed anew, and tells which ones there are, for the tools of the operator (<c>nsc push</c>, <c>nsc pull</c>). They ask
-/// over the system account. With a directory, servers of a cluster tell each other what one of them has missed.
+/// Accepts updated account JWTs and lists the known accounts for the operator's tools (<c>nsc push</c>, <c>nsc pull</c>), which ask over the system account.
+/// With a directory, the servers of a cluster send each other the updates that they have missed.
 /// </summary>
 internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IAccountSource
 {
@@ -95,7 +95,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
         base.Dispose();
     }
 
-    /// <summary>Fetches an account. One that rests on something that nobody has signed is seen without that afterwards.</summary>
+    /// <summary>Fetches an account. If it is known but depends on a JWT with an invalid signature, the accounts are rebuilt without that JWT instead.</summary>
     public bool TryFetch(string account, out Task search)
     {
         search = Task.CompletedTask;

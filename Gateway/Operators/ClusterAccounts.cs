@@ -59,7 +59,7 @@ internal sealed class ClusterAccounts : IAccountLookup, IInternalSubscriber
 
     public void OnReadCompleted(Connection publisher)
     {
-        // Whoever asks has the answer.
+        // Nothing to flush: OnMessage has already handed each reply to the waiting lookup.
     }
 
     /// <summary>A question to several servers. The first account counts, and nothing once all have none.</summary>

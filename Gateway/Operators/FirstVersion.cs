@@ -5,8 +5,8 @@ using System.Text.Json.Nodes;
 namespace Bayou.Gateway.Operators;
 
 /// <summary>
-/// The first version of JWTs, which nobody writes any more, and which many still have. It says some things in another place, and leaves out the limits that a
-/// user does not have.
+/// Version 1 of the JWT format, which current tools no longer write but which is still widely in use. It keeps some fields in a different place, and omits the
+/// limits that a user does not have.
 /// </summary>
 internal static class FirstVersion
 {

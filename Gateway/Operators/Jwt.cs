@@ -8,7 +8,7 @@ namespace Bayou.Gateway.Operators;
 internal sealed record Jwt<T>
     where T : class, IClaims, new()
 {
-    /// <summary>The public key of whoever has signed it.</summary>
+    /// <summary>The public key of the signer.</summary>
     [JsonPropertyName("iss")]
     public string Issuer { get; init; } = "";
 

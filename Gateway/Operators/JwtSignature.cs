@@ -3,10 +3,10 @@ using NATS.NKeys;
 namespace Bayou.Gateway.Operators;
 
 /// <summary>
-/// Signature of a JWT. It is checked once, when somebody relies on the text: that takes up to a millisecond, and a server may have thousands. Any thread.
+/// Signature of a JWT. It is verified once, on first use, because that takes up to a millisecond and a server may have thousands. Any thread.
 /// </summary>
 /// <param name="text">The JWT.</param>
-/// <param name="issuer">The public key of whoever is said to have signed it.</param>
+/// <param name="issuer">The public key of the claimed signer.</param>
 /// <param name="kind">What kind of key that must be.</param>
 internal sealed class JwtSignature(string text, string issuer, PrefixByte kind)
 {
@@ -15,7 +15,7 @@ internal sealed class JwtSignature(string text, string issuer, PrefixByte kind)
 
     private readonly Lazy<bool> _isValid = new(() => JwtReader.IsSigned(text, issuer, kind));
 
-    /// <summary>Whether the owner of the key has signed the text. Checks it where nobody has.</summary>
+    /// <summary>Whether the owner of the key has signed the text. The first access verifies the signature.</summary>
     public bool IsValid => _isValid.Value;
 
     /// <summary>Whether it was checked, and is wrong.</summary>

@@ -31,7 +31,7 @@ internal sealed class OperatorAccounts
         Problems = [.. problems, .. assembly.Problems];
     }
 
-    /// <summary>The accounts before with some others, which concern nobody else.</summary>
+    /// <summary>Copies the previous accounts and applies changes that affect no other account.</summary>
     private OperatorAccounts(
         OperatorAccounts before, ImmutableDictionary<string, SignedAccount> accounts, IReadOnlyCollection<string> changes, AccountAssembly assembly,
         IEnumerable<AccountOptions> derived)
@@ -71,8 +71,8 @@ internal sealed class OperatorAccounts
         .Concat(_imports.Values.SelectMany(static imports => imports).Select(static import => import.Activation).OfType<JwtSignature>());
 
     /// <summary>
-    /// Reads those of the configuration and of its directory. At the start nobody waits for their signatures: <see cref="HaveValidSignatures"/> checks those of
-    /// an account before it is used.
+    /// Reads the accounts in the configuration and in its directory. Startup does not wait for their signatures to be verified:
+    /// <see cref="HaveValidSignatures"/> checks those of an account before it is used.
     /// </summary>
     /// <param name="options">What is configured.</param>
     /// <param name="now">The time in seconds since 1970.</param>

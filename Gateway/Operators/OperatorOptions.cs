@@ -33,7 +33,7 @@ public sealed record OperatorOptions
     /// <summary>How long other servers may take to answer whether they know an account (<c>timeout</c>). Default 1.9 seconds.</summary>
     public TimeSpan LookupTimeout { get; init; } = TimeSpan.FromSeconds(1.9);
 
-    /// <summary>How long a cache keeps what nobody uses (<c>ttl</c>); zero, the default, for as long as there is room.</summary>
+    /// <summary>How long a cache keeps an unused account (<c>ttl</c>); zero, the default, for as long as there is room.</summary>
     public TimeSpan CacheTime { get; init; }
 
     /// <summary>

@@ -17,7 +17,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
     /// <summary>Finds out what is left to check before a client is let in: signatures.</summary>
     /// <param name="connect">What it says of itself.</param>
     /// <param name="nonce">What it was told to sign.</param>
-    /// <param name="address">Where it comes from; null where nobody knows.</param>
+    /// <param name="address">Address of the client; null if it is unknown.</param>
     /// <param name="now">The time in seconds since 1970.</param>
     public LoginAttempt Find(ConnectOptions connect, string? nonce, IPAddress? address, long now)
     {
@@ -96,7 +96,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
     private static string AccountOf(Jwt<UserClaims> user) => user.Claims.IssuerAccount.Length > 0 ? user.Claims.IssuerAccount : user.Issuer;
 
     /// <param name="user">The user.</param>
-    /// <param name="isSigned">Whether somebody has signed it: only that is worth a look elsewhere.</param>
+    /// <param name="isSigned">Whether the user JWT has a valid signature: only then is an unknown account worth fetching.</param>
     /// <param name="account">Its account.</param>
     private RefusedAttempt? FindAccount(Jwt<UserClaims> user, Func<bool> isSigned, out SignedAccount? account)
     {

@@ -45,7 +45,7 @@ internal record RightsClaims : PermissionClaims
         : new AccountLimits { MaxSubscriptions = AccountClaims.LimitOf(Subs), MaxPayloadBytes = AccountClaims.LimitOf(Payload) };
 }
 
-/// <summary>Where somebody may publish, what it may subscribe to, and how it may answer.</summary>
+/// <summary>A user's permissions: where it may publish, what it may subscribe to, and how it may reply.</summary>
 internal record PermissionClaims
 {
     public SubjectClaims Pub { get; init; } = new();

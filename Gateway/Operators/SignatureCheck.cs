@@ -3,8 +3,8 @@ using Microsoft.Extensions.Hosting;
 namespace Bayou.Gateway.Operators;
 
 /// <summary>
-/// Checks the signatures of all accounts once clients are served, with half a processor at most. Nobody waits for that: those of an account are checked before
-/// its first client is let in.
+/// Checks the signatures of all accounts once clients are served, with half a processor at most. Clients do not wait for this pass: an account's own signatures
+/// are checked before its first client is let in.
 /// </summary>
 internal sealed class SignatureCheck(AccountStore store, IHostApplicationLifetime lifetime, TimeProvider time) : BackgroundService
 {

@@ -103,7 +103,7 @@ internal sealed class SignedAccount
             ?? exports.FirstOrDefault(export => ChannelPattern.Matches(export.Subject, import.Subject));
     }
 
-    /// <summary>Its options. They are the same object for as long as they say the same, so that nobody has to compare them.</summary>
+    /// <summary>The account's options. The same object is returned while they are unchanged, so that callers need not compare their contents.</summary>
     /// <param name="imports">Imports that it may have.</param>
     /// <param name="importersOf">Accounts that may use an export; none for all.</param>
     public AccountOptions Describe(IReadOnlyList<ImportOptions> imports, Func<ExportClaims, IReadOnlyList<string>> importersOf)

@@ -7,7 +7,7 @@ namespace Bayou.Gateway.Operators;
 
 /// <summary>From where and when a client wants to be a user.</summary>
 /// <param name="IsWebSocket">Whether it speaks WebSocket.</param>
-/// <param name="Address">Its address; null where nobody knows.</param>
+/// <param name="Address">Address of the client; null if it is unknown.</param>
 /// <param name="Now">The time in seconds since 1970.</param>
 internal readonly record struct UserPlace(bool IsWebSocket, IPAddress? Address, long Now)
 {

@@ -36,7 +36,7 @@ internal sealed record ConnectOptions
     /// <summary>Signature of the server's nonce with the private key, in base64.</summary>
     public string? Signature { get; init; }
 
-    /// <summary>Claims of its account about it, signed (JWT); null where nobody reads them.</summary>
+    /// <summary>The user JWT, signed by the user's account; null if the client sent none, or if the server has no operator and has dropped it.</summary>
     public string? Jwt { get; init; }
 
     /// <summary>Whether the client came through a WebSocket, whatever it says.</summary>

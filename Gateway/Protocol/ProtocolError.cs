@@ -6,7 +6,7 @@ public enum ProtocolError
     /// <summary>Nothing is wrong.</summary>
     None,
 
-    /// <summary>A verb nobody knows, or a payload that does not end with CRLF.</summary>
+    /// <summary>An unknown verb, or a payload that does not end with CRLF.</summary>
     UnknownOperation,
 
     /// <summary>Arguments that make no sense: too few, too many, not a number, not JSON. The connection closes without a word.</summary>

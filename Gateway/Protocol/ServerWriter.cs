@@ -18,7 +18,7 @@ internal static class ServerWriter
 
     public static ReadOnlySpan<byte> Pong => "PONG\r\n"u8;
 
-    /// <summary>Header block that tells a requester that nobody listens.</summary>
+    /// <summary>Header block that tells a requester that its request has no responders.</summary>
     public static ReadOnlySpan<byte> NoResponders => "NATS/1.0 503\r\n\r\n"u8;
 
     /// <summary>Bytes that <see cref="WriteMessage"/> writes.</summary>

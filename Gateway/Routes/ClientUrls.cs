@@ -14,7 +14,7 @@ internal sealed class ClientUrls(Func<IReadOnlyList<string>> findOwn)
     /// <summary>The same for clients that speak WebSocket; null where this server has none, who would want to know.</summary>
     public ClientUrls? WebSockets { get; init; }
 
-    /// <summary>Called after a change, by whoever made it.</summary>
+    /// <summary>Raised after a change, on the thread that made it.</summary>
     public event Action? Changed;
 
     /// <summary>At this server.</summary>

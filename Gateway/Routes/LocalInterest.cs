@@ -22,7 +22,9 @@ internal sealed class LocalInterest
     /// <summary>Interest of parts of this server that serve its own clients, and those of foreign servers where this server was chosen to.</summary>
     private readonly InterestTable _own = new();
 
-    /// <summary>Interest that clients of foreign servers are expected to have, whoever was chosen.</summary>
+    /// <summary>
+    /// Subjects that clients of foreign servers are expected to publish to. Sent to every foreign server, whether or not this server was chosen to serve it.
+    /// </summary>
     private readonly InterestTable _expected = new();
 
     /// <summary>Interest of parts of this server that serve its own clients, and those of its standbys.</summary>

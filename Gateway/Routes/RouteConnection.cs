@@ -51,7 +51,9 @@ public sealed class RouteConnection : Connection
     /// <summary>Whether the other server is of our kind.</summary>
     internal bool IsBayou => Remote?.Bayou is not null;
 
-    /// <summary>Whether the other server has no part in this one's streaming cluster, so that its clients find nobody there who answers them.</summary>
+    /// <summary>
+    /// Whether the other server is outside this one's streaming cluster, so that it cannot itself answer its clients' requests to that cluster.
+    /// </summary>
     internal bool IsForeign { get; set; }
 
     /// <summary>Whether this server answers what the other one's clients ask of the streaming side.</summary>

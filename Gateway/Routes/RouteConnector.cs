@@ -20,7 +20,7 @@ internal sealed partial class RouteConnector(
     internal delegate Task<IPAddress[]> HostLookup(string host, CancellationToken cancellation);
 
     /// <summary>All the addresses of a host; a name may stand for many servers.</summary>
-    /// <exception cref="IOException">Nobody knows the name.</exception>
+    /// <exception cref="IOException">The host name cannot be resolved.</exception>
     public async Task<IPAddress[]> ResolveAsync(string host, CancellationToken stopping)
     {
         if (IPAddress.TryParse(host, out var address))

@@ -16,15 +16,15 @@ internal sealed partial class RouteDialer(
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
 
-    /// <summary>Between looks for others behind a name that has led to this server itself, while there is a route to nobody.</summary>
+    /// <summary>Pause between attempts to find other servers behind a name that has led to this server itself, while this server has no routes.</summary>
     private static readonly TimeSpan LookPause = TimeSpan.FromSeconds(5);
 
     /// <summary>After the first attempt that failed, one in so many is worth a line that everybody sees.</summary>
     private const int AttemptsPerReport = 3600;
 
     /// <summary>
-    /// Servers that are dialed at a time because somebody has named them: more than any cluster has. Whoever may publish where servers find each other can name
-    /// as many as he likes.
+    /// Limit on discovered servers that are dialed at a time; more than any cluster has. A client that may publish to the discovery subject could otherwise
+    /// announce any number of them.
     /// </summary>
     private const int MaxHeardOf = 256;
 
@@ -67,7 +67,7 @@ internal sealed partial class RouteDialer(
         }
     }
 
-    /// <summary>Whether nobody has asked for the server again; then it is not dialed any more.</summary>
+    /// <summary>Ends the dialing of a server and returns true, unless another dial to it was requested meanwhile.</summary>
     private bool TryEnd(Dial dial)
     {
         lock (_gate)
@@ -143,8 +143,8 @@ internal sealed partial class RouteDialer(
     }
 
     /// <summary>
-    /// Has the next attempt go to another address of a name that has led here. Where the address is none of this machine's, somebody hands out connections to
-    /// one server after the other, and the next one may lead elsewhere.
+    /// Makes the next attempt use another address of a name that has led to this server itself. If the address is not one of this machine's, a load balancer
+    /// hands out connections to the servers in turn, and the next connection may lead elsewhere.
     /// </summary>
     private async Task PassOverAsync(Dial dial, IPEndPoint? own, CancellationToken stopping)
     {
@@ -158,7 +158,9 @@ internal sealed partial class RouteDialer(
         }
     }
 
-    /// <summary>Completes when it is time to look for others again. Whoever has a route hears of the others over it.</summary>
+    /// <summary>
+    /// Completes when it is time to look for other servers again. Keeps waiting while this server has a route, since it learns of the others over that.
+    /// </summary>
     private async Task LookAgainAsync(CancellationToken stopping)
     {
         do

@@ -115,8 +115,8 @@ public sealed partial class RouteMesh
     }
 
     /// <summary>
-    /// Whether somebody without an account at a foreign server is subscribed to this very subject; null where there is no foreign server. Patterns do not
-    /// count: those who watch all that goes on answer nobody.
+    /// Whether a client in the global account of a foreign server is subscribed to exactly this subject; null if there is no foreign server. Wildcards do not
+    /// count: subscribers that watch all traffic do not answer requests.
     /// </summary>
     public bool? IsWantedAtForeignServers(ReadOnlySpan<byte> subject)
     {
@@ -226,7 +226,10 @@ public sealed partial class RouteMesh
         }
     }
 
-    /// <summary>Applications may publish invitations, too, and whoever is dialed is told the cluster's password: only those who know it may invite.</summary>
+    /// <summary>
+    /// Signs an invitation with the cluster's password. Applications can publish invitations too, and a dialed server is sent that password, so only servers
+    /// that already know it may invite.
+    /// </summary>
     private byte[] Sign(ReadOnlySpan<byte> invitation) =>
         HMACSHA256.HashData(Encoding.UTF8.GetBytes($"{_streamingId}\n{_options.Password}"), invitation);
 

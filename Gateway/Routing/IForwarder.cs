@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Routing;
 
-/// <summary>Takes messages on to another subject, or to another account, on behalf of whoever published them.</summary>
+/// <summary>Forwards messages to another subject, or to another account, on behalf of their publisher.</summary>
 internal interface IForwarder
 {
     /// <summary>Dispatches a message where it belongs. Runs on the publisher's thread.</summary>

@@ -21,7 +21,9 @@ public sealed class InternalPublisher
     /// <summary>Whether there is room for something that can come later as well.</summary>
     public bool HasRoom => _uplink is null || _uplink.Connection is { HasRoom: true };
 
-    /// <summary>Whether somebody would get what is published there. In a NATS system that this server is a client of, nobody knows: then it is yes.</summary>
+    /// <summary>
+    /// Whether a message to this subject would reach a subscriber. Always true if this server is a client of a NATS system, whose subscriptions it cannot see.
+    /// </summary>
     public bool Reaches(ReadOnlySpan<byte> subject) => _uplink is not null || _dispatcher.Match(subject).FanOut > 0;
 
     /// <summary>
@@ -35,8 +37,8 @@ public sealed class InternalPublisher
     public bool IsAwaited(ReadOnlySpan<byte> subject) => _uplink is not null || _dispatcher.Match(subject).IsAwaited;
 
     /// <summary>
-    /// Queues a message for every receiver. Call <see cref="Flush"/> when there is nothing more to publish at the moment;
-    /// until then receivers may not get it, whoever else publishes to them.
+    /// Queues a message for every receiver. Call <see cref="Flush"/> when there is nothing more to publish at the moment; until then receivers may not get it,
+    /// even if other publishers send to them.
     /// </summary>
     public PublishOutcome Publish(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> payload) =>
         Publish(new PublishedMessage { Subject = subject, ReplyTo = replyTo, Payload = payload });

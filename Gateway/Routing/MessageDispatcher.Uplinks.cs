@@ -6,8 +6,8 @@ namespace Bayou.Gateway.Routing;
 internal sealed partial class MessageDispatcher
 {
     /// <summary>
-    /// Queues a message of this server for the NATS system that it is a client of. Nobody here knows whether it is wanted there, so that only the
-    /// lack of a connection counts as no interest.
+    /// Queues a message of this server for the NATS system that it is a client of. This server cannot see the subscriptions there, so only the lack of a
+    /// connection counts as no interest.
     /// </summary>
     public PublishOutcome Send(in PublishedMessage message, UplinkConnection? uplink)
     {

@@ -101,7 +101,7 @@ public sealed class SubjectRouter
     }
 
     /// <summary>
-    /// Ends the connection of the client that has subscribed to an inbox. Whoever listens by a pattern that takes it in is somebody else.
+    /// Ends the connection of the client that has subscribed to exactly this inbox. Wildcard subscribers that match it are other clients and stay connected.
     /// </summary>
     internal void CutOff(ReadOnlySpan<byte> inbox)
     {

@@ -77,7 +77,7 @@ internal sealed class SubjectTree
         }
     }
 
-    /// <summary>Has matches made anew that hold a subscription whose weight has changed.</summary>
+    /// <summary>Drops cached matches that contain the subscription, because its weight changed.</summary>
     public void Refresh(Subscription subscription)
     {
         lock (_gate)

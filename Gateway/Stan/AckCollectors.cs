@@ -12,7 +12,7 @@ namespace Bayou.Gateway.Stan;
 /// </summary>
 internal sealed class AckCollectors(ChannelClient channels, Task serving, ILogger logger)
 {
-    /// <summary>More than are used within seconds, unless somebody makes up ack inboxes.</summary>
+    /// <summary>More collectors than are used within seconds, unless a client makes up ack inboxes.</summary>
     private const int Limit = 256 * 1024;
 
     private readonly RecentlyUsed<(StreamingConnection Connection, AckInbox Inbox, ChannelName? Channel), AckCollector> _recent =

@@ -11,7 +11,7 @@ internal sealed class GatewaySession(ClientId client, SessionEpoch epoch, ConnId
 
     public ConnId ConnId { get; } = connId;
 
-    /// <summary>Whose it is: the name or key that its client logged in with; empty for nobody's.</summary>
+    /// <summary>Owner of the session: the name or key that its client logged in with; empty if it has no owner.</summary>
     public string User { get; } = user;
 
     /// <summary>Whether a user with restrictions may use the session; null stands for a user without any.</summary>

@@ -87,7 +87,7 @@ internal sealed class InboxRequests : IInternalSubscriber
         if (Utf8Parser.TryParse(message.Subject[_prefix.Length..], out ulong number, out _)
             && _waiting.TryGetValue(number, out var reply))
         {
-            // A 503 status says that nobody is there; it comes back to the inbox like any reply.
+            // A 503 status means no responders; it comes back to the inbox like any reply.
             reply.TrySetResult(message.Headers.StartsWith("NATS/1.0 503"u8) ? RequestOutcome.NoResponders : RequestOutcome.Replied);
         }
     }

@@ -58,7 +58,7 @@ internal readonly ref struct PubMsg
         return !reader.IsMalformed;
     }
 
-    /// <summary>Whether the message has what every publish must have, whoever sent it and wherever it goes.</summary>
+    /// <summary>Whether the message has what every publish must have, regardless of its sender and channel.</summary>
     public bool HasValidContent =>
         !Guid.IsEmpty && Guid.Length <= ushort.MaxValue && Utf8.IsValid(Guid) && ReplyTo.Length <= ushort.MaxValue && Utf8.IsValid(ReplyTo);
 

@@ -23,7 +23,7 @@ internal sealed class PublishRights(string publishPrefix)
             return true;
         }
 
-        // What somebody else's client may do nobody knows here.
+        // This server does not know the permissions of another server's client.
         if (message.Publisher is not ClientConnection client)
         {
             return false;

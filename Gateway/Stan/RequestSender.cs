@@ -21,7 +21,7 @@ internal readonly record struct RequestSender(string User, ConnectionPermissions
     /// <summary>Its user if it <see cref="IsRestricted"/>; else null.</summary>
     public string? RestrictedUser => IsRestricted ? User : null;
 
-    /// <summary>Whether it may change a session: its own user's, or one that is nobody's.</summary>
+    /// <summary>Whether the sender may change a session. A restricted sender may change only its own user's sessions and those without an owner.</summary>
     public bool MayChange(GatewaySession session) => session.IsOpenTo(RestrictedUser);
 
     /// <summary>Whether it may subscribe to a channel by a request to <paramref name="requestSubject"/>.</summary>

@@ -22,7 +22,7 @@ internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, T
     /// <summary>Names of the account.</summary>
     public StanKeys Keys { get; } = keys ?? StanKeys.Global;
 
-    /// <summary>How long somebody who is not known may take to become so.</summary>
+    /// <summary>How long to wait for an unknown client's session to appear.</summary>
     public TimeSpan Patience { get; init; }
 
     /// <summary>Grows before and after sessions are removed, for <see cref="HasKeptAll"/>.</summary>
@@ -91,7 +91,9 @@ internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, T
         Interlocked.Increment(ref _removeCount);
     }
 
-    /// <summary>The open session of whoever sent a request: under a connID, or of a client where there is none. Waits for those that may come yet.</summary>
+    /// <summary>
+    /// Finds the open session of a request's sender: by connID, or by client id if there is no connID. Waits a while for a session that is not known yet.
+    /// </summary>
     public async Task<GatewaySession?> WaitForAsync(ClientId client, ConnId connId = default, CancellationToken givenUp = default)
     {
         var start = time.GetTimestamp();

@@ -81,7 +81,7 @@ internal sealed class SessionRequests(
         request.Answer(Welcome(connect));
     }
 
-    /// <summary>Ends a session that nobody waits for any more, if it is opened at all.</summary>
+    /// <summary>Closes a session that its client no longer waits for, if it gets opened at all.</summary>
     private async Task EndAsync(ClientId client, Task<ConnectResult> opening)
     {
         try
@@ -94,7 +94,7 @@ internal sealed class SessionRequests(
         }
         catch (Exception exception) when (exception is OrleansException or TimeoutException)
         {
-            // The next client of this id finds nobody who answers, and takes its place.
+            // The session stays open. When the next client connects with this id, the old one does not answer and is replaced.
             StreamingLog.SessionLeft(logger, exception, client);
         }
     }
@@ -116,8 +116,8 @@ internal sealed class SessionRequests(
     }
 
     /// <summary>
-    /// True only where it is certain. While nobody can tell, as in the first moments after a silo was lost, the client lives on: a
-    /// few pings without an answer, and it would give up for good.
+    /// True only if the client has certainly been replaced. While the cluster cannot tell, as in the first moments after a silo was lost, the client counts as
+    /// alive: after a few unanswered pings it would give up for good.
     /// </summary>
     private async Task<bool> IsReplacedAsync(ConnId connId)
     {
@@ -146,8 +146,8 @@ internal sealed class SessionRequests(
 
         await request.Connection.WhenAcksDeliveredAsync().WaitAsync(request.GivenUp);
 
-        // The request names no connID. Over the connection of a session that was replaced it is meant for that one, not for its
-        // successor; over any other it closes whoever holds the id, as STAN does.
+        // The request names no connID. Over the connection of a session that was replaced it is meant for that session, not for its successor; over any other
+        // connection it closes the session that currently holds the client id, as STAN does.
         var client = sessions.Keys.Client(close.ClientID);
         var expected = request.Connection.SessionOf(client);
         if (request.Sender.IsRestricted && await sessions.FindAsync(client, request.GivenUp) is { } session)

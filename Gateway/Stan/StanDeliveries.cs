@@ -72,7 +72,9 @@ internal sealed class StanDeliveries(StreamingReplies replies, StreamingTraffic 
         public bool TryWrite(in Record message, uint redeliveryCount) =>
             TryWrite(message.Sequence, message.Timestamp, message.ReplyTo, message.Payload, message.IsEncrypted, redeliveryCount);
 
-        /// <summary>Whether somebody listens is asked with the first message: whoever leaves later has been sent the others.</summary>
+        /// <summary>
+        /// Only the first message checks that the inbox has a subscriber. If the subscriber leaves later, the remaining messages still count as sent.
+        /// </summary>
         public bool TryWrite(
             ulong sequence, long timestamp, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> payload, bool isEncrypted, uint redeliveryCount)
         {

@@ -52,8 +52,8 @@ public sealed class StreamingGateway : ILocalGateway, IDisposable
     private volatile bool _isReady;
 
     /// <summary>
-    /// With a <paramref name="partition"/> it answers the clients of all servers, for its channels alone. With a <paramref name="cipher"/> payloads are
-    /// encrypted here, and nobody behind the gateway sees them.
+    /// With a <paramref name="partition"/> the gateway answers the clients of all servers, for its own channels only. With a <paramref name="cipher"/> payloads
+    /// are encrypted here, so the grains and the store never see them in plain text.
     /// </summary>
     internal StreamingGateway(
         StreamingOptions options,
@@ -144,7 +144,9 @@ public sealed class StreamingGateway : ILocalGateway, IDisposable
     /// <summary>Whether another server could answer the same clients: they are those of a NATS system.</summary>
     public bool SharesClients => _router.HasUplink;
 
-    /// <summary>Whether somebody else answers the clients of this cluster id, where they are those of a NATS system. Before <see cref="Offer()"/>.</summary>
+    /// <summary>
+    /// Whether another server already answers for this cluster id in the NATS system that this server is a client of. Call before <see cref="Offer()"/>.
+    /// </summary>
     public async Task<bool> IsTakenAsync() =>
         ReachesClients && SharesClients && await _observer.RequestAsync(_subjects.Discover, DiscoveryTimeout) == RequestOutcome.Replied;
 
@@ -188,7 +190,7 @@ public sealed class StreamingGateway : ILocalGateway, IDisposable
     {
         _service.Begin();
 
-        // Until here its own clients wait at their gate, and those at a standby are told that nobody responds.
+        // Until here this server's own clients wait at their gate, and clients of a standby get no-responders.
         _jetStream?.Offer(_service);
         _jetStream?.Begin();
     }
@@ -270,8 +272,8 @@ public sealed class StreamingGateway : ILocalGateway, IDisposable
         }
         else
         {
-            // Clients wait for a pub ack and for nothing else: to learn at once that nobody responds tells them nothing, an error in the ack does. And a
-            // channel may have a majority where the cluster has none.
+            // Stays subscribed while the cluster is out of reach. Clients wait only for a pub ack: a no-responders status tells them nothing, an error in the
+            // ack does. Also, a channel may have a majority where the cluster has none.
             _service.Keep(_subjects.PublishPrefix + ".>", publishes, router: account.Router);
         }
 
@@ -320,7 +322,9 @@ public sealed class StreamingGateway : ILocalGateway, IDisposable
         return new GatewayId(BinaryPrimitives.ReadUInt64LittleEndian(bytes));
     }
 
-    /// <summary>Where nobody listens, publishers of foreign channels learn from core NATS that there is no responder.</summary>
+    /// <summary>
+    /// Subscribes only to the partition's own channels, so that a publisher to a channel that no server serves gets no-responders from core NATS.
+    /// </summary>
     private void ListenFor(Partition partition, PublishSubscriber publishes, SubjectRouter router)
     {
         var prefixLength = _subjects.PublishPrefix.Length + 1;

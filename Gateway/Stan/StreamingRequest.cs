@@ -22,7 +22,7 @@ internal sealed class StreamingRequest(
 
     public byte[] Payload => payload;
 
-    /// <summary>Cancelled when nobody should work at it any more: its client is told that it failed.</summary>
+    /// <summary>Cancelled when the server should stop working on the request; its client is told that it failed.</summary>
     public CancellationToken GivenUp => limit.Reached;
 
     /// <summary>Whether the sender does not wait for the answer any more.</summary>

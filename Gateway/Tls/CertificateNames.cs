@@ -12,7 +12,7 @@ internal sealed record CertificateNames(IReadOnlyList<string> Alternatives, stri
     /// <summary>Tags of the kinds of alternative names that may be those of users (RFC 5280, GeneralName), in the order in which they are tried.</summary>
     private static readonly int[] Kinds = [1, 2, 6];
 
-    /// <summary>The names in a certificate; null where they are not written as the standard has it, so that nobody is called by them.</summary>
+    /// <summary>Reads the names in a certificate; null if they are malformed, so that they match no user.</summary>
     public static CertificateNames? TryRead(X509Certificate2 certificate)
     {
         try

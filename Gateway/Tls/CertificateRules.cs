@@ -46,11 +46,11 @@ internal sealed class CertificateRules(TlsOptions options, ClusterOptions? clust
     /// <exception cref="AuthenticationException">There is a reason.</exception>
     public static bool Judge(string? refusal) => refusal is null ? true : throw new AuthenticationException(refusal);
 
-    /// <summary>Finds the mistake of a certificate, whoever has it; null for none.</summary>
+    /// <summary>Why a certificate is invalid, be it a client's or a server's; null if it is valid.</summary>
     /// <param name="certificate">The certificate; null if none was sent.</param>
     /// <param name="chain">What leads from there to a root.</param>
     /// <param name="errors">What is wrong with it.</param>
-    /// <param name="allowsUnknown">Whether it is good if nobody knows that it is revoked.</param>
+    /// <param name="allowsUnknown">Whether to accept the certificate if its revocation status is unknown.</param>
     public static string? Refuse(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, bool allowsUnknown = false)
     {
         if (errors == SslPolicyErrors.None)

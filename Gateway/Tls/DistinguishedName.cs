@@ -45,7 +45,7 @@ internal static partial class DistinguishedName
         }
         catch (Exception e) when (e is CryptographicException or AsnContentException or FormatException)
         {
-            // It has a type that nobody knows, or a value that is damaged.
+            // The name has an unknown attribute type or a malformed value.
             return null;
         }
     }

@@ -152,7 +152,9 @@ public sealed class TlsHandshake
     private CipherSuitesPolicy? MakeSuites() =>
         _options.CipherSuites.Count > 0 && !OperatingSystem.IsWindows() ? new CipherSuitesPolicy([.. _options.CipherSuites, .. AlwaysSpoken]) : null;
 
-    /// <summary>A stranger's certificate must not make the server fetch others from addresses in it: whoever has one sends its chain.</summary>
+    /// <summary>
+    /// Builds the chain policy. An untrusted certificate must not make the server download others from URLs in it: the peer has to send its chain.
+    /// </summary>
     private X509ChainPolicy MakePolicy()
     {
         var policy = new X509ChainPolicy

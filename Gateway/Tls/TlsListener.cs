@@ -33,7 +33,7 @@ internal static class TlsListener
     /// <param name="options">How long a handshake may take.</param>
     /// <param name="kind">Whose handshakes they are; see <see cref="HandshakeWatch"/>.</param>
     /// <param name="handshake">How they go.</param>
-    /// <param name="protocols">What is negotiated. For NATS nothing: nobody asks for it here, and what Kestrel would offer is HTTP.</param>
+    /// <param name="protocols">The protocols to negotiate. None for NATS: its clients ask for none, and Kestrel would offer HTTP.</param>
     private static void UseTls(
         this ListenOptions listener, TlsOptions options, string kind, Func<GatewaySettings, TlsHandshake> handshake,
         HttpProtocols protocols = HttpProtocols.None)

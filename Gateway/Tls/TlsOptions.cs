@@ -66,7 +66,9 @@ public sealed record TlsOptions
     /// <summary>Take any certificate of a server that is called (<c>insecure</c>). For the server that accounts come from alone. Default false.</summary>
     public bool SkipVerify { get; init; }
 
-    /// <summary>Handshakes that may begin in a second; whoever comes later in it is refused (<c>connection_rate_limit</c>). Default 0: any number.</summary>
+    /// <summary>
+    /// Handshakes that may begin per second; further connections in that second are refused (<c>connection_rate_limit</c>). Default 0: no limit.
+    /// </summary>
     public int ConnectionRateLimit { get; init; }
 
     /// <summary>Time for the handshake (<c>timeout</c>). Default 2 seconds.</summary>

@@ -110,7 +110,7 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
                 continue;
             }
 
-            // Whoever reads that may count on it: what is sent from then on finds a server that listens.
+            // Settle before logging, so that a reader of the log can rely on it: a message sent after that line finds a server that is subscribed.
             await SettleAsync();
             if (_uplink.Answers)
             {
@@ -148,7 +148,7 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
             var start = _services.Time.GetTimestamp();
             await ServeAsync(link, stopping);
 
-            // Where connections soon end, nobody is called again at once.
+            // Back off after a short-lived connection instead of reconnecting at once.
             if (_services.Time.GetElapsedTime(start) > LongestPause)
             {
                 backoff.Reset();

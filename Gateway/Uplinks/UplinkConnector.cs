@@ -105,7 +105,7 @@ internal sealed class UplinkConnector(UplinkOptions options, string name, TimePr
         _ => null,
     };
 
-    /// <summary>Byte by byte, so that what comes behind the line is left for whoever comes next.</summary>
+    /// <summary>Reads a line byte by byte, so that the bytes after it stay in the stream for the next reader.</summary>
     private static async Task<string> ReadLineAsync(Stream stream, CancellationToken cancellation)
     {
         var line = new List<byte>();

@@ -26,7 +26,7 @@ internal sealed record UplinkInfo
     [JsonPropertyName("connect_urls")]
     public IReadOnlyList<string> Others { get; set; } = [];
 
-    /// <summary>Nonce that clients with a key sign; empty where nobody can.</summary>
+    /// <summary>Nonce that clients with a key sign; empty if the server accepts no such logins.</summary>
     [JsonPropertyName("nonce")]
     public string Nonce { get; set; } = "";
 

@@ -11,10 +11,10 @@ internal static class UpgradeRules
     private const int KeyBytes = 16;
     private const string Compression = "permessage-deflate";
 
-    /// <summary>Text that every key is hashed with, so that nobody but a server of this protocol answers so.</summary>
+    /// <summary>Text that every key is hashed with, so that only a WebSocket server gives the right answer.</summary>
     private const string Protocol = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
-    /// <summary>Paths by which nats-server knows leaf nodes and MQTT, and this server nobody.</summary>
+    /// <summary>Paths that nats-server uses for leaf nodes and MQTT. This server supports neither, and refuses them.</summary>
     private static readonly string[] OthersPaths = ["/leafnode", "/mqtt"];
 
     /// <summary>Why a request is refused; null if it is not.</summary>

@@ -84,7 +84,7 @@ internal sealed class WebSocketTransport(IConnectionTransport connection, WebSoc
         }
         catch (Exception e) when (IsEnd(e))
         {
-            // Nobody listens any more.
+            // The client is gone or no longer reads, so the close frame cannot be sent.
         }
     }
 

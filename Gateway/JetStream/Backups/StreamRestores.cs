@@ -202,7 +202,7 @@ internal sealed partial class StreamRestores(
         var (last, lastTime) = (Math.Max(restore.State.LastSequence, backup.LastSequence), UnixTime.ToNanoseconds(restore.State.LastTime));
         if (backup.Channel is { } channel)
         {
-            // A channel may keep only what somebody has yet to read: all come before it gives anything up.
+            // A channel may retain only messages that a consumer has yet to read, so all consumers are restored before it starts to drop any.
             await PutConsumersAsync(backup, stream, restore.Config.Retention);
             await LeaderCalls.RetryAsync(time, () => grain().EndChannelRestoreAsync(last, lastTime, channel.Durables));
             return;

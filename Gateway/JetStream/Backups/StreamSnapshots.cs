@@ -12,7 +12,7 @@ using Bayou.Records;
 namespace Bayou.Gateway.JetStream.Backups;
 
 /// <summary>
-/// Sends backups of streams, chunk by chunk, to whoever asks for one. Each chunk is answered by its receiver, so that no more is under way than it can take.
+/// Sends backups of streams, chunk by chunk, to the clients that request them. The receiver acks each chunk, so that no more is under way than it can take.
 /// </summary>
 internal sealed class StreamSnapshots(
     StreamRequests streams, ConsumerRequests consumers, IGrainFactory grains, StoredMessages stored, StreamingReplies replies, TimeProvider time)
@@ -24,7 +24,7 @@ internal sealed class StreamSnapshots(
     /// <summary>So much may be unanswered.</summary>
     private const long WindowBytes = 8 * 1024 * 1024;
 
-    /// <summary>Nobody listens, or answers, for so long: the backup ends.</summary>
+    /// <summary>The backup is aborted if the window is full and the receiver acks no chunk for this long.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<string, Flow> _flows = new(StringComparer.Ordinal);
@@ -161,7 +161,7 @@ internal sealed class StreamSnapshots(
             }
         }
 
-        /// <exception cref="TimeoutException">Nobody answers.</exception>
+        /// <exception cref="TimeoutException">The window is full, and the receiver acks no chunk in time.</exception>
         public async Task AddAsync(int bytes)
         {
             while (!TryAdd(bytes, out var answered))

@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.JetStream.Backups;
 
-/// <summary>A file without a name: it goes with whoever has it open, and with the process.</summary>
+/// <summary>A temporary file with a random name that is deleted when its stream is closed.</summary>
 internal static class TemporaryFile
 {
     public static FileStream Create() => new(
