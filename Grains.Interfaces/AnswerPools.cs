@@ -15,8 +15,8 @@ public static class AnswerPools
     private const BindingFlags Hidden = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
 
     /// <summary>
-    /// Sets the limit for this process, and for the answers of all grains in this project. Orleans has a property for it, but shows it to nobody; a version
-    /// without it has other pools.
+    /// Sets the limit for this process, and for the answers of all grains in this project. Orleans has a property for the limit, but it is not public; a
+    /// version of Orleans without that property has other pools.
     /// </summary>
     public static void Limit()
     {

@@ -17,7 +17,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, ILocalChannels l
     /// <summary>By which calls are timed.</summary>
     public TimeProvider Time => time;
 
-    /// <summary>The way to one channel, for somebody who sends it many batches.</summary>
+    /// <summary>The route to one channel, for a caller that sends it many batches.</summary>
     public ChannelRoute RouteTo(ChannelName channel) => new(channel, grains, locals);
 
     /// <summary>The way to a subscription; to all that one by wildcard has on <paramref name="channel"/>, where that is named.</summary>
@@ -25,7 +25,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, ILocalChannels l
         ? new(subscription, acks => grains.GetChannel(name.Value).AckAsync(acks), locals: null, time)
         : new(subscription, acks => grains.GetGrain<ISubscriptionGrain>(subscription.ToGrainKey()).AckAsync(acks), locals, time);
 
-    /// <summary>Appends one batch. It is not sent again: the leader stamps it in place, so whoever sends it again needs another copy.</summary>
+    /// <summary>Appends one batch, without retries: the leader stamps the batch in place, so a caller that retries needs another copy.</summary>
     public async Task<PublishResult> AppendAsync(ChannelName channel, BatchBytes batch)
     {
         var route = RouteTo(channel);
@@ -41,7 +41,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, ILocalChannels l
         }
     }
 
-    /// <summary>Sends a batch again under its number, until somebody decides on it or time is up.</summary>
+    /// <summary>Sends a batch again under its number, until it is stored or refused for good, or time is up.</summary>
     public async Task<PublishResult> AppendAgainAsync(ChannelName channel, PublishResult result, Func<ValueTask<PublishResult>> again)
     {
         var search = new LeaderSearch(time);

@@ -15,8 +15,8 @@ public sealed record ChannelPolicy
     public static readonly TimeSpan LongestDeliveryDelay = TimeSpan.FromDays(365);
 
     /// <summary>
-    /// How long messages stay (<c>retention</c>). Default <see cref="Retention.Limits"/>. Where acknowledged ones go, whoever subscribes to later ones only
-    /// counts as having acknowledged the earlier, and nothing goes as long as there is no subscription.
+    /// How long messages stay (<c>retention</c>). Default <see cref="Retention.Limits"/>. Where acknowledged messages are removed, a subscription that starts
+    /// at a later message counts as having acknowledged the earlier ones, and nothing is removed while there is no subscription.
     /// </summary>
     public Retention Retention { get; init; }
 

@@ -39,10 +39,13 @@ public sealed class ChannelRoute
         }
     }
 
-    /// <summary>Works off what was queued in this process, on this thread if nobody else is at it. Not under a lock.</summary>
+    /// <summary>Processes the batches queued in this process, on this thread unless another thread is already doing so. Do not call under a lock.</summary>
     public void Run() => _local?.Run();
 
-    /// <summary>Looks for the channel anew: it may have ended, or have come to this process. Whoever is about to run it finds one all the while.</summary>
+    /// <summary>
+    /// Looks the channel up again: it may have ended, or have come to this process. The old reference is replaced without being cleared first, so a thread that
+    /// is about to run the channel still finds one.
+    /// </summary>
     public void FindAnew()
     {
         _local = _locals.Find(_channel);

@@ -23,7 +23,7 @@ public interface IChannelAdministration
     /// <summary>Publishes a message to a channel that is there, as a client would.</summary>
     Task<AdminResult> PublishAsync(string channel, ReadOnlyMemory<byte> payload, bool dryRun);
 
-    /// <summary>Takes one message out of a channel: nobody is sent it from then on.</summary>
+    /// <summary>Takes one message out of a channel: no subscriber is sent it from then on.</summary>
     Task<AdminResult> DeleteMessageAsync(string channel, ulong sequence, bool dryRun);
 
     /// <summary>Removes a channel with its messages and durables. Where clients receive, only with <paramref name="force"/>.</summary>

@@ -47,7 +47,7 @@ public interface IChannelGrain : IGrainWithStringKey
     Task<ChannelChange> PurgeAsync(ulong group, ulong before);
 
     /// <summary>
-    /// Takes one message out: nobody is sent it from then on. <see cref="ChannelChangeOutcome.Gone"/> if it is not there,
+    /// Takes one message out: no subscriber is sent it from then on. <see cref="ChannelChangeOutcome.Gone"/> if it is not there,
     /// <see cref="ChannelChangeOutcome.TooMany"/> if so many were taken out that the channel remembers no more of them.
     /// </summary>
     [Alias("DeleteMessage")]

@@ -13,7 +13,7 @@ public interface ILocalChannel
     /// </summary>
     Task<PublishResult> Enqueue(BatchBytes batch);
 
-    /// <summary>Works off what was queued, on this thread if nobody else is at it.</summary>
+    /// <summary>Processes the queued batches, on this thread unless another thread is already doing so.</summary>
     void Run();
 
     /// <summary>

@@ -1,14 +1,14 @@
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>
-/// Calls of grains that live where a channel is led. While leadership moves, or a silo has died and nobody has taken its place yet,
-/// such a call fails at once; it is made again until it finds its grain or its time is up.
+/// Calls of grains that live on the leader of a channel. While leadership moves, or a silo has died and no other silo has taken over yet, such a call fails at
+/// once; it is made again until it finds its grain or its time is up.
 /// </summary>
 public static class LeaderCalls
 {
     /// <summary>
-    /// Returns the result of <paramref name="call"/>, or its last failure. The request must say by itself that it is the same one. Once it is
-    /// <paramref name="givenUp"/> nobody waits any longer, and what becomes of a call that is under way is not known.
+    /// Returns the result of <paramref name="call"/>, or its last failure. The request itself must let the grain recognise a retry. Once
+    /// <paramref name="givenUp"/> is cancelled the caller stops waiting, and the outcome of a call that is under way is unknown.
     /// </summary>
     public static async Task<T> RetryAsync<T>(TimeProvider time, Func<Task<T>> call, CancellationToken givenUp = default)
     {
@@ -23,7 +23,7 @@ public static class LeaderCalls
             }
             catch (OperationCanceledException) when (givenUp.IsCancellationRequested)
             {
-                // Nobody waits for it any more, so nobody needs to be told that it failed in the end.
+                // The caller has stopped waiting, so a later failure of the call need not be reported.
                 asked?.Ignore();
                 throw;
             }
@@ -45,8 +45,8 @@ public static class LeaderCalls
         givenUp);
 
     /// <summary>
-    /// The call found nobody where its grain should be; a moment later it may. A grain on a silo that has just joined is refused its place by those who have
-    /// not heard of that silo yet, for which Orleans has no exception of its own.
+    /// Whether the call failed because its grain was not where it should be; a moment later it may be. A grain on a silo that has just joined is refused its
+    /// place by silos that have not heard of the new one yet, for which Orleans has no exception type of its own.
     /// </summary>
     public static bool IsPassing(Exception exception) =>
         exception is LeaderMovedException or OrleansMessageRejectionException or SiloUnavailableException || exception.GetType() == typeof(OrleansException);

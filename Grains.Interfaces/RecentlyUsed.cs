@@ -116,7 +116,7 @@ public sealed class RecentlyUsed<TKey, TValue>(TimeProvider time)
         Volatile.Write(ref _isSweeping, 0);
         if (!_entries.IsEmpty)
         {
-            // It was added just now, by somebody who left the sweeping to this one.
+            // Another thread added an entry just now, and started no sweep because this one was still running.
             Sweep();
         }
     }

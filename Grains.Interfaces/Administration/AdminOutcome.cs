@@ -18,6 +18,6 @@ public enum AdminOutcome
     /// <summary>The action is not possible as things stand; nothing was changed.</summary>
     Refused,
 
-    /// <summary>No majority could decide, or nobody answered in time.</summary>
+    /// <summary>No majority could decide, or the silo that was asked did not answer in time.</summary>
     Unavailable,
 }

@@ -5,10 +5,10 @@ public sealed record BucketSummary
 {
     public required string Name { get; init; }
 
-    /// <summary>Keys or objects. Those that were deleted leave a mark, and count. Null if nobody could say in time.</summary>
+    /// <summary>Number of keys or objects. Deleted ones leave a mark, and count. Null if the bucket's figures did not arrive in time.</summary>
     public long? Entries { get; init; }
 
-    /// <summary>Bytes that everything in it takes, as limits count them; null if nobody could say in time.</summary>
+    /// <summary>Bytes that the bucket's contents take, as limits count them; null if the bucket's figures did not arrive in time.</summary>
     public ulong? Bytes { get; init; }
 
     /// <summary>Values that a key keeps; null for an object store.</summary>

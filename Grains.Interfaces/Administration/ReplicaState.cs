@@ -15,7 +15,7 @@ public enum ReplicaState
     /// <summary>The disk lost something of it, which is being mended from the others.</summary>
     Damaged,
 
-    /// <summary>The replica differs from its leader, and is to begin anew; what it held goes into quarantine.</summary>
+    /// <summary>The replica differs from its leader, and is to be copied again from scratch; its old data go into quarantine.</summary>
     Diverged,
 
     /// <summary>Its silo lives and has not opened it.</summary>

@@ -6,7 +6,7 @@ namespace Bayou.Grains.Interfaces.Identity;
 /// </summary>
 public readonly record struct ChannelKey(string Account, string Name)
 {
-    /// <summary>The account of whoever has none.</summary>
+    /// <summary>The default account, for clients and channels that belong to no other.</summary>
     public const string Global = "$G";
 
     private const char Separator = '/';

@@ -6,9 +6,11 @@ public enum DeliveryOutcome
     /// <summary>Every message is in the connection's queue.</summary>
     Delivered,
 
-    /// <summary>Nobody subscribes to the inbox now: nothing was sent.</summary>
+    /// <summary>No client subscribes to the inbox now: nothing was sent.</summary>
     NoInterest,
 
-    /// <summary>The gateway of another process was lost on the way: nobody knows. No gateway answers this.</summary>
+    /// <summary>
+    /// The gateway of another process was lost during the call, so the messages may or may not have arrived. Gateways never return this themselves.
+    /// </summary>
     GatewayLost,
 }

@@ -8,6 +8,6 @@ public enum ReplicaRole
     Candidate,
     Leader,
 
-    /// <summary>The replica differs from its leader, and takes no part until it has begun anew.</summary>
+    /// <summary>The replica differs from its leader, and takes no part until it has started over with an empty log.</summary>
     Diverged,
 }

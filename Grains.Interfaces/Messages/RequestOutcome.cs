@@ -5,7 +5,7 @@ public enum RequestOutcome
 {
     Replied,
 
-    /// <summary>Nobody subscribes to the inbox.</summary>
+    /// <summary>No client subscribes to the inbox.</summary>
     NoResponders,
 
     TimedOut,

@@ -1,6 +1,8 @@
 namespace Bayou.Grains.Interfaces.Streams;
 
-/// <summary>Somebody who reads a channel from a place of their own, and acknowledges. Clients pull messages, or have them pushed to an address.</summary>
+/// <summary>
+/// Settings of a consumer: a reader of a channel with its own position and acks. Clients pull its messages, or have them pushed to an address.
+/// </summary>
 [GenerateSerializer, Immutable, Alias("Bayou.ConsumerSettings")]
 public sealed record ConsumerSettings
 {
@@ -185,7 +187,7 @@ public sealed record ConsumerFigures
     /// <summary>Messages that it has yet to be given.</summary>
     [Id(10)] public ulong PendingCount { get; init; }
 
-    /// <summary>Somebody listens at its address.</summary>
+    /// <summary>Whether a client subscribes to the consumer's address.</summary>
     [Id(11)] public bool IsBound { get; init; }
 
     /// <summary>The server that leads the channel, and with it the consumer.</summary>
@@ -241,7 +243,7 @@ public enum AckMeaning
     /// <summary>The message is wanted again.</summary>
     Again,
 
-    /// <summary>Its client is still at work on it: the ack wait begins anew.</summary>
+    /// <summary>The client is still working on the message: the ack wait restarts.</summary>
     Progress,
 
     /// <summary>The message is not wanted again, and was not done.</summary>

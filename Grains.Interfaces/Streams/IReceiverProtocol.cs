@@ -12,12 +12,12 @@ public interface IReceiverProtocol
     /// <summary>The way to one receiver of a consumer: to its address, or to the inbox of a request.</summary>
     IReceiverWriter Open(ChannelName channel, ConsumerSettings consumer, string inbox);
 
-    /// <summary>A message was given out as often as it may be, and nobody has acknowledged it. By default nobody is told.</summary>
+    /// <summary>Reports that a message has reached its delivery limit without an ack. Does nothing by default.</summary>
     void GiveUp(ConsumerSettings consumer, ulong sequence, uint deliveries)
     {
     }
 
-    /// <summary>A message was acknowledged, and its consumer reports some of its acks. By default nobody is told.</summary>
+    /// <summary>Reports an ack, for a consumer that samples its acks. Does nothing by default.</summary>
     void Sample(ConsumerSettings consumer, in AcknowledgedDelivery delivery)
     {
     }
@@ -33,13 +33,13 @@ public interface IReceiverProtocol
 /// </summary>
 public interface IReceiverWriter
 {
-    /// <summary>Whether somebody listens there now.</summary>
+    /// <summary>Whether a client subscribes to the receiver's inbox now.</summary>
     bool IsHeard { get; }
 
     /// <summary>Bytes of a message as its receiver counts them.</summary>
     long SizeOf(in Record message, in DeliveryNumbers numbers) => message.Subject.Length + message.Headers.Length + message.Payload.Length;
 
-    /// <summary>Takes a message, whose bytes are read during the call alone. False if nobody would get it: then it was not taken.</summary>
+    /// <summary>Takes a message, whose bytes are read only during the call. False if no subscriber would get it: then it was not taken.</summary>
     bool TryWrite(in Record message, in DeliveryNumbers numbers);
 
     /// <summary>
@@ -56,15 +56,15 @@ public interface IReceiverWriter
 
 /// <summary>Numbers of a delivery for its receiver.</summary>
 /// <param name="Deliveries">How often the message was sent to the consumer, this time included.</param>
-/// <param name="Number">The how-manieth delivery of the consumer it is.</param>
+/// <param name="Number">Number of this delivery among all deliveries of the consumer.</param>
 /// <param name="Pending">Messages that the consumer has yet to be given after this one.</param>
 public readonly record struct DeliveryNumbers(uint Deliveries, ulong Number, ulong Pending);
 
 /// <summary>The delivery that a client has acknowledged.</summary>
-/// <param name="Sequence">Of the message.</param>
+/// <param name="Sequence">Sequence of the message.</param>
 /// <param name="Deliveries">How often it was sent to the consumer.</param>
-/// <param name="Number">The how-manieth delivery of the consumer the last one was.</param>
-/// <param name="Delay">From the last one to the ack.</param>
+/// <param name="Number">Number of the message's last delivery among all deliveries of the consumer.</param>
+/// <param name="Delay">Time from the last delivery to the ack.</param>
 public readonly record struct AcknowledgedDelivery(ulong Sequence, uint Deliveries, ulong Number, TimeSpan Delay);
 
 /// <summary>Notices to a receiver beside messages.</summary>

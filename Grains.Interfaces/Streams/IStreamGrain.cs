@@ -30,7 +30,7 @@ public interface IStreamGrain : IGrainWithStringKey
     Task<bool?> RemoveAsync(ulong sequence, bool isErasure);
 
     /// <summary>
-    /// Appends messages of a backup under their sequences, with their times. Until <see cref="EndRestoreAsync"/> nobody else can publish to the stream.
+    /// Appends messages of a backup under their sequences, with their times. Until <see cref="EndRestoreAsync"/> clients cannot publish to the stream.
     /// </summary>
     [Alias("Restore")]
     Task<bool?> RestoreAsync(StoredMessage[] messages);

@@ -136,7 +136,8 @@ public sealed partial class ChannelAdministration(
         var change = await CallAsync(channel, grain => grain.DeleteAsync(group.Value, force, dryRun));
         if (!dryRun && change.Outcome == ChannelChangeOutcome.Done)
         {
-            // The channel's leader says so, too; whoever asks this silo next is not to find it any more.
+            // The channel's leader reports the deletion to the metadata, too; doing it here ensures that the next request to this silo does not find the
+            // channel.
             LogDeleted(channel);
             await host.Metadata.DeleteChannelAsync(group);
             await host.Metadata.PassBarrierAsync();

@@ -101,7 +101,7 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
         {
             result = await host.Metadata.ChangeSiloAsync(command);
 
-            // Whoever asks this silo next is told of it.
+            // Wait until the change is applied here, so that the next request to this silo sees it.
             await host.Metadata.PassBarrierAsync();
         }
 

@@ -19,7 +19,7 @@ internal sealed record ClusterKnowledge(
 
     public bool IsAlive(SiloNumber silo) => StateOf(silo) == SiloState.Alive;
 
-    /// <summary>More than half of these voters live; true of nobody, too.</summary>
+    /// <summary>Whether more than half of these voters are alive; also true if there are no voters.</summary>
     public bool HasMajority(IReadOnlyCollection<ulong> voters) =>
         voters.Count == 0 || voters.Count(voter => IsAlive(new ReplicaId(voter).Silo)) > voters.Count / 2;
 }

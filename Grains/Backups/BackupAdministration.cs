@@ -151,7 +151,7 @@ internal sealed record BackedUpChannel(string Name, ChannelPlacement Placement)
     /// <summary>Its name as a stream.</summary>
     public string StreamName => Placement.Stream?.Name ?? StreamNames.Of(Name);
 
-    /// <summary>The command that makes the stream anew; null for a channel that clients of NATS Streaming made.</summary>
+    /// <summary>The command that recreates the stream; null for a channel that clients of NATS Streaming made.</summary>
     public CreateChannel? Creation => Placement.Stream is not { } stream ? null
         : new CreateChannel { Name = Name, Replicas = Placement.Wanted, Stream = StreamCodec.ToRecord(stream) };
 

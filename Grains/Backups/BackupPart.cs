@@ -10,7 +10,7 @@ namespace Bayou.Grains.Backups;
 ///
 ///   head   BackupHead                                                      once, first
 ///   channel, any number of messages, state                                 for each channel: its name; record batches as they are stored; ChannelState
-///   stream, any number of messages, state                                  the same for each stream, with the CreateChannel that makes it anew
+///   stream, any number of messages, state                                  the same for each stream, with the CreateChannel that recreates it
 ///   end    nothing                                                         once, last
 /// </code>
 /// </summary>

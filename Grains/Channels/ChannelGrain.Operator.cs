@@ -58,7 +58,7 @@ public sealed partial class ChannelGrain
             await Subscriptions.RemoveAsync(holding.Number);
         }
 
-        // Nobody can subscribe while this request runs, but anybody may publish.
+        // Clients cannot subscribe while this request runs, but they can still publish.
         var next = await channel.QueryAsync(static machine => machine.NextNumber);
         await channel.ProposeAsync(new ChannelCommand { End = new End { NextNumber = next, WithMessages = true } });
         return await channel.QueryAsync(static machine => machine.IsEnded) ? change : change with { Outcome = ChannelChangeOutcome.InUse };

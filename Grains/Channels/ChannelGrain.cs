@@ -155,7 +155,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         }
         else if (_channel is not null && host.FindChannel(Name) != _channel)
         {
-            // The replica that it knows was let go, or has begun anew, and leads nothing any more: the next activation finds the present one.
+            // The replica that this activation knows was released or replaced, and leads nothing any more: the next activation finds the current one.
             DeactivateOnIdle();
         }
     }

@@ -20,7 +20,7 @@ internal sealed partial class ChannelNotices(ILogger logger)
         }
     }
 
-    /// <summary>A channel has ended because nobody used it.</summary>
+    /// <summary>Logs that a channel has ended because of inactivity.</summary>
     public void Unused(ChannelReplica channel, ChannelStateMachine machine) =>
         LogUnused(channel.Name.Value, machine.MessageCount, channel.Limits.MaxInactivity);
 

@@ -15,8 +15,8 @@ using Bayou.Storage;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// The channels that this silo has a replica of. It follows the metadata: replicas are opened, begun anew and let go as the
-/// directory says, and for no other reason. Any thread looks up.
+/// The channels that this silo has a replica of. Follows the metadata: replicas are opened, replaced by empty ones and released as the directory says, and for
+/// no other reason. Any thread may look up.
 /// </summary>
 internal sealed class ChannelRegistry(
     StreamingOptions streaming, ReplicaServices services, UnclaimedGroups unclaimed, Func<GroupId, ReplicaWorker> workerOf, MetadataReports reports,

@@ -4,19 +4,19 @@ using Google.Protobuf;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// The end of a channel that nobody has used for as long as <c>max_inactivity</c> says. Streams have no such limit: <see cref="Limits"/> are their own.
+/// Ends a channel that clients have not used for as long as <c>max_inactivity</c> says. Streams have no such limit: <see cref="Limits"/> are their own.
 /// </summary>
 public sealed partial class ChannelReplica
 {
     private readonly InactivityClock _inactivity;
 
-    /// <summary>As the leader: whether a consumer has somebody to give messages to now. The log knows subscribers of NATS Streaming alone.</summary>
+    /// <summary>As the leader: whether a consumer has a receiver for its messages now. The log knows only the subscribers of NATS Streaming.</summary>
     internal Func<bool> HasReceivers { get; set; } = static () => false;
 
-    /// <summary>Called, on the worker of the silo that leads, when the channel has ended because nobody used it.</summary>
+    /// <summary>Called, on the leader's worker, when the channel has ended because of inactivity.</summary>
     internal Action<ChannelReplica, ChannelStateMachine> Unused { get; set; } = static (_, _) => { };
 
-    /// <summary>Somebody has asked for messages or acknowledged some. Any thread.</summary>
+    /// <summary>Restarts the inactivity period, as when a client has asked for messages or acknowledged some. Any thread.</summary>
     internal void NoteUse() => _inactivity.Restart(_services.Now);
 
     private TimeSpan? UntilUnused => _inactivity.UntilDue(_machine, Limits.MaxInactivity, _services.Now);

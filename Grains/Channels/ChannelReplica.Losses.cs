@@ -5,8 +5,8 @@ using Bayou.Records;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// A database that went back to an earlier state has lost the newest messages. Clients know some of them by their sequences, which must not come to stand for
-/// others: they are given away once more, to nobody.
+/// A database that went back to an earlier state has lost the newest messages. Clients know some of them by their sequences, which must not be reused for other
+/// messages: so these sequences are assigned again, to empty placeholders.
 /// </summary>
 public sealed partial class ChannelReplica
 {

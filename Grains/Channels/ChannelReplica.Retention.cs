@@ -21,7 +21,7 @@ public sealed partial class ChannelReplica
     /// <summary>Whether messages go once all subscriptions and consumers have acknowledged them. Any thread.</summary>
     internal bool RemovesAcknowledged => _stream is { Retention: not StreamRetention.Limits } || Policy.Retention == Retention.Acknowledged;
 
-    /// <summary>Whether the message under a sequence was taken out, by somebody or by a limit. Any thread.</summary>
+    /// <summary>Whether the message under a sequence was taken out, on request or by a limit. Any thread.</summary>
     internal bool IsDeleted(ulong sequence) =>
         sequence < FirstSequence || (_deleted is { IsEmpty: false } deleted && deleted.Contains(sequence)) || _removed.Contains(sequence);
 
@@ -100,7 +100,7 @@ public sealed partial class ChannelReplica
 
         if (IsReading)
         {
-            // Nobody knows yet what the next leader has to know of what is trimmed.
+            // Until this leader has read the stream, it does not know what a trim must record about the trimmed messages for the next leader.
             return;
         }
 

@@ -135,7 +135,7 @@ public sealed partial class ChannelReplica
     internal byte[]? TakeRemoved() => _tail!.TakeRemoved() is { } removed ? new Log.ChannelCommand { Remove = removed }.ToByteArray() : null;
 
     /// <summary>Reads what is known of a stream that this silo leads, once it has been read. To be called without holding a lock.</summary>
-    /// <exception cref="ReplicaUnavailableException">Another silo leads it, or nobody is known to.</exception>
+    /// <exception cref="ReplicaUnavailableException">Another silo leads the channel, or no leader is known.</exception>
     internal Task<T> QueryStreamAsync<T>(Func<StreamTail, T> read)
     {
         var query = new StreamQuery<T>(_replica, this, read);
@@ -162,7 +162,7 @@ public sealed partial class ChannelReplica
         }
         catch (ReplicaUnavailableException)
         {
-            // The channel's grain finds whoever leads it now.
+            // The caller falls back on the channel's grain, which finds the current leader.
         }
 
         return null;
@@ -304,7 +304,7 @@ public sealed partial class ChannelReplica
         worker.Touch(_replica);
     }
 
-    /// <summary>As the leader: begins to look for messages that nobody wants, or ceases to, as the settings say.</summary>
+    /// <summary>As the leader: starts or stops looking for messages that no consumer or copying stream needs, as the retention setting says.</summary>
     private void KeepByInterest(StreamTail stream)
     {
         if (stream.Settings.Retention == StreamRetention.Limits)
@@ -351,7 +351,7 @@ public sealed partial class ChannelReplica
         }
     }
 
-    /// <summary>As the leader: whether something may be done with, or too much for its subject, and nobody is at it.</summary>
+    /// <summary>As the leader: whether messages may be no longer needed, or over the limit of their subject, and no removal is under way.</summary>
     private bool MustRemove => _tail?.Stream is { MayHaveExcess: true } or { Interest.IsDue: true } && !_isRemoving;
 
     /// <summary>As the leader: takes out of the stream what is done with, one turn after the other.</summary>
@@ -369,12 +369,12 @@ public sealed partial class ChannelReplica
         var isTaken = true;
         try
         {
-            // When its turn comes, this silo may lead anew, with another tail.
+            // By the time the callback runs, this silo may have lost and regained leadership, and have another tail.
             await RemoveAsync(static stream => stream.RemoveExcess() + (stream.Interest?.RemoveDone() ?? 0));
         }
         catch (ReplicaUnavailableException)
         {
-            // Whoever leads the channel now finds out by itself. If that is this silo, it looks again a little later.
+            // The current leader finds these messages by itself. If that is this silo, it looks again a little later.
             isTaken = false;
         }
 

@@ -151,7 +151,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChan
 
     public void Run() => _replica.Run();
 
-    /// <summary>The same, wherever the channel is led. Where nobody is known to lead, this replica sees to it that somebody does.</summary>
+    /// <summary>Queues a batch, or forwards it if another silo leads the channel. If no leader is known, this replica sees to it that one is elected.</summary>
     Task<PublishResult> ILocalChannel.Enqueue(BatchBytes batch) =>
         Forwarder is { } forwarder && forwarder.TryForward(this, batch, out var answer) ? answer : Enqueue(batch, isFromHere: true);
 
@@ -168,7 +168,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChan
     /// Completed when this silo knows that it leads the channel still: nothing is decided by what a replica has, only by what the leader has. It asks the
     /// others, but not for what may be done <paramref name="underLease"/> while it holds that.
     /// </summary>
-    /// <exception cref="ReplicaUnavailableException">Another silo leads it, or nobody is known to, or it has ended.</exception>
+    /// <exception cref="ReplicaUnavailableException">Another silo leads the channel, or no leader is known, or the channel has ended.</exception>
     internal async Task RequireLeadingAsync(bool underLease = false)
     {
         if (!underLease || !HoldsLease)
@@ -208,7 +208,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChan
     public Task<T> QueryAsync<T>(Func<ChannelStateMachine, T> read) => _replica.QueryAsync(() => read(_machine));
 
     /// <summary>
-    /// The same for figures that people see. After a start an idle channel applies its newest entries only when somebody uses it; here they count already.
+    /// The same for figures that people see. After a start an idle channel does not apply its newest entries until it is used; here they count already.
     /// </summary>
     public Task<T> QueryFiguresAsync<T>(Func<ChannelStateMachine, T> read) => _replica.QueryAsync(() => read(Foresee()));
 
@@ -322,7 +322,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChan
         || !_machine.Erasing.IsEmpty
         || _log.HoldsTrimmed;
 
-    /// <summary>A stream is read once, which may take longer than a group stays awake that nobody asks for anything.</summary>
+    /// <summary>A new leader reads its stream once, which may take longer than a group without requests stays awake.</summary>
     bool IReplicatedStateMachine.IsGettingReady => IsReading;
 
     object? IReplicatedStateMachine.Apply(ulong index, ReadOnlyMemory<byte> command)
@@ -549,7 +549,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChan
         {
             if (_machine.Consumers.Count > 0)
             {
-                // Whether somebody reads with them was known to the last leader alone.
+                // Only the previous leader knew whether clients were reading from these consumers, so count them as in use.
                 NoteUse();
             }
 

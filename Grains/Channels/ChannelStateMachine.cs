@@ -64,12 +64,12 @@ public sealed class ChannelStateMachine
     /// <summary>Subscriptions that count against <c>max_subs</c>: every member, and every durable without one.</summary>
     public int SubscriptionCount => _subscriptions.PlaceCount;
 
-    /// <summary>Some client is there to receive. An offline durable is nobody.</summary>
+    /// <summary>Whether some subscription has a client to receive messages. An offline durable does not count.</summary>
     public bool HasActiveSubscription => _subscriptions.ActiveCount > 0;
 
     /// <summary>
-    /// The first message that some subscription has not acknowledged; where nobody subscribes, the first one there is. How far volatile consumers are is not
-    /// known here.
+    /// The first message that some subscription has not acknowledged; without subscriptions, the first stored message. Volatile consumers are left out: their
+    /// positions are not known here.
     /// </summary>
     public ulong FirstUnacknowledged => Math.Clamp(
         _subscriptions.All.Concat(_consumers.All)
@@ -90,7 +90,7 @@ public sealed class ChannelStateMachine
     /// <summary>Messages of a stream that went in its middle. They count for nothing. Other threads may look into it.</summary>
     internal SequenceSet Removed { get; private set; } = new();
 
-    /// <summary>Those of the removed messages that somebody wants gone from the disk, until a compaction has seen to it.</summary>
+    /// <summary>Removed messages whose erasure from the disk was requested, until a compaction has erased them.</summary>
     internal SequenceSet Erasing { get; private set; } = new();
 
     /// <summary>How far a stream was with others, by the key of the <c>StreamOrigin</c>, when it trimmed the newest message of each.</summary>
@@ -322,7 +322,7 @@ public sealed class ChannelStateMachine
         return UnsafeByteOperations.UnsafeWrap(written.WrittenMemory);
     }
 
-    /// <summary>Batches without an origin come from nobody who would send them again.</summary>
+    /// <summary>Remembers a batch in order to recognise a retry. Batches without an origin are never sent again, and so are skipped.</summary>
     private void Remember(in RecordBatch batch)
     {
         if (batch.Origin == 0)
@@ -355,7 +355,7 @@ public sealed class ChannelStateMachine
         (record.Consumer is null ? _subscriptions : _consumers).Add(SubscriptionState.From(record));
     }
 
-    /// <summary>Takes a consumer that runs without the log, and for whose number nobody waits.</summary>
+    /// <summary>Records a volatile consumer, which runs without the log. Its number is assigned here, since the proposer does not wait for it.</summary>
     private void Note(SubscriptionRecord consumer)
     {
         if (FindConsumer(consumer.DurableName) is null)

@@ -10,7 +10,7 @@ internal sealed class InactivityClock(long now)
 {
     private long _since = now;
 
-    /// <summary>Somebody uses the channel, or has just ceased to. Any thread.</summary>
+    /// <summary>Restarts the period: the channel is in use, or was until just now. Any thread.</summary>
     public void Restart(long now) => Volatile.Write(ref _since, now);
 
     /// <summary>How long until the channel has gone unused for a period; null if nothing is counted.</summary>

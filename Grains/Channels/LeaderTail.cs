@@ -151,7 +151,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
 
     /// <summary>
     /// Trims messages over the limits on number and size, oldest first; the newest message always stays. Damaged messages, and all behind them, stay until they
-    /// are mended: nobody knows how large they are.
+    /// are mended, because the size of a damaged message is unknown.
     /// </summary>
     public Trim? TakeExcess()
     {

@@ -59,7 +59,7 @@ internal sealed class Listeners
     {
         private Listeners? _listeners = listeners;
 
-        /// <summary>The place is somebody else's after the first time.</summary>
+        /// <summary>Frees the place on the first call only: after that it may belong to another listener.</summary>
         public void Dispose() => Interlocked.Exchange(ref _listeners, null)?.Remove(place);
     }
 }

@@ -24,7 +24,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
 
     private readonly OpenRequests<PublishResult> _underWay = new(time, Patience, peers.Current.FirstRequest, Lost);
 
-    /// <summary>Sends a batch to the silo that leads; false if that is this one, or nobody, or somebody who is not there. Any thread.</summary>
+    /// <summary>Sends a batch to the channel's leader; false if this silo leads, or no leader is known, or the leader is not alive. Any thread.</summary>
     public bool TryForward(ChannelReplica channel, BatchBytes batch, [NotNullWhen(true)] out Task<PublishResult>? answer)
     {
         answer = null;

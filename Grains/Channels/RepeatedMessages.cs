@@ -3,8 +3,8 @@ using Bayou.Records;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// Leaves out of the batches that a leader proposes what the channel has already, or will have by then: messages whose ids came within the
-/// window. What is left of a batch is behind the originals in the log, so that nobody is told of a repetition before they are stored.
+/// Leaves out of the batches that a leader proposes what the channel has already, or will have by then: messages whose ids came within the window. The rest of
+/// a batch follows the originals in the log, so a publisher is not told of a repetition before the original is stored.
 /// </summary>
 internal sealed class RepeatedMessages(RecentMessages recent, TimeSpan window)
 {

@@ -10,10 +10,10 @@ namespace Bayou.Grains.Channels;
 /// it may go beyond its limit by what comes within that time.
 /// </summary>
 /// <param name="grains">Looked up with each use: they come after the store.</param>
-/// <param name="quotas">Likewise; null where nobody knows of accounts.</param>
+/// <param name="quotas">Also looked up with each use; null if no service in this process knows the accounts.</param>
 /// <param name="counts">Count what is refused.</param>
 /// <param name="time">Says when to ask.</param>
-/// <param name="logger">Hears when nobody answers.</param>
+/// <param name="logger">Gets a warning when the accounts' usage cannot be read.</param>
 internal sealed partial class StorageRooms(
     Func<IGrainFactory> grains, Func<IStorageQuotas?> quotas, LimitCounts counts, TimeProvider time, ILogger<StorageRooms> logger) : IDisposable
 {
@@ -76,7 +76,7 @@ internal sealed partial class StorageRooms(
         }
         catch (Exception exception)
         {
-            // What was left before holds until somebody answers; once is enough for the log.
+            // The rooms keep their last values until the usage can be read again; only the first failure in a row is logged.
             if (!_isFailing)
             {
                 LogNotRead(exception);
@@ -132,7 +132,7 @@ internal sealed class StorageRoom(string account, Func<StorageQuota> quota, Limi
         return false;
     }
 
-    /// <summary>Whether somebody has wanted to store something since it was asked last.</summary>
+    /// <summary>Whether there was an attempt to store something since the last call.</summary>
     public bool TakeUse() => Interlocked.Exchange(ref _isUsed, 0) != 0;
 
     /// <summary>Goes on with what is left now; null for no limit.</summary>

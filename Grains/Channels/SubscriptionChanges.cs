@@ -107,8 +107,8 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, Deliveries del
 
     /// <summary>
     /// Has a durable go on with another message. Released servers know no entry for that and would stop at one, so entries that they know take the durable out
-    /// and put it back under its number, by which its clients acknowledge. All are proposed at once. Should a change of the leader let only the first ones
-    /// through, there is a record of the durable after each of them, and whoever asks again finds all that are left.
+    /// and put it back under its number, by which its clients acknowledge. All are proposed at once. Should a change of the leader let only the first entries
+    /// through, the durable still has a record after each of them, and a retry of the request finds all records that are left.
     /// </summary>
     /// <param name="numbers">The records that there are of it: one, but after such an accident.</param>
     /// <param name="next">The sequence of the message.</param>

@@ -7,7 +7,9 @@ namespace Bayou.Grains.Gateways;
 /// <summary>Finds gateways for the grains of this silo.</summary>
 public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider time, ILogger<GatewayDirectory> logger, ILocalGateway? local = null)
 {
-    /// <summary>How long the end of a session waits for gateways that do not answer. Whoever comes under the same id waits for it, and not for long.</summary>
+    /// <summary>
+    /// How long the end of a session waits for gateways that do not answer. Short, because a new client with the same id has to wait for that end.
+    /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Between two tries to tell a gateway.</summary>
@@ -35,8 +37,8 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
     public void ForgetAll() => _remote = null;
 
     /// <summary>
-    /// Completed once no gateway that can be reached takes publishes for the session any more. Of the others none does after its lease, and each is told as
-    /// soon as it is there: it may be cut off, or the registry may have begun anew and not know it yet.
+    /// Completed once no reachable gateway takes publishes for the session any more. The other gateways stop when their leases run out, and each is told as
+    /// soon as it can be reached: it may be cut off, or the registry may have restarted and not know it yet.
     /// </summary>
     public async Task EndSessionAsync(SessionInfo session)
     {

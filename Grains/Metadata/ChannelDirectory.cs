@@ -202,7 +202,7 @@ internal sealed class ChannelDirectory
     /// <summary>Some channel has a replica on the silo, be it one that is to leave.</summary>
     public bool IsUsed(SiloNumber silo) => _channels.Values.Any(placement => placement.On(silo) is not null);
 
-    /// <summary>A replica is to begin anew; the id that it has from then on, or none if it is not one of the group's.</summary>
+    /// <summary>Gives a replica that has to start over its new id, and returns that; null if the replica does not belong to the group.</summary>
     public ReplicaId? Renew(GroupId group, ReplicaId replica)
     {
         if (Find(group) is not { } placement || !placement.Replicas.Contains(replica.Value))

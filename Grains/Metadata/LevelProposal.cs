@@ -28,6 +28,6 @@ internal sealed class LevelProposal(Replica replica, Func<int?> due) : Proposal(
 
     public override void Fail(ReplicaUnavailableException reason)
     {
-        // Whoever leads next has heard the same, or will.
+        // The next leader has heard the same levels from the silos, or will, and makes the proposal itself.
     }
 }

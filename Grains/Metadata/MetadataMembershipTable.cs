@@ -84,7 +84,7 @@ public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails 
                 return false;
             }
 
-            // Orleans inserts nobody but itself.
+            // In Orleans a silo inserts only its own row.
             (row.Node, row.Start) = Own;
             table.Members.Add(row);
             return true;
@@ -109,7 +109,7 @@ public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails 
             return true;
         }, entry);
 
-    /// <summary>Touches nothing but the time, and so leaves the table's version alone, and nobody's write fails because of it.</summary>
+    /// <summary>Changes only the time and leaves the table's version alone, so it never makes another silo's write fail.</summary>
     public Task UpdateIAmAlive(MembershipEntry entry) => ChangeAsync(table =>
     {
         if (IndexOf(table, entry.SiloAddress.ToParsableString()) is >= 0 and var index)
@@ -119,8 +119,8 @@ public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails 
     });
 
     /// <summary>
-    /// A node runs once, or the cluster would not have taken it in: once it was heard to have started anew, what it was before is dead, and nobody
-    /// need find out by trying to reach it for seconds.
+    /// Marks the earlier processes of restarted nodes as dead. A node runs only once at a time, or the cluster would not have taken it in: so its earlier
+    /// process has ended, and other silos need not find that out by trying to reach it for seconds.
     /// </summary>
     private void EndEarlierLives(MembershipRow table)
     {

@@ -177,7 +177,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         },
     });
 
-    /// <summary>Has a replica begin anew under another id.</summary>
+    /// <summary>Has a replica start over under another id.</summary>
     internal Task<MetadataResult> RenewReplicaAsync(GroupId group, ReplicaId replica) => ProposeAsync(new MetadataCommand
     {
         RenewReplica = new RenewReplica { Group = group.Value, Replica = replica.Value },
@@ -336,7 +336,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         }
         catch (ReplicaUnavailableException)
         {
-            // It leads no more. Whoever does has heard of the start, or will.
+            // This silo no longer leads. The new leader has heard of the start, or will.
         }
     }
 

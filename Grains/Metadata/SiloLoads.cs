@@ -3,8 +3,8 @@ using Bayou.Replication.Peers;
 namespace Bayou.Grains.Metadata;
 
 /// <summary>
-/// How many replicas each silo is to have and how many channels it is to lead, counted as channels come, change and go: to count anew for every
-/// channel would make the ten-thousandth one cost ten thousand times the first. Pure.
+/// How many replicas each silo is to have and how many channels it is to lead, counted as channels come, change and go: a full recount for every channel would
+/// make the ten-thousandth one cost ten thousand times the first. Pure.
 /// </summary>
 internal sealed class SiloLoads
 {

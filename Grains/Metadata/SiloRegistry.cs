@@ -39,7 +39,7 @@ internal sealed class SiloRegistry
     /// <summary>The silo that bears a name now.</summary>
     public SiloNumber BearerOf(string name) => _silos.FirstOrDefault(pair => !pair.Value.IsGone && pair.Value.Identity.Name == name).Key;
 
-    /// <summary>Gives a silo its number, and says whose place it takes: none if nobody bore its name.</summary>
+    /// <summary>Gives a silo its number, and says which silo it replaces: none if no current silo has its name.</summary>
     public SiloNumber Add(PeerIdentity identity, out SiloNumber replaced)
     {
         replaced = BearerOf(identity.Name);

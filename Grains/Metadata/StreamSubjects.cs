@@ -40,7 +40,7 @@ internal sealed class StreamSubjects
 
     public void Clear() => _accounts.Clear();
 
-    /// <summary>Somebody else who has subjects that one of these takes in, or that take it in; null for nobody.</summary>
+    /// <summary>Another stream of the owner's account whose subjects overlap these; null if there is none.</summary>
     public string? FindOther(IEnumerable<string> subjects, string owner) =>
         subjects.Select(subject => FindOther(RootOf(owner), subject.Split('.'), owner)).FirstOrDefault(static other => other is not null);
 

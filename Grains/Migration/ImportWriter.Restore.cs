@@ -10,7 +10,7 @@ using Bayou.Grains.Streams;
 
 namespace Bayou.Grains.Migration;
 
-/// <summary>Channels of a backup. Messages stay the bytes that they were; nobody receives from it yet, and durables wait for their clients.</summary>
+/// <summary>Restores the channels of a backup. Messages keep their bytes; there are no active subscribers yet, and durables wait for their clients.</summary>
 public sealed partial class ImportWriter
 {
     /// <summary>Adds everything that is in a backup.</summary>

@@ -104,7 +104,7 @@ public sealed partial class ImportWriter
 
         if (_cipher is not null)
         {
-            // Whoever starts on this store needs the same key.
+            // A server that starts on this store needs the same key.
             var state = new EncryptionState { Fingerprint = _cipher.Fingerprint.ToArray() };
             _metadata.Apply(new MetadataCommand { PutRow = _rows.Make(EncryptionGrain.StateName, typeof(EncryptionGrain), "0", state) });
         }

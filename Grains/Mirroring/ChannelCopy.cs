@@ -16,7 +16,7 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
     /// <summary>Enough to hide the time that a sync takes, and little in memory if messages are large.</summary>
     private const int MaxInFlight = 256;
 
-    /// <summary>Sequences without a message that are worth a place each; behind more of them the channel begins anew.</summary>
+    /// <summary>The longest gap in the sequences that is filled with placeholders; after a longer gap the channel drops its messages and starts over.</summary>
     private const ulong MaxSkipped = 10_000;
 
     private readonly int _nameBytes = Encoding.UTF8.GetByteCount(channel.Name.Value);
@@ -38,7 +38,7 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
         }
     }
 
-    /// <summary>Returns when the feed has to begin anew.</summary>
+    /// <summary>Copies messages from a feed; returns when a new subscription to the other server is needed.</summary>
     private async Task FollowAsync(SourceFeed feed, CopyCursor cursor, CancellationToken stopping)
     {
         var isWhole = true;
@@ -77,8 +77,8 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
     }
 
     /// <summary>
-    /// A few sequences without a message are damage of the other server. Many are what it has removed by its limits, while nobody copied: then it has nothing
-    /// of what is here, either.
+    /// A gap of a few sequences means damage on the other server. A long gap is what that server removed by its limits while copying was interrupted: then it
+    /// no longer has any of the messages that are here, either.
     /// </summary>
     private async Task SkipAsync(ulong first, SourceMessage next, List<ChannelPlace> places)
     {

@@ -19,8 +19,8 @@ internal sealed class CopyCursor(ulong last, long timestamp)
     public ulong Next => _last + 1;
 
     /// <summary>
-    /// Sequence that a subscription asks for: the newest message that is here comes along, if the other server has it still. A server that has lost its
-    /// messages, and got as many new ones while nobody copied, is told by that.
+    /// Sequence that a subscription asks for: the newest message that is here comes along, if the other server has it still. That exposes a server that has
+    /// lost its messages, and got as many new ones while copying was interrupted.
     /// </summary>
     public ulong From => Math.Max(1, _last);
 

@@ -6,8 +6,8 @@ using Bayou.Import.Live;
 namespace Bayou.Grains.Mirroring;
 
 /// <summary>
-/// Learns from the other server which messages of a durable are pending. Its monitoring only counts them; but whoever resumes the durable, under its client's
-/// id where it is that client's alone, gets just these, flagged as redelivered. They are not acknowledged, so that they stay pending there.
+/// Learns from the other server which messages of a durable are pending. Its monitoring only counts them; but a client that resumes the durable (under the
+/// owner's client id, unless it is a queue group) gets exactly these, flagged as redelivered. They are not acknowledged, so they stay pending there.
 /// </summary>
 internal sealed class DurableHandover(StreamingOptions streaming, TimeProvider time)
 {

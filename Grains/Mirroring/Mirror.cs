@@ -14,8 +14,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Mirroring;
 
 /// <summary>
-/// Keeps up the copies of another server's channels. Every silo copies what it leads, so that whoever leads next goes on, behind the last message that is
-/// here. Looks once a second what there is to do.
+/// Keeps the copies of another server's channels up to date. Every silo copies the channels that it leads, so a new leader goes on behind the last message that
+/// is here. Checks for work once a second.
 /// </summary>
 public sealed partial class Mirror(
     ReplicaHost host, StreamingOptions streaming, TimeProvider time, ILogger<Mirror> logger, PayloadCipher? cipher = null) : BackgroundService
@@ -94,7 +94,7 @@ public sealed partial class Mirror(
         }
     }
 
-    /// <summary>The channel is to be a copy, and nobody else sees to it.</summary>
+    /// <summary>Whether the channel has yet to become a copy, and this silo has to see to it: it leads the channel, or no leader is known.</summary>
     private bool IsNew(ChannelReplica channel) => channel.Mirror == MirrorStage.None
         && _names.Contains(channel.Name.Value) && (channel.IsLeading || channel.LeaderName is null);
 

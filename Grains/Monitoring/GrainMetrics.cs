@@ -7,8 +7,8 @@ using Bayou.Replication.Peers;
 namespace Bayou.Grains.Monitoring;
 
 /// <summary>
-/// Metrics of the streaming side on this silo, which are read only when somebody collects. docs/TELEMETRY.md lists them. Nothing is asked of other silos: what
-/// a channel holds is told by one of its silos, so that the sum over all silos is the cluster's.
+/// Metrics of the streaming side on this silo, which are read only when a collector asks. docs/TELEMETRY.md lists them. Nothing is asked of other silos: each
+/// channel is reported by one of its silos, so that the sum over all silos is the cluster's.
 /// </summary>
 public sealed class GrainMetrics
 {
@@ -48,7 +48,7 @@ public sealed class GrainMetrics
                 : 0, unit: null, "1 on the server that leads the metadata.");
     }
 
-    /// <summary>The channels that this silo leads, and those that nobody needs to lead and whose first silo it is, as on the monitoring pages.</summary>
+    /// <summary>The channels that this silo leads, and those without a known leader whose first live replica is here, as on the monitoring pages.</summary>
     private IEnumerable<ChannelReplica> Own()
     {
         var own = _host.Services.Peers.Current.OwnName;

@@ -133,8 +133,8 @@ public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions,
     }
 
     /// <summary>
-    /// Asks each channel's leader, and where nobody is known to lead, whoever may. Channels of silos that did not answer are read from
-    /// this silo's own replicas.
+    /// Asks each channel's leader or, if no leader is known, the first live silo with a replica. Channels of silos that did not answer are read from this
+    /// silo's own replicas.
     /// </summary>
     private async Task<IReadOnlyList<T>> AskAsync<T>(
         IEnumerable<Listed> channels, List<string> unanswered, Func<IReadOnlyList<ulong>, Task<T>> askOwn, Func<ISiloGrain, IReadOnlyList<ulong>, Task<T>> ask)

@@ -6,7 +6,7 @@ namespace Bayou.Grains.Monitoring;
 /// <summary>Asks silos, in a bounded time. Who does not answer is noted, and the rest goes on.</summary>
 public sealed class SiloCalls(ReplicaHost host, IGrainFactory grains, TimeProvider time)
 {
-    /// <summary>Longer than a silo under load needs, and short enough for somebody who watches.</summary>
+    /// <summary>Longer than a silo under load needs, and short enough for an operator who waits for the answer.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     /// <summary>This silo's name among its peers.</summary>

@@ -13,7 +13,7 @@ internal sealed record SubscriptionSummary
 
     public required IReadOnlyList<MemberState> Members { get; init; }
 
-    /// <summary>Figures in the log, where nobody is there to say more.</summary>
+    /// <summary>Figures from the log, used when no running delivery supplies newer ones.</summary>
     public SubscriptionFigures Logged => new(LastSent, PendingCount, []);
 
     private MemberState? LastMember { get; init; }

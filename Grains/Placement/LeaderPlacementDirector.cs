@@ -8,8 +8,8 @@ using Orleans.Runtime.Placement;
 namespace Bayou.Grains.Placement;
 
 /// <summary>
-/// Consensus decides where a channel is led; Orleans follows. Where nobody knows the leader, the silo that is to lead is tried, and
-/// then any: a grain on the wrong silo finds that out and moves.
+/// Consensus decides where a channel is led; Orleans follows. If this silo does not know the leader, it tries the silo that is to lead, and then any: a grain
+/// on the wrong silo finds that out and moves.
 /// </summary>
 internal sealed class LeaderPlacementDirector(ReplicaHost host, SiloDirectory silos) : IPlacementDirector
 {

@@ -24,7 +24,8 @@ internal sealed class CheckpointRun(
             var checkpoint = store.BeginCheckpoint();
             foreach (var group in checkpoint.DirtyGroups)
             {
-                // On its worker, as it changes hands there: in the midst of that nobody has it, and the checkpoint would lack it.
+                // Look the replica up on its worker, where it changes hands: another thread could find it with neither owner, and leave it out of the
+                // checkpoint.
                 if (await workerOf(group).RunAsync(() => Find(checkpoint, group)) is { } replica)
                 {
                     await replica.QueryAsync(() => CaptureInto(checkpoint, replica));

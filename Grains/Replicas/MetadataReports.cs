@@ -11,7 +11,7 @@ namespace Bayou.Grains.Replicas;
 /// </summary>
 internal sealed partial class MetadataReports(Func<MetadataReplica> metadata, ILogger logger)
 {
-    /// <summary>A replica differs from its leader: it is to begin anew, under another id.</summary>
+    /// <summary>Reports that a replica differs from its leader, so that it starts over under another id.</summary>
     public void Renew(Replica replica)
     {
         LogDiverged(replica.Group, replica.Id);
@@ -32,7 +32,7 @@ internal sealed partial class MetadataReports(Func<MetadataReplica> metadata, IL
         }
         catch (ReplicaUnavailableException)
         {
-            // There is no leader, or nobody knows what became of the word.
+            // The metadata have no leader, or it is unknown whether the report was applied.
         }
     }
 

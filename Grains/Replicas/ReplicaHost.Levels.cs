@@ -29,7 +29,7 @@ public sealed partial class ReplicaHost
             return null;
         }
 
-        // Whoever was taken in anywhere is known here then.
+        // After the barrier this silo knows every silo that the cluster has admitted so far.
         await Metadata.PassBarrierAsync();
         var silos = await Metadata.QueryAsync(machine => machine.Silos.Present.Select(silo => (Silo: silo, machine.Silos.All[silo].Identity.Name)).ToList());
         var others = silos.Where(silo => silo.Silo != _services.Peers.Current.Own).ToList();

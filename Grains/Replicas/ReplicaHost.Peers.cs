@@ -54,7 +54,7 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
     /// <summary>This process, as the others know it.</summary>
     internal (SiloNumber Silo, SiloStart Start) Life => (_services.Peers.Current.Own, _services.Peers.Current.Start);
 
-    /// <summary>Whether a process is known to have ended: its silo was started anew, or has no place in the cluster any more. Any thread.</summary>
+    /// <summary>Whether a process is known to have ended: its silo was restarted, or has no place in the cluster any more. Any thread.</summary>
     internal bool IsOver(SiloNumber silo, SiloStart start)
     {
         var known = _services.Peers.Current;

@@ -24,8 +24,8 @@ namespace Bayou.Grains.Replicas;
 public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
 {
     /// <summary>
-    /// A journal at rest ends with an empty batch, this long after the last one: if the power goes, nobody has to wonder whether
-    /// a damaged last batch had been acknowledged.
+    /// An idle journal ends with an empty batch, written this long after the last one: after a power failure, recovery then need not guess whether a damaged
+    /// last batch had been acknowledged.
     /// </summary>
     private static readonly TimeSpan SealDelay = TimeSpan.FromMilliseconds(50);
 
@@ -108,9 +108,7 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
     /// <summary>The silo belongs to a cluster, and knows of its metadata.</summary>
     public bool IsFormed => _formed.Task.IsCompletedSuccessfully;
 
-    /// <summary>
-    /// This silo hears of a majority of those who keep the metadata, without which nobody can be told who is a client. Any thread.
-    /// </summary>
+    /// <summary>Whether this silo hears from a majority of the metadata's replicas, without which client sessions cannot be looked up. Any thread.</summary>
     public bool ReachesMajority => IsFormed && Metadata.Replica.ReachesMajority;
 
     /// <summary>Whether this silo belongs to a cluster that has gathered its servers, and reaches a majority of them.</summary>
@@ -152,7 +150,7 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
     public event Action? Vacated;
 
     /// <summary>
-    /// Raised once, on any thread, when the cluster has seen a newer state of this silo's data than this one. Nobody listens to it any more; it
+    /// Raised once, on any thread, when the cluster has seen a newer state of this silo's data than this one. The other silos ignore this silo from then on; it
     /// has to end, and its data stay as they are. Handlers must not block.
     /// </summary>
     public event Action<OutdatedDataException>? Outdated;
@@ -307,8 +305,8 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
     public event Action<string>? PeerDied;
 
     /// <summary>
-    /// Hands over everything that this silo leads to others, as far as there are any, so that its stop interrupts nobody. Returns when
-    /// that is done, or a moment later if somebody does not take over. Clients who wait for messages of the rest are told.
+    /// Hands every group that this silo leads over to other silos, as far as there are any, so that its stop interrupts no client. Returns when that is done,
+    /// or a moment later if a silo does not take over. Clients that wait for messages of the remaining channels are told.
     /// </summary>
     public async Task HandOverAsync()
     {
@@ -320,7 +318,7 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
     /// <summary>Has another silo lead a group that is led here. True once this silo does not lead it, false if it goes on leading.</summary>
     internal Task<bool> TransferAsync(GroupId group, SiloNumber target) => _handOver.TransferAsync(WorkerOf(group), group, target);
 
-    /// <summary>Takes a last checkpoint. The store belongs to whoever opened it.</summary>
+    /// <summary>Takes a last checkpoint. The store stays open: the code that opened it has to close it.</summary>
     public async ValueTask DisposeAsync()
     {
         // A container that knows it under two names disposes of it twice.

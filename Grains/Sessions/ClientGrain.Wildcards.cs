@@ -371,7 +371,7 @@ public sealed partial class ClientGrain
                 return wildcard;
             }
 
-            // Something failed on the way, and its client was refused. If the request comes again, it begins anew.
+            // Subscribing failed halfway, and the client was refused. If the request comes again, it starts from scratch.
             await LeaveAsync(wildcard, remove: false);
             return null;
         }

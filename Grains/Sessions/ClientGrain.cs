@@ -9,8 +9,8 @@ using Orleans.Concurrency;
 namespace Bayou.Grains.Sessions;
 
 /// <summary>
-/// Holds the session of one client id. Reentrant, so that a heartbeat that nobody answers does not keep a takeover waiting;
-/// connect and close exclude each other by <see cref="_changing"/>.
+/// Holds the session of one client id. Reentrant, so that a heartbeat that the client does not answer does not keep a takeover waiting; connect and close
+/// exclude each other by <see cref="_changing"/>.
 /// </summary>
 [Reentrant]
 public sealed partial class ClientGrain(
@@ -302,7 +302,7 @@ public sealed partial class ClientGrain(
         var ended = Info with { IsCutOff = isCutOff };
         var epoch = new SessionEpoch(State.Epoch);
 
-        // From here on nobody may learn of it: a gateway that dropped it would take it up again, and for good.
+        // From here on lookups must not find the session: a gateway that has dropped it would take it up again, and for good.
         _isEnding = true;
         try
         {
@@ -331,7 +331,7 @@ public sealed partial class ClientGrain(
         }
     }
 
-    /// <summary>Lets this activation go once nobody calls it, unless there is something left to do.</summary>
+    /// <summary>Lets this activation go once it is idle, unless there is something left to do.</summary>
     private void Rest()
     {
         if (!State.IsOpen && !_isFollowing)

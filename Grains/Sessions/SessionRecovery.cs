@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Sessions;
 
 /// <summary>
-/// Wakes sessions that nobody calls: after a start, and after the loss of the silo that they were on, they must send heartbeats
-/// although their clients have noticed nothing.
+/// Activates session grains that no call would activate: after a start, and after the loss of the silo that they were on, they must send heartbeats although
+/// their clients have noticed nothing.
 /// </summary>
 public sealed partial class SessionRecovery(
     ReplicaHost host, SessionDirectory sessions, IClusterMembershipService membership, IGrainFactory grains, TimeProvider time, ILogger<SessionRecovery> logger)

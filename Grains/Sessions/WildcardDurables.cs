@@ -6,9 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Sessions;
 
 /// <summary>
-/// State of durable wildcard subscriptions that the channels cannot remember: when it began. Channels that came into being since belong to it from their first
-/// message on, also those that came while nobody was there to receive. Each is a row of the metadata: <c>u64 newest group then, i64 day of the last use</c>,
-/// little endian.
+/// Keeps what the channels cannot remember of a durable wildcard subscription: when it began. Channels created since then belong to it from their first message
+/// on, even those created while the durable was offline. Each durable is a row of the metadata: <c>u64 newest group then, i64 day of the last use</c>, little
+/// endian.
 /// </summary>
 public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory sessions, TimeProvider time, ILogger<WildcardDurables> logger)
 {
@@ -19,7 +19,7 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
 
     private long Today => time.GetUtcNow().ToUnixTimeSeconds() / (24 * 60 * 60);
 
-    /// <summary>The newest group when the durable began; null if there is none. Whoever asks uses it.</summary>
+    /// <summary>The newest group when the durable began; null if there is no such durable. The call counts as a use of the durable.</summary>
     public async Task<ulong?> ResumeAsync(string durable)
     {
         if (await host.Metadata.ReadRowAsync(RowPrefix + durable) is not { } row)

@@ -13,10 +13,12 @@ namespace Bayou.Grains.Streams;
 /// <summary>The consumers of one channel for as long as this silo leads it.</summary>
 internal sealed partial class ChannelConsumers(ChannelReplica channel, IDeliveryPort port, ReplicaServices services, ILogger logger)
 {
-    /// <summary>A volatile consumer that has stayed for so long belongs to somebody who watches, and not to one who reads what there is.</summary>
+    /// <summary>
+    /// A volatile consumer that has existed this long belongs to a client that watches for new messages, not to one that only reads the stored ones.
+    /// </summary>
     private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>So much is not read in a moment, either.</summary>
+    /// <summary>A consumer with this many unread bytes will not finish in a moment, either.</summary>
     private const long LongReadBytes = 64 * 1024;
 
     /// <summary>Deliveries that a volatile consumer has behind it under another leader: more than any client has counted.</summary>
@@ -43,7 +45,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     /// <summary>Consumers that end with the reign.</summary>
     public int VolatileCount => _volatile.Count;
 
-    /// <summary>Whether somebody waits for messages of any of them. Any thread.</summary>
+    /// <summary>Whether any of the consumers has a receiver waiting for messages. Any thread.</summary>
     public bool HaveReceivers => Running.Any(static delivery => delivery.HasReceivers);
 
     private IEnumerable<ConsumerDelivery> Running => _deliveries.Values
@@ -79,7 +81,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
             delivery = await lazy.Value;
             if (_isOver)
             {
-                // Whoever ended the reign may have missed it, as it was not there yet.
+                // Leadership ended while this delivery was being opened, so it may not have been stopped with the others.
                 delivery?.Stop(ReceiverNotice.LeadershipChange);
             }
             else if (_isClosed && delivery is not null)
@@ -93,7 +95,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         {
             if (delivery is null)
             {
-                // There may be one when somebody asks again.
+                // Do not cache the miss: the consumer may exist at the next call.
                 _deliveries.TryRemove(new(name, lazy));
             }
         }
@@ -268,8 +270,8 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         subscription.IsQueueGroup ? subscription.QueueGroup : ChannelKey.Parse(subscription.Client.Value).Name;
 
     /// <summary>
-    /// Whether somebody listens at the address of a consumer that is to have another one. Its client subscribed before it created the consumer, but this silo
-    /// may hear of that a little later, as when it leads the channel only now.
+    /// Whether a client subscribes to the current address of a consumer that is to get another address. The client subscribed before it created the consumer,
+    /// but this silo may hear of that a little later, as when it has only just become the leader.
     /// </summary>
     private async Task<bool> HasOtherListenerAsync(ConsumerDelivery delivery, string address)
     {
@@ -325,8 +327,8 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     }
 
     /// <summary>
-    /// Has the log know that somebody watches or reads much, though not how far he is. The next leader sends him the newest message, out of turn, and his
-    /// client makes the consumer again at once; it would wait for heartbeats otherwise.
+    /// Records in the log a volatile consumer whose client watches or reads much, though not its position. The next leader sends the client the newest message,
+    /// out of turn, and the client recreates the consumer at once; otherwise it would wait for missing heartbeats.
     /// </summary>
     private async Task NoteAsync(ConsumerDelivery delivery)
     {

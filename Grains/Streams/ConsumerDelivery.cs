@@ -20,7 +20,7 @@ internal sealed class ConsumerDelivery : IDisposable
     /// <summary>The largest message where a stream has no limit of its own: nats-server's default.</summary>
     private const int DefaultBurstBytes = 1024 * 1024;
 
-    /// <summary>How often to look whether somebody has deleted messages that were given up.</summary>
+    /// <summary>How often to check whether messages that were given up have been deleted from the channel.</summary>
     private static readonly long TidyPause = TimeSpan.FromSeconds(1).Ticks;
 
     private readonly ChannelReplica _channel;
@@ -39,7 +39,7 @@ internal sealed class ConsumerDelivery : IDisposable
     private MatchCount? _matches;
     private int _wakeQueued;
 
-    /// <summary>Whether nobody is there to take messages, so that new ones are no news.</summary>
+    /// <summary>Whether the consumer has no receivers, so that new messages need not wake it.</summary>
     private volatile bool _isAlone;
     private long _lastUse;
 
@@ -53,7 +53,7 @@ internal sealed class ConsumerDelivery : IDisposable
     private long? _nextAt;
     private int _samples;
 
-    /// <summary>The server stops: nobody waits any more.</summary>
+    /// <summary>The server is stopping: pull requests are no longer kept waiting.</summary>
     private bool _isClosed;
     private long _lastDeliveryTime;
     private long _lastAckTime;
@@ -97,7 +97,7 @@ internal sealed class ConsumerDelivery : IDisposable
         }
     }
 
-    /// <summary>Nobody has used it for as long as it stays without that. Called once, in its turns.</summary>
+    /// <summary>The consumer has been unused for as long as its inactive threshold allows. Called once, in its turns.</summary>
     public Action Abandoned { get; set; } = static () => { };
 
     /// <summary>A message was given out as often as it may be. Called in its turns.</summary>
@@ -114,7 +114,7 @@ internal sealed class ConsumerDelivery : IDisposable
     /// <summary>For how long it has been here.</summary>
     public TimeSpan Age => _time.GetElapsedTime(_origin);
 
-    /// <summary>Whether somebody waits for its messages. Any thread.</summary>
+    /// <summary>Whether a receiver waits for the consumer's messages. Any thread.</summary>
     public bool HasReceivers => _receivers.Count > 0;
 
     private long Now => _time.GetElapsedTime(_origin).Ticks + 1;
@@ -235,7 +235,7 @@ internal sealed class ConsumerDelivery : IDisposable
         return Task.FromResult(true);
     });
 
-    /// <summary>Delivers nothing more; whoever waits is told why.</summary>
+    /// <summary>Delivers nothing more; waiting receivers are told why.</summary>
     public void Stop(ReceiverNotice reason) => _turns.Post(() =>
     {
         if (!_isStopped)
@@ -245,7 +245,7 @@ internal sealed class ConsumerDelivery : IDisposable
         }
     });
 
-    /// <summary>Makes way for another leader: whoever waits is told, and it is completed when the log has all acks that were taken.</summary>
+    /// <summary>Makes way for another leader: waiting receivers are told. Completed when the log has all acks that were taken.</summary>
     public Task LeaveAsync() => _turns.RunAsync(async () =>
     {
         if (!_isStopped)
@@ -258,7 +258,7 @@ internal sealed class ConsumerDelivery : IDisposable
         return true;
     });
 
-    /// <summary>Ends it without a word to anybody. In its turns.</summary>
+    /// <summary>Ends the delivery without telling its receivers. In its turns.</summary>
     public void Dispose()
     {
         StopSending();
@@ -284,7 +284,7 @@ internal sealed class ConsumerDelivery : IDisposable
         }
     }
 
-    /// <summary>Somebody uses it, and so its channel.</summary>
+    /// <summary>Marks the consumer, and with it its channel, as in use now.</summary>
     private void KeepInUse()
     {
         _lastUse = Now;
@@ -329,7 +329,7 @@ internal sealed class ConsumerDelivery : IDisposable
         {
             GivenUp(sequence, _plan.Failed.CountOf(sequence));
 
-            // Where messages stay until they are acknowledged, this one does, too: somebody may see to it.
+            // Where messages stay until they are acknowledged, this one stays, too: a client may still acknowledge or delete it.
             if (!_channel.RemovesAcknowledged)
             {
                 End(sequence);
@@ -347,7 +347,7 @@ internal sealed class ConsumerDelivery : IDisposable
         _plan.HasReceivers = _receivers.Count > 0;
         _isAlone = _receivers.Count == 0;
 
-        // From here on either this sees a message, or whoever has stored it sees that somebody waits.
+        // From here on either this turn sees a new message, or the thread that stored the message sees that a receiver waits.
         Interlocked.MemoryBarrier();
         try
         {
@@ -431,7 +431,7 @@ internal sealed class ConsumerDelivery : IDisposable
         return _nextAt is not null;
     }
 
-    /// <summary>Gives a message to whoever is next and has room; false if there is nobody.</summary>
+    /// <summary>Gives a message to the next receiver that has room; false if there is no such receiver.</summary>
     private bool TryWrite(ulong sequence, long now, ref int bytes)
     {
         if (_channel.IsDeleted(sequence) || !_reader.TryRead(sequence, out var record))
@@ -516,7 +516,7 @@ internal sealed class ConsumerDelivery : IDisposable
         _progress?.Acknowledge(range);
     }
 
-    /// <summary>A message is nobody's any more.</summary>
+    /// <summary>Treats a message as acknowledged: it is no longer pending, and is not delivered again.</summary>
     private void End(ulong sequence)
     {
         _plan.End(sequence);

@@ -8,8 +8,8 @@ namespace Bayou.Grains.Streams;
 
 /// <summary>
 /// Messages that a consumer has given out, and times at which they go out again. Pure: time is an argument, in ticks of 100 ns from any fixed origin, and
-/// nothing here sends. Invariant: a message that was given out is pending until it is acknowledged or given up, whoever got it. One that was given up may
-/// still be acknowledged.
+/// nothing here sends. Invariant: a message that was given out is pending until it is acknowledged or given up, no matter which receiver got it. A message that
+/// was given up may still be acknowledged.
 /// </summary>
 internal sealed class ConsumerPlan : IDeliveryProgress
 {
@@ -31,7 +31,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     private ChannelPolicy _policy;
     private int _repeatedCount;
 
-    /// <summary>Goes on from what the log knows. What is pending may be in a client's hands, so its ack wait begins anew.</summary>
+    /// <summary>Goes on from what the log knows. A client may still be working on a pending message, so its ack wait restarts.</summary>
     public ConsumerPlan(ConsumerSettings settings, SubscriptionSnapshot? state, ulong startAfter, long now)
     {
         _settings = settings;
@@ -130,7 +130,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>How often a message will have been given out with the next time.</summary>
     public uint DeliveriesOf(ulong sequence) => _pending.TryGetValue(sequence, out var sent) ? sent.Deliveries + 1 : sequence <= MaybeSent ? 2U : 1U;
 
-    /// <summary>A message is on its way. True if it is done with, since nobody acknowledges it.</summary>
+    /// <summary>Notes that a message is being sent. True if that finishes it, because the consumer takes no acks.</summary>
     public bool Send(ulong sequence, long now)
     {
         var deliveries = DeliveriesOf(sequence);
@@ -328,10 +328,10 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
         public uint Deliveries;
 
-        /// <summary>The how-manieth delivery of the consumer its first one was; 0 where that was before the present leader.</summary>
+        /// <summary>Number of the message's first delivery among all deliveries of the consumer; 0 if an earlier leader made it.</summary>
         public ulong FirstNumber;
 
-        /// <summary>The same of its last one.</summary>
+        /// <summary>The same for the message's last delivery.</summary>
         public ulong Number;
 
         public long SentAt;

@@ -4,7 +4,7 @@ using Bayou.Records;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// Somebody whom a consumer gives messages: a client's request for some, or the address that they are pushed to. In the turns of the delivery.
+/// A destination for a consumer's messages: a client's pull request, or the address that they are pushed to. Used in the turns of the delivery.
 /// </summary>
 internal sealed class ConsumerReceiver
 {
@@ -42,10 +42,10 @@ internal sealed class ConsumerReceiver
 
     public bool HasDeadline => ExpiresAt < Never;
 
-    /// <summary>Since when nobody has listened there; null where somebody did the last time.</summary>
+    /// <summary>Since when the receiver's inbox has had no subscriber; null if it had one at the last check.</summary>
     public long? AbsentSince { get; set; }
 
-    /// <summary>When to look again whether somebody listens there.</summary>
+    /// <summary>When to check again whether the inbox has a subscriber.</summary>
     public long LooksAt { get; set; }
 
     /// <summary>When there is something to see to, at the earliest.</summary>
@@ -67,7 +67,7 @@ internal sealed class ConsumerReceiver
 
     public bool HasRoomFor(in Record message, in DeliveryNumbers numbers) => _restBytes is not { } rest || Writer.SizeOf(message, numbers) <= rest;
 
-    /// <summary>Writes a message to it; false if nobody listens there any more.</summary>
+    /// <summary>Writes a message to the receiver; false if its inbox has no subscriber any more.</summary>
     public bool TryWrite(in Record message, in DeliveryNumbers numbers, long now)
     {
         if (!Writer.TryWrite(message, numbers))

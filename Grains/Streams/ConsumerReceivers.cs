@@ -15,12 +15,12 @@ namespace Bayou.Grains.Streams;
 internal sealed class ConsumerReceivers(
     ConsumerSettings settings, Func<ConsumerSettings, string, IReceiverWriter> open, Action onRoom, Action<Exception> onFailed)
 {
-    /// <summary>How soon to look again whether somebody listens: soon at first, and later less often.</summary>
+    /// <summary>How soon to check again whether an inbox has a subscriber: soon at first, and later less often.</summary>
     private static readonly long FirstLook = TimeSpan.FromMilliseconds(5).Ticks;
 
     private static readonly long LongestLook = TimeSpan.FromSeconds(1).Ticks;
 
-    /// <summary>For how long a request without a deadline is kept while nobody listens for its messages.</summary>
+    /// <summary>How long a request without a deadline is kept while its inbox has no subscriber.</summary>
     private static readonly long LongestAbsence = TimeSpan.FromSeconds(10).Ticks;
 
     /// <summary>Those that can be given a message, in the order of their turns.</summary>
@@ -30,7 +30,8 @@ internal sealed class ConsumerReceivers(
     private readonly LinkedList<ConsumerReceiver> _busy = new();
 
     /// <summary>
-    /// Nobody listens there any more, or not yet: where a client is connected to another server, its request may overtake the subscription to its inbox.
+    /// Receivers whose inbox has no subscriber any more, or not yet: if a client is connected to another server, its request may overtake the subscription to
+    /// its inbox.
     /// </summary>
     private readonly LinkedList<ConsumerReceiver> _absent = new();
 
@@ -52,12 +53,12 @@ internal sealed class ConsumerReceivers(
     /// <summary>Requests among them.</summary>
     public int RequestCount => _address is null ? Count : 0;
 
-    /// <summary>Whether somebody listens at the consumer's address.</summary>
+    /// <summary>Whether a client subscribes to the consumer's address.</summary>
     public bool IsBound => _settings.Address.Length > 0 && (_address?.Writer ?? open(_settings, _settings.Address)).IsHeard;
 
     private int MaxRequests => _settings.MaxWaiting > 0 ? _settings.MaxWaiting : 512;
 
-    /// <summary>When to look again whether somebody listens where somebody did. A consumer that ends without receivers has to know soon.</summary>
+    /// <summary>How soon to check whether an inbox still has its subscriber. A consumer with an inactive threshold has to know soon.</summary>
     private long LookPause =>
         _settings.InactiveThreshold > TimeSpan.Zero ? Math.Clamp(_settings.InactiveThreshold.Ticks / 4, FirstLook, LongestLook) : 10 * LongestLook;
 
@@ -141,7 +142,7 @@ internal sealed class ConsumerReceivers(
         }
     }
 
-    /// <summary>Gives a message to whoever is next and has room; false if there is nobody.</summary>
+    /// <summary>Gives a message to the next receiver that has room; false if there is no such receiver.</summary>
     public bool TryGive(in Record message, in DeliveryNumbers numbers, long now)
     {
         while (_free.First is { Value: var receiver } first)
@@ -188,10 +189,10 @@ internal sealed class ConsumerReceivers(
         return false;
     }
 
-    /// <summary>Whether somebody waits who leaves when there is nothing more.</summary>
+    /// <summary>Whether a request is waiting that ends as soon as there are no more messages.</summary>
     public bool HasHasty() => _hasty.Count > 0;
 
-    /// <summary>Tells those who want what there is that there is no more.</summary>
+    /// <summary>Ends those requests, and tells their clients that there are no more messages.</summary>
     public void DismissHasty()
     {
         foreach (var receiver in _hasty.ToList())
@@ -230,7 +231,7 @@ internal sealed class ConsumerReceivers(
         }
     }
 
-    /// <summary>Takes a receiver in, once somebody listens there.</summary>
+    /// <summary>Takes a receiver in, once its inbox has a subscriber.</summary>
     private void Admit(ConsumerReceiver receiver, long now)
     {
         if (!IsThere(receiver, now))
@@ -295,7 +296,9 @@ internal sealed class ConsumerReceivers(
         return receiver.Writer.IsHeard;
     }
 
-    /// <summary>Nobody listens there now. A request is given up when its time is over, or before others where there are too many.</summary>
+    /// <summary>
+    /// Handles a receiver whose inbox has no subscriber now. A request is dropped when its time is over or, oldest first, when too many are absent.
+    /// </summary>
     private void Miss(ConsumerReceiver receiver, long now)
     {
         Finish(receiver);

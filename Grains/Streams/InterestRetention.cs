@@ -25,7 +25,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     /// <summary>Filters of consumers that are gone by now, or have others, and the last message that there was then.</summary>
     private readonly List<(SubjectFilter Filter, ulong Last)> _abandoned = [];
 
-    /// <summary>By the subjects that they want, whether somebody still needs the message of a sequence.</summary>
+    /// <summary>One test for each consumer or copying stream, filed by the subjects that it wants: whether it still needs the message of a sequence.</summary>
     private FilterTree<Func<ulong, bool>>? _needs;
     private StreamCopier[] _copiers = [];
     private readonly Dictionary<string, ulong> _copied = new(StringComparer.Ordinal);
@@ -44,12 +44,12 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
     }
 
-    /// <summary>Whether somebody wants messages of a subject.</summary>
+    /// <summary>Whether a consumer or a copying stream wants messages of a subject.</summary>
     public bool IsWanted(ReadOnlySpan<byte> subject) => FindNeeds(subject).Count > 0;
 
     /// <summary>
-    /// A consumer is about to go, or to want other messages. What nobody else wants goes with it, unless it is a volatile one: how far such a one has read
-    /// is not known.
+    /// A consumer is about to go, or to change its filter. Messages that only this consumer wanted are removed, unless it is volatile: how far a volatile
+    /// consumer has read is not known.
     /// </summary>
     public void OnLeaving(ulong consumer)
     {

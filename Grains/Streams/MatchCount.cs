@@ -3,8 +3,8 @@ using Bayou.Storage.Subjects;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// Knows which messages of a channel a consumer's filter finds, so that nobody has to look for them. It is told of what is committed and removed on the
-/// channel's worker; any thread may ask.
+/// Knows which messages of a channel match a consumer's filter, so that the consumer need not search for them. It is told of what is committed and removed on
+/// the channel's worker; any thread may ask.
 /// </summary>
 internal sealed class MatchCount(SubjectFilter filter, Action<MatchCount> onReleased)
 {
@@ -62,7 +62,7 @@ internal sealed class MatchCount(SubjectFilter filter, Action<MatchCount> onRele
         return _found.CountIn(first, last) - removed;
     }
 
-    /// <summary>Nobody needs it any more.</summary>
+    /// <summary>Ends the counting, when the consumer no longer needs it.</summary>
     public void Release() => onReleased(this);
 }
 

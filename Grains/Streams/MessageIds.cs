@@ -19,7 +19,7 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
     private const int BlockLength = 4096;
     private const int MinSlots = 16;
 
-    /// <summary>Places in the queue count up, and begin anew behind this. No two ids that are remembered share one.</summary>
+    /// <summary>Places in the queue count up, and wrap around after this value. No two remembered ids share a place.</summary>
     private const int PlaceMask = int.MaxValue;
 
     private readonly List<Entry[]> _blocks = [];

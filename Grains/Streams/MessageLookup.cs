@@ -13,7 +13,7 @@ internal static class MessageLookup
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     /// <summary>The message that is meant; <see cref="StoredMessage.None"/> if there is none like this.</summary>
-    /// <exception cref="ReplicaUnavailableException">Nobody can say now.</exception>
+    /// <exception cref="ReplicaUnavailableException">This replica cannot answer now, for example because the message is not committed yet.</exception>
     public static async Task<StoredMessage> FindAsync(ChannelReplica channel, MessageQuery query)
     {
         while (await SequenceOfAsync(channel, query) is > 0 and var sequence)

@@ -18,7 +18,7 @@ internal sealed class StreamCopy(ChannelReplica channel, Func<StoredMessage, Rea
     /// <summary>The newest message that it has.</summary>
     public ulong Last { get; private set; }
 
-    /// <summary>From here on nobody else can publish to the stream.</summary>
+    /// <summary>Begins the copy; from here on clients cannot publish to the stream.</summary>
     public async Task BeginAsync()
     {
         // Once the stream's subjects are known.

@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// Work of streams that nobody asks for: take messages of others, and have their own published once more. Each does it where it is led, and whoever leads next
-/// goes on from what is stored. Looks what there is to do when something is new about channels, and once a second.
+/// Background work of streams: mirrors, sources and republishing. Each stream's leader does it, and a new leader goes on from what is stored. Checks for work
+/// when channels change, and once a second.
 /// </summary>
 public sealed partial class StreamFeeds(
     ReplicaHost host, IGrainFactory grains, IEnumerable<IReceiverProtocol> protocols, IHostApplicationLifetime application, TimeProvider time,

@@ -50,10 +50,10 @@ internal sealed partial class StreamTail
 
     public SubjectIndex Subjects => _subjects;
 
-    /// <summary>Knows which messages nobody wants any more; null where they stay for as long as the limits allow.</summary>
+    /// <summary>Knows which messages no consumer or copying stream needs any more; null where messages stay for as long as the limits allow.</summary>
     public InterestRetention? Interest { get; set; }
 
-    /// <summary>Counters for the messages of some subjects; null for nobody.</summary>
+    /// <summary>Counters for the messages that match consumers' filters; null until a consumer needs one.</summary>
     public MatchCounts? Matches { get; set; }
 
     /// <summary>
@@ -75,7 +75,9 @@ internal sealed partial class StreamTail
 
     public ReadOnlySpan<byte> SubjectOf(in Record record) => _messageSubjects.Of(record);
 
-    /// <summary>Ends the search for messages that nobody wants: they stay for as long as the limits allow, or the next reign begins it anew.</summary>
+    /// <summary>
+    /// Ends the search for messages that are no longer needed: they stay for as long as the limits allow, or the next leader restarts the search.
+    /// </summary>
     public void KeepAll()
     {
         Interest?.Dispose();
@@ -398,7 +400,9 @@ internal sealed partial class StreamTail
         }
     }
 
-    /// <summary>Removes the messages that go for a new one, and has it published once more. One that nobody wants does neither.</summary>
+    /// <summary>
+    /// Removes the messages that a new one displaces, and has the new one republished. Not called for a message that interest retention drops at once.
+    /// </summary>
     private void TakeWanted(ReadOnlySpan<byte> subject, in PublishHeaders headers, ulong sequence)
     {
         if (Settings.Republish is not null)

@@ -89,7 +89,7 @@ public sealed class StreamsGrain(
             {
                 var isComplete = news.Length == 0 && streams.Count != count;
 
-                // Else the next change, for which nobody may ever ask, would keep what waited for either of the two.
+                // Completes the pending WhenAny. Else the task for the next change, which may never come, would keep it in memory.
                 stopping.TrySetResult();
                 return new StreamNews(
                     streams.Select(static stream => stream.Version).Append(version).Max(), isComplete ? [.. streams] : news, isComplete, streams.Count,

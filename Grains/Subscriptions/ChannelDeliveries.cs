@@ -49,7 +49,7 @@ internal sealed partial class ChannelDeliveries(
             delivery = await lazy.Value;
             if (_isOver)
             {
-                // Whoever ended the reign may have missed it, as it was not there yet.
+                // Leadership ended while this delivery was being opened, so it may not have been stopped with the others.
                 delivery?.Stop();
             }
 
@@ -59,7 +59,7 @@ internal sealed partial class ChannelDeliveries(
         {
             if (delivery is null)
             {
-                // There may be one when somebody asks again.
+                // Do not cache the miss: the subscription may exist at the next call.
                 _deliveries.TryRemove(new(number, lazy));
             }
         }
@@ -164,7 +164,7 @@ internal sealed partial class ChannelDeliveries(
             id, channel, state, ways, letters, turns, services.Time, exception => LogFailed(exception, id))));
     }
 
-    /// <summary>Ends the deliveries although nobody takes over: completed when the log has all acks that they took. Any thread.</summary>
+    /// <summary>Ends the deliveries although no other silo takes over: completed when the log has all acks that they took. Any thread.</summary>
     public async Task EndAsync() => await await channel.Replica.QueryAsync(LeaveAsync);
 
     /// <summary>The same, before another silo leads the channel. On the channel's worker.</summary>

@@ -37,7 +37,8 @@ public sealed class Deliveries(ReplicaHost host, IDeliveryPort port, IPublishPor
     }
 
     /// <summary>
-    /// As this silo stops, ends what nobody has taken over. Returns when the logs have all acks that were taken, or a moment later if a log takes nothing.
+    /// As this silo stops, ends the deliveries that no other silo has taken over. Returns when the logs have all acks that were taken, or a moment later if a
+    /// log takes nothing.
     /// </summary>
     public Task EndAsync() => Task.WhenAll(_channels.Values.Select(static led => led.EndAsync())).EndsWithinAsync(EndPatience, host.Services.Time);
 
@@ -94,7 +95,7 @@ public sealed class Deliveries(ReplicaHost host, IDeliveryPort port, IPublishPor
         }
         catch (Exception)
         {
-            // Whoever has them asks the grain next, and that one says what it is.
+            // The sender of the acks tries the subscription's grain next, which reports what is wrong.
             return false;
         }
     }

@@ -14,7 +14,7 @@ namespace Bayou.Grains.Subscriptions;
 /// then <em>pushed</em> (its ack wait runs), then acknowledged and forgotten. An ack wait that runs out plans it again, past
 /// MaxInFlight if need be, with a higher redelivery count; in a queue group the member that fits best then gets it, and so it does with what
 /// waits for a member that could not be reached for an ack wait. Where the policy wants a single active member, nothing is planned for the others.
-/// Where it limits deliveries, what was delivered in vain so often is given up: it is nobody's, and pending until it is acknowledged.
+/// Where the policy limits deliveries, a message that reaches the limit is given up: no member owns it, and it is pending until it is acknowledged.
 /// </para>
 /// Invariants: every planned sequence has one owner among the members, is an orphan or was given up; a member's PendingCount is the number of
 /// sequences it owns; no sequence above LastSent is planned.
@@ -126,7 +126,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         _roster.Revise(member);
     }
 
-    /// <summary>Looks for members on whose inboxes nobody listened, and starts those that have waited for it long enough.</summary>
+    /// <summary>Retries members whose inboxes had no subscriber, and starts members that have waited long enough for their start.</summary>
     public void WakeMembers(long now)
     {
         while (_roster.TryFindWaking(now, out var member))
@@ -279,8 +279,8 @@ public sealed class DeliveryPlan : IDeliveryProgress
     }
 
     /// <summary>
-    /// A push found nobody on the inbox: its sequences wait, as if they had not been pushed, and the member is left alone for a while.
-    /// <paramref name="mayHaveArrived"/>: nobody knows, so that they go out as redelivered.
+    /// A push found no subscriber on the inbox: its sequences wait, as if they had not been pushed, and the member is left alone for a while.
+    /// <paramref name="mayHaveArrived"/>: the client may have got them after all, so they go out as redelivered.
     /// </summary>
     public void Return(PlannedMember member, IReadOnlyCollection<ulong> sequences, long now, bool mayHaveArrived = false)
     {
@@ -291,7 +291,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         _roster.Revise(member);
     }
 
-    /// <summary>Sequences were not pushed after all, or nobody knows; another way to the member is tried at once.</summary>
+    /// <summary>Takes back sequences that were not pushed after all, or whose arrival is uncertain; another way to the member is tried at once.</summary>
     public void Return(PlannedMember member, IReadOnlyCollection<ulong> sequences, bool mayHaveArrived)
     {
         var outgoing = new Queue<ulong>(sequences.Count + member.Outgoing.Count);

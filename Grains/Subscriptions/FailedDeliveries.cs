@@ -26,7 +26,9 @@ public sealed class FailedDeliveries
         _givenUp.UnionWith(counts.Where(message => IsTooOften(message.Value)).Select(message => message.Key));
     }
 
-    /// <summary>Messages that are delivered no more, and pending until somebody has seen to their end.</summary>
+    /// <summary>
+    /// Messages that have reached the delivery limit. They are not delivered again, and stay pending until they are acknowledged or the delivery ends them.
+    /// </summary>
     public IReadOnlyCollection<ulong> GivenUp => _givenUp;
 
     /// <summary>Messages whose count has changed since <see cref="ClearNews"/>.</summary>

@@ -76,7 +76,7 @@ internal sealed partial class GatewayPort(GatewayDirectory gateways, IEnumerable
     [LoggerMessage(2002, LogLevel.Warning, "Gateway of a subscription to channel {Channel} lost, trying another one")]
     private partial void LogGatewayLost(Exception exception, string channel);
 
-    /// <summary>Decides anew where to go each time that everything was sent.</summary>
+    /// <summary>Chooses between the local gateway and a remote one again after each flush.</summary>
     private sealed class Writer(ILocalGateway gateway, IDeliveryWriter here, IDeliveryWriter elsewhere) : IDeliveryWriter
     {
         private IDeliveryWriter? _way;
@@ -109,7 +109,7 @@ internal sealed class GatheringWriter(ChannelName channel, string inbox, Func<De
         var outcome = await deliver(new Delivery(channel, inbox, new BatchBytes(_messages.Written)));
         if (outcome == DeliveryOutcome.GatewayLost)
         {
-            // Somebody may still be reading it.
+            // The call to the lost gateway may still be reading the old buffer.
             _messages = new DeliveryBuffer();
         }
 

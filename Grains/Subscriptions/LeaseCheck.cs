@@ -17,7 +17,7 @@ internal sealed class LeaseCheck(ChannelReplica channel, Action onAnswer, Action
 
     private bool _isAsking;
 
-    /// <summary>The others did not confirm it. It is asked again when somebody wants to know.</summary>
+    /// <summary>The other replicas did not confirm that this silo leads. They are asked again at the next check.</summary>
     public bool IsDenied { get; private set; }
 
     public bool IsSureToLead()
@@ -45,7 +45,7 @@ internal sealed class LeaseCheck(ChannelReplica channel, Action onAnswer, Action
         }
         catch (ReplicaUnavailableException)
         {
-            // Nobody answers, so that there may well be one.
+            // The other replicas did not confirm, so there may well be another leader.
         }
         catch (Exception exception)
         {

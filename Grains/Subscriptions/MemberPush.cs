@@ -7,8 +7,8 @@ using Bayou.Storage;
 namespace Bayou.Grains.Subscriptions;
 
 /// <summary>
-/// Sends what is planned for a member, one delivery after the other. Planned sequences without a message, or with one that <c>isDeleted</c>, are passed over,
-/// of which <c>onPassed</c> is told: nobody will acknowledge them.
+/// Sends what is planned for a member, one delivery after the other. Planned sequences without a message, or with one that <c>isDeleted</c>, are skipped and
+/// reported to <c>onPassed</c>, since the client will never acknowledge them.
 /// </summary>
 internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func<ulong, bool> isDeleted, IDeliveryWriter writer, Action<ulong> onPassed)
     : IOutgoing, IDisposable

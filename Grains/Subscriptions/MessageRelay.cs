@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Subscriptions;
 
 /// <summary>
-/// Sends messages from the replicas of this silo to subscribers, as the silos say that lead their channels. An order is worth something for as long as nobody
-/// else can lead: what a successor sends again is flagged, and an old order must not come after it.
+/// Sends messages from the replicas of this silo to subscribers, on the orders of the channels' leaders. An order is valid only while no other silo can have
+/// become the leader: what a successor sends again is flagged, and an old order must not come after it.
 /// </summary>
 internal sealed partial class MessageRelay(ReplicaServices services, IDeliveryPort port, ILogger logger)
 {

@@ -22,15 +22,13 @@ public sealed class PlannedMember(MemberState state)
     /// <summary>Its client was told that it is subscribed; nothing is sent before.</summary>
     public bool IsStarted { get; internal set; }
 
-    /// <summary>
-    /// When it is started at the latest: whoever was to say that its client was told may have been lost on the way. Null for never.
-    /// </summary>
+    /// <summary>When the member is started at the latest, since the call that says that its client has got the answer may be lost. Null for never.</summary>
     public long? StartsBy { get; internal set; }
 
     /// <summary>Its client answers heartbeats.</summary>
     public bool Answers { get; internal set; } = true;
 
-    /// <summary>Nobody listened on its inbox at the last push; nothing is pushed before this time.</summary>
+    /// <summary>Set if its inbox had no subscriber at the last push; nothing is pushed before this time.</summary>
     public long? ParkedUntil { get; internal set; }
 
     /// <summary>Gets no new messages until it acknowledges one.</summary>
@@ -66,8 +64,8 @@ public sealed class PlannedMember(MemberState state)
 }
 
 /// <summary>
-/// The member of a queue group that gets everything, where the channel's policy wants a single one: who has been there longest. It stays until it
-/// leaves, or somebody else is there and it does not answer heartbeats or cannot be reached for an ack wait.
+/// The member of a queue group that gets everything, where the channel's policy wants a single one: the member that has been there longest. It stays active
+/// until it leaves or, if another member is available, until it stops answering heartbeats or cannot be reached for an ack wait.
 /// </summary>
 internal sealed class ActiveMember(bool isSingle)
 {

@@ -9,7 +9,7 @@ namespace Bayou.Grains.Subscriptions;
 /// <summary>
 /// Brings a subscription's progress into the channel's log: what was sent and acknowledged, and how much further it may go. One
 /// report is under way at a time. Runs in the subscription's turns.
-/// Invariant: nothing is sent beyond <see cref="Reserved"/>, which the log has, so that whoever leads next knows what may have
+/// Invariant: nothing is sent beyond <see cref="Reserved"/>, which the log has, so that the next leader knows what may have
 /// been sent.
 /// </summary>
 internal sealed class ProgressReporter
@@ -21,8 +21,8 @@ internal sealed class ProgressReporter
     private static readonly TimeSpan RemovalDelay = TimeSpan.FromMilliseconds(2);
 
     /// <summary>
-    /// Messages that a subscription far behind may be ahead of the log. After a change of the leader so many messages at most are flagged as redelivered
-    /// although nobody had them.
+    /// Messages that a subscription far behind may be ahead of the log. After a change of the leader at most so many messages are flagged as redelivered
+    /// although they were never sent.
     /// </summary>
     private const ulong MaxStride = 16 * 1024;
 
@@ -106,7 +106,7 @@ internal sealed class ProgressReporter
         }
     }
 
-    /// <summary>Brings everything into the log, for somebody who may be the last to leave: nothing more is reserved.</summary>
+    /// <summary>Brings everything into the log and reserves nothing more, for when the last member may be leaving.</summary>
     public Task FlushAsync() => _underWay = ReportAfterAsync(_underWay, mustReserve: false, isLast: true);
 
     /// <summary>The same, once and for all.</summary>
@@ -159,7 +159,7 @@ internal sealed class ProgressReporter
             var before = Reserved;
             var isReported = await TryReportAsync(mustReserve, isLast ? 0 : Reach);
 
-            // Whoever uses up at once what was reserved needs the next reservation.
+            // Cleared before the callback, which may use up the reservation at once and ask for the next one.
             _isReserving &= !mustReserve;
             if (Reserved > before)
             {

@@ -39,7 +39,7 @@ internal sealed class Roster(bool isSingleActive)
 
     public MemberTally Tally { get; private set; }
 
-    /// <summary>When <see cref="TryFindWaking"/> finds somebody; the largest number of all for never.</summary>
+    /// <summary>When <see cref="TryFindWaking"/> next finds a member; the largest number of all for never.</summary>
     public long NextWaking => _waking.Lowest;
 
     /// <summary>Steps that it took to find members, for tests.</summary>

@@ -79,7 +79,7 @@ internal sealed class SerialTurns(IReplicaScheduler scheduler, Action<Exception>
         }
         catch (Exception exception)
         {
-            // Nobody waits for it.
+            // No caller awaits a posted turn, so its failure is reported here.
             onFailed(exception);
         }
     }

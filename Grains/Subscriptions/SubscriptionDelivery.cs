@@ -105,7 +105,7 @@ internal sealed class SubscriptionDelivery
             Pump();
             if (state.Members.Count == 0 && _progress.Reserved > _plan.LastSent)
             {
-                // Whoever comes back, maybe after a change of the leader, is not to take for redelivered what nobody was sent.
+                // Give up the reservation, so that a client that resumes, maybe under another leader, does not get unsent messages flagged as redelivered.
                 _ = _progress.FlushAsync();
             }
         }
@@ -217,7 +217,7 @@ internal sealed class SubscriptionDelivery
         }
     }
 
-    /// <summary>Acks that bear no member's secret come from somebody who guessed an inbox.</summary>
+    /// <summary>Takes acks in. Acks that bear no member's secret are ignored: they come from a client that guessed an inbox.</summary>
     private void AcknowledgeNow(AckBatch acks, SiloNumber from)
     {
         if (_isStopped || !_acknowledging.TryGetValue(acks.Secret, out var push))
@@ -265,7 +265,7 @@ internal sealed class SubscriptionDelivery
         }
         catch (Exception exception)
         {
-            // Nobody waits for it.
+            // No caller awaits this task, so its failure is reported here.
             _onFailed(exception);
         }
 
@@ -402,7 +402,7 @@ internal sealed class SubscriptionDelivery
         }
     }
 
-    /// <summary>Calls them once the reservation is over, even if it came to nothing, since nobody else would look.</summary>
+    /// <summary>Calls the waiting callbacks once the reservation is over, even if it failed: nothing else would call them then.</summary>
     private async Task LetFollowAsync(Task reserving)
     {
         await reserving;

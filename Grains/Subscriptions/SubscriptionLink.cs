@@ -32,7 +32,7 @@ internal sealed class SubscriptionLink(ReplicaServices services, Func<GroupId, C
 
     private readonly RecentOrders _orders = new(OrderMemory);
 
-    /// <summary>Does what is asked of this silo; nobody does before it delivers.</summary>
+    /// <summary>Handles the requests that reach this silo; null until the silo begins to deliver.</summary>
     public ISubscriptionServer? Server { get; set; }
 
     /// <summary>Takes acks to where their subscription is served; false if that is not known here, or has changed. Any thread.</summary>
@@ -153,7 +153,7 @@ internal sealed class SubscriptionLink(ReplicaServices services, Func<GroupId, C
         }
     }
 
-    /// <summary>Gives up what nobody will answer.</summary>
+    /// <summary>Gives up forwarded acks and relay orders that the other silo will no longer answer.</summary>
     public void Tick()
     {
         _acks.Tick();
@@ -199,7 +199,10 @@ internal sealed class SubscriptionLink(ReplicaServices services, Func<GroupId, C
         Say(from, new GroupId(order.Group), new SubscriptionWord { Request = request, Relayed = relayed });
     }
 
-    /// <summary>An order that is not known never arrived, or was carried out too long ago: whoever gave it has to take its messages for sent.</summary>
+    /// <summary>
+    /// Answers a leader that asks again about an order. An unknown order never arrived, or was carried out too long ago: the leader has to assume that its
+    /// messages were sent.
+    /// </summary>
     private void AnswerAgain(SiloNumber from, ulong request, Relay order)
     {
         if (!_orders.TryFind(from, request, out var relayed))
