@@ -2,7 +2,7 @@ using Aspire.Hosting.ApplicationModel;
 
 namespace Bayou.Aspire;
 
-// That a resource may be a .NET tool is new in Aspire, and may change there. Whoever uses this package is not to be bothered with it.
+// Resources that are .NET tools are new in Aspire, and that API may change. Users of this package should not be bothered with the warning.
 #pragma warning disable ASPIREDOTNETTOOL
 /// <summary>A Bayou server, for clients of NATS and NATS Streaming. Aspire fetches the program, which is the .NET tool <c>Bayou</c>, and runs it.</summary>
 /// <param name="name">The name of the resource, and of its connection string.</param>

@@ -12,8 +12,8 @@ using Orleans.Dashboard;
 namespace Bayou.Dashboard;
 
 /// <summary>
-/// The server's own page, and Orleans' dashboard: grains, their calls, silos. Off unless it is given a port, since it watches every call of a grain while
-/// somebody looks.
+/// The server's own page, and Orleans' dashboard: grains, their calls, silos. Off unless it is given a port, since it watches every grain call while a user has
+/// the dashboard open.
 /// </summary>
 internal static class DashboardPages
 {

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Hosting;
 namespace Bayou.Dashboard;
 
 /// <summary>
-/// How many messages the cluster stored per second in the last hour, so that the page's chart is there when somebody opens it: one rate for every five seconds
-/// of the monotonic clock.
+/// Messages that the cluster stored per second in the last hour, so that the chart is already filled when a user opens the page: one rate for every five
+/// seconds of the monotonic clock.
 /// </summary>
 /// <param name="count">Messages that were ever stored; null if that is not known now.</param>
 /// <param name="time">The clock.</param>

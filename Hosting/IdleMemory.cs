@@ -6,8 +6,8 @@ using Microsoft.Extensions.Hosting;
 namespace Bayou.Hosting;
 
 /// <summary>
-/// Gives memory back to the system once the server has come to rest. The collector runs only when somebody allocates, so without this a server would keep the
-/// memory of its busiest hour.
+/// Gives memory back to the system once the server is idle. The garbage collector runs only on allocation, so without this a server would keep the memory of
+/// its busiest hour.
 /// </summary>
 internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, ISiloStore? store = null) : BackgroundService
 {

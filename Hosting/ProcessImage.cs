@@ -14,8 +14,8 @@ internal static partial class ProcessImage
     private static readonly TimeSpan LongestFarewell = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Runs the same program with the same arguments anew, in the place of the present one: the process keeps its id, so nobody who looks after it
-    /// notices. To the data it is a kill and a start. Returns only if the system refuses, and then says why.
+    /// Replaces the running program with a fresh start of it, with the same arguments. The process keeps its id, so a supervisor does not notice. For the data
+    /// it is a kill and a start. Returns only if the system refuses, with the reason.
     /// </summary>
     public static string StartAnew()
     {

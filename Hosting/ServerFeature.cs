@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.Builder;
 namespace Bayou.Hosting;
 
 /// <summary>
-/// Part that a program or a package adds to the server, such as a dashboard or a database. So whoever has a server in an application is spared the packages
-/// that it takes.
+/// Optional part that a program or a package adds to the server, such as a dashboard or a database. An application that embeds the server thus does not depend
+/// on the packages of features that it does not use.
 /// </summary>
 /// <param name="Name">Its package is called <c>Bayou.</c> and this, if it has one.</param>
 /// <param name="Add">Adds its services, or has the last word about those that are there.</param>

@@ -12,7 +12,7 @@ internal static class InboundFrames
     /// <summary>Hands on each frame with its bytes, until the connection ends or <paramref name="cancellation"/> comes, either of which throws.</summary>
     public static async Task ReadAsync(Stream stream, int maxFrameBytes, Action<ReadOnlyMemory<byte>> onFrame, CancellationToken cancellation)
     {
-        // Not to be disposed of, which would end the stream under somebody who writes to it.
+        // Not disposed of: that would close the stream while the sending task still writes to it.
         var buffered = new BufferedStream(stream, 64 << 10);
         var header = new byte[sizeof(uint)];
         var frames = 0u;

@@ -112,7 +112,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
         }
         catch (Exception exception) when (exception is IOException or OperationCanceledException or SocketException)
         {
-            // The caller is gone, or this silo stops; whoever needs the link calls again.
+            // The caller is gone, or this silo is stopping. A peer that still needs the link connects again.
         }
         catch (Exception exception)
         {
@@ -156,7 +156,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends answers. Where that fails, nobody listens to requests any longer.</summary>
+    /// <summary>Sends answers. If that fails, reading of requests on this link stops too.</summary>
     private static async Task SendAsync(OutboundFrames answers, Stream stream, CancellationTokenSource over)
     {
         try

@@ -3,8 +3,8 @@ namespace Bayou.Links;
 /// <summary>
 /// Requests to other silos that are not answered yet. Answers get lost with links and silos, so each request ends by itself: with <paramref name="lost"/>, once
 /// its silo is gone or <paramref name="patience"/> is over. An answer to an earlier start of this silo, which numbered from another
-/// <paramref name="firstNumber"/>, is nobody's. What follows an answer runs on a thread of the pool, or at once with <paramref name="isFollowedAtOnce"/>.
-/// Any thread.
+/// <paramref name="firstNumber"/>, matches no request. What follows an answer runs on a thread of the pool, or at once with
+/// <paramref name="isFollowedAtOnce"/>. Any thread.
 /// </summary>
 public sealed class OpenRequests<TAnswer>(TimeProvider time, TimeSpan patience, ulong firstNumber, TAnswer lost, bool isFollowedAtOnce = false)
 {
@@ -40,7 +40,7 @@ public sealed class OpenRequests<TAnswer>(TimeProvider time, TimeSpan patience, 
         request?.Answer.SetResult(answer);
     }
 
-    /// <summary>Ends requests that nobody will answer, and repeats others. To be called now and then, and when a silo is lost.</summary>
+    /// <summary>Ends requests that are lost or timed out, and repeats others. To be called periodically, and when a silo is lost.</summary>
     public void Tick()
     {
         var ended = new List<Request>();

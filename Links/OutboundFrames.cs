@@ -63,7 +63,7 @@ public sealed class OutboundFrames(int maxBytes, bool isWrittenByFlush = false)
             await writing;
             if (isWrittenByFlush ? hasWaited || !IsEmpty : !Thread.CurrentThread.IsThreadPoolThread)
             {
-                // The thread is lent, by somebody who has added a frame or by the one that hears of all sockets, and there may be much to send.
+                // The thread is borrowed, from a caller of Flush or from the socket event loop, and there may be much to send: move to the pool.
                 await Task.Yield();
             }
         }

@@ -1,8 +1,8 @@
 namespace Bayou.Links;
 
 /// <summary>
-/// Tells from the calls to a peer when its process is gone: nobody listens where a moment ago somebody did. Lanes call independently of each other, so the
-/// refusal of a call may come to be known only after a later call of another lane has reached a new process. Any thread.
+/// Detects from connection attempts that a peer's process is gone: a connection is refused where one was accepted before. Lanes connect independently, so a
+/// refusal may be reported only after a later attempt of another lane has reached a new process. Any thread.
 /// </summary>
 internal sealed class PeerPresence
 {

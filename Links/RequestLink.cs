@@ -3,7 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Links;
 
 /// <summary>
-/// The connection on which a process without replicas asks a silo, and hears its answers. It is made anew when it breaks; what was asked until then is lost.
+/// The connection on which a process without replicas sends requests to a silo and receives the answers. It reconnects when it breaks; requests that were open
+/// then are lost.
 /// </summary>
 public sealed class RequestLink : IAsyncDisposable
 {
@@ -24,7 +25,7 @@ public sealed class RequestLink : IAsyncDisposable
     /// <summary>Adds a request for the next <see cref="Flush"/>; false where it cannot be sent. Any thread.</summary>
     public bool TryAdd(ReadOnlySpan<byte> head, ReadOnlySpan<byte> content) => _lane.TryAdd(head, content);
 
-    /// <summary>Sends what was added, on this thread if nobody else is at it. To be called without holding a lock.</summary>
+    /// <summary>Sends what was added, on this thread unless a write is already under way. To be called without holding a lock.</summary>
     public void Flush() => _lane.Flush();
 
     public async ValueTask DisposeAsync()

@@ -1,6 +1,6 @@
 namespace Bayou.Raft;
 
-/// <summary>One entry of the replicated log. The data is held by reference: whoever proposes it must not change it afterwards.</summary>
+/// <summary>One entry of the replicated log. The data is held by reference: the proposer must not change it afterwards.</summary>
 public readonly record struct Entry(ulong Index, ulong Term, EntryKind Kind, ReadOnlyMemory<byte> Data)
 {
     /// <summary>Bytes of an entry beyond its data when messages and pages are limited by size.</summary>

@@ -4,7 +4,7 @@ namespace Bayou.Raft;
 
 /// <summary>
 /// Lets groups with the same members share one object for them. For the groups of one thread: it is not thread safe.
-/// It holds on to a bounded number of memberships; past that it starts anew, which only means less sharing.
+/// It holds on to a bounded number of memberships; past that it is cleared, which only means less sharing.
 /// </summary>
 public sealed class MembershipPool
 {

@@ -1,8 +1,8 @@
 namespace Bayou.Raft;
 
 /// <summary>
-/// The durable entries of one replica, kept in memory. Whoever writes the journal appends here after the journal is synced and
-/// before it delivers the responses of that write; then the core never reads what is not durable.
+/// The durable entries of one replica, kept in memory. The journal's writer appends here after the journal is synced and before it delivers the responses of
+/// that write, so the core never reads what is not durable.
 /// </summary>
 public sealed class MemoryLog : IRaftStorage
 {

@@ -11,7 +11,7 @@ public sealed partial class RaftNode
         switch (message.Kind)
         {
             case var kind when IsFromLeader(kind):
-                // Somebody else has won this term.
+                // Another candidate has won this term.
                 BecomeFollower(message.Term, message.From);
                 FollowLeader(message);
                 break;

@@ -87,7 +87,7 @@ public sealed partial class RaftNode
     {
         var isPre = request.Kind == MessageKind.PreVote;
 
-        // A vote may be repeated. A new one is given only if there is neither a vote nor a leader in this term. A pre-vote binds nobody.
+        // A vote may be repeated. A new one is given only if there is neither a vote nor a leader in this term. A pre-vote is not binding.
         var mayVote = Vote == request.From || (Vote == 0 && Leader == 0) || (isPre && request.Term > Term);
         var isGranted = mayVote
             && _log.IsUpToDate(request.Index, request.LogTerm)

@@ -63,7 +63,7 @@ public sealed partial class RaftNode
             Kind = MessageKind.HeartbeatResponse,
             To = message.From,
 
-            // Whoever may have elected another leader and forgotten it cannot confirm that this one still leads.
+            // A replica that may have voted for another leader and lost that vote cannot confirm that this one still leads.
             Context = VoteRestriction.IsNoVote ? 0 : message.Context,
         });
     }

@@ -71,7 +71,7 @@ public sealed partial class RaftNode
 
     /// <summary>
     /// The node as it was when it went to sleep: a leader leads the same term and counts its followers as level with it, a follower keeps its
-    /// leader. All clocks start anew. If the leader has died meanwhile, the driver calls <see cref="ForgetLeader"/> and
+    /// leader. All timers are reset. If the leader has died meanwhile, the driver calls <see cref="ForgetLeader"/> and
     /// <see cref="Campaign"/>; it must also do so when the leader's process was started again.
     /// </summary>
     /// <param name="state">The state; only the last one, and only once.</param>

@@ -103,7 +103,7 @@ public sealed partial class RaftNode
             return TrySendSnapshot(follower);
         }
 
-        // Behind entries that nobody has answered for only an append without any goes: its answer shows whether they have arrived.
+        // Behind entries that the follower has not answered yet, only an empty append is sent: its answer shows whether they have arrived.
         ReadOnlyMemory<Entry> entries = default;
         var mayCarry = follower.State == ProgressState.Replicate ? !follower.IsWindowFull : !follower.IsProbed;
         var isCompacted = mayCarry && !_log.TryRead(follower.NextIndex, _options.MaxEntriesBytesPerMessage, out entries);

@@ -15,7 +15,7 @@ public sealed partial class RaftNode
     /// needed, as a majority without this replica elects a leader, whose first entry does away with any floor.
     /// </summary>
     /// <param name="term">
-    /// The latest term in which it may have voted without knowing: the highest of the others' terms. It moves there, and votes for nobody in it.
+    /// The latest term in which it may have voted without knowing: the highest of the others' terms. It moves to that term, and does not vote in it.
     /// 0 if its hard state was not lost.
     /// </param>
     /// <param name="remaining">
@@ -69,7 +69,7 @@ public sealed partial class RaftNode
         _observer?.OnVoteRestrictionChanged(this);
     }
 
-    /// <summary>The leader counts on entries that this log has lost: it must find out anew where the logs match.</summary>
+    /// <summary>Tells the leader that this log has lost entries that the leader counts on, so that it probes again for where the logs match.</summary>
     private void ReportLoss(ulong leader, ulong expectedIndex) =>
         Send(new RaftMessage
         {

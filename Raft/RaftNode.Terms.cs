@@ -17,7 +17,7 @@ public sealed partial class RaftNode
             return;
         }
 
-        // A word from anybody but its own storage means that somebody is awake.
+        // A message from anywhere but this replica's own storage means that the group is awake.
         _isQuiesced &= RaftMessage.IsStorageThread(message.From);
         if (!AdmitTerm(message))
         {
@@ -99,7 +99,7 @@ public sealed partial class RaftNode
             return false;
         }
 
-        // A pre-vote asks about a term that nobody has entered, and a granted one quotes it.
+        // A pre-vote asks about a term that the candidate has not entered yet, and a granted response quotes that term.
         var isHypothetical = message.Kind == MessageKind.PreVote || (message.Kind == MessageKind.PreVoteResponse && !message.IsRejected);
         if (!isHypothetical)
         {
@@ -110,7 +110,7 @@ public sealed partial class RaftNode
         return true;
     }
 
-    /// <summary>Invariant: at most one leader is elected in a term (§5.2). If not, somebody has voted twice, and nothing can be trusted.</summary>
+    /// <summary>Invariant: at most one leader is elected in a term (§5.2). If not, a replica has voted twice, and nothing can be trusted.</summary>
     private void CheckElectionSafety(in RaftMessage message)
     {
         if (IsFromLeader(message.Kind) && Leader != 0 && Leader != message.From)
@@ -126,8 +126,8 @@ public sealed partial class RaftNode
         switch (message.Kind)
         {
             case MessageKind.Heartbeat or MessageKind.Append or MessageKind.Quiesce when _options.CheckQuorum || _options.PreVote:
-                // We may have moved ahead alone, where nobody will vote for us while the others hear from this leader. Our term makes it
-                // step down and wins us back; without the two options we would have deposed it by asking for votes.
+                // We may have moved to a higher term alone, and the other replicas will not vote for us while they hear from this leader. Our term makes it
+                // step down, so that we can rejoin; without the two options we would have deposed it by asking for votes.
                 Send(new RaftMessage { Kind = MessageKind.AppendResponse, To = message.From });
                 break;
             case MessageKind.PreVote:

@@ -70,7 +70,7 @@ public sealed partial class RaftNode
     /// <summary>The latest term it knows of. Never goes back.</summary>
     public ulong Term { get; private set; }
 
-    /// <summary>Whom it voted for in this term; 0 for nobody. Set once in a term.</summary>
+    /// <summary>The replica it voted for in this term; 0 if it has not voted. Set once in a term.</summary>
     public ulong Vote { get; private set; }
 
     /// <summary>The leader of this term as far as it knows; 0 for none.</summary>
@@ -163,8 +163,8 @@ public sealed partial class RaftNode
         var committed = hardState.Commit;
         if (!VoteRestriction.IsNone)
         {
-            // What is left of the log is the better witness where it is the later one, nobody has promised anything before term 1, and the
-            // entries up to the commit index may be gone.
+            // After a loss, the log's last term counts if it is later than the stored term. The term is at least 1, since no replica promises anything before
+            // term 1. Entries up to the commit index may be gone.
             var term = Math.Max(Term, Math.Max(LastTerm, 1));
             Vote = term > Term ? 0 : Vote;
             Term = term;

@@ -1,6 +1,6 @@
 namespace Bayou.Raft;
 
-/// <summary>State worth reporting that nobody needs to store.</summary>
+/// <summary>State that is reported but need not be stored.</summary>
 /// <param name="Leader">The leader as this replica knows it; 0 for none.</param>
 /// <param name="Role">What this replica is.</param>
 /// <param name="IsQuiesced">

@@ -13,7 +13,7 @@ namespace Bayou.Records;
 ///   8  u32 number of records, perhaps 0             i64 timestamp
 ///  12  u32 zero                                     then the records
 /// </code>
-/// It has no checksum of its own: whoever keeps it has one for all of it.
+/// It has no checksum of its own: the frame that stores it has one over all of it.
 /// </summary>
 public readonly struct PackedBatch
 {

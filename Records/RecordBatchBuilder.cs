@@ -5,8 +5,8 @@ using static Bayou.Records.RecordBatchLayout;
 namespace Bayou.Records;
 
 /// <summary>
-/// Builds one batch after the other. <see cref="Build"/> hands the array over for good: it is never reused, so whoever holds a
-/// slice of it keeps it alive and nobody returns it to a pool.
+/// Builds one batch after the other. <see cref="Build"/> hands the array over for good: it is never reused or returned to a pool, and any slice of it keeps it
+/// alive.
 /// </summary>
 /// <param name="isKept">Whether the batches stay in this process, among the newest of their channel.</param>
 public sealed class RecordBatchBuilder(bool isKept = true)

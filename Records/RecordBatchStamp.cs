@@ -7,8 +7,8 @@ namespace Bayou.Records;
 public static class RecordBatchStamp
 {
     /// <summary>
-    /// Says anew how many batches of the same origin are under way ahead of <paramref name="batch"/>, which is sent once more. The bytes
-    /// must not be those that were sent before: a leader may still hold on to them.
+    /// Updates how many batches of the same origin are under way ahead of <paramref name="batch"/>, before it is sent again. The bytes must be a copy of those
+    /// that were sent before: a leader may still hold on to the originals.
     /// </summary>
     public static void SetAhead(Memory<byte> batch, uint ahead)
     {

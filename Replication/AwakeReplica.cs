@@ -98,7 +98,7 @@ internal sealed partial class AwakeReplica
 
         if (_node.Leader == 0 && !_voters.IsVoter)
         {
-            // It cannot have a leader elected. Whoever has a vote can: a question wakes it, and awake it elects one.
+            // This replica has no vote, so it cannot start an election. A voter can: a question wakes it, and once awake it has a leader elected.
             var other = _voters.AnyOther;
             if (other is { } voter)
             {
@@ -191,7 +191,7 @@ internal sealed partial class AwakeReplica
     /// <summary>The silo that led the group is dead.</summary>
     public void OnLeaderLost() => _campaigns.OnLeaderLost();
 
-    /// <summary>A silo was started anew: what was on its way there is lost.</summary>
+    /// <summary>A silo has restarted: messages that were on their way to it are lost.</summary>
     public void OnPeerRestarted(SiloNumber silo)
     {
         foreach (var member in _node.Members.ToArray())
@@ -253,7 +253,7 @@ internal sealed partial class AwakeReplica
         return unapplied;
     }
 
-    /// <summary>Nobody will be answered any more.</summary>
+    /// <summary>Fails all open proposals and reads, cancels transfers and ends leadership: this replica will answer nothing any more.</summary>
     public void Abandon()
     {
         _proposals.FailProposed(leader: null);
@@ -293,7 +293,7 @@ internal sealed partial class AwakeReplica
     {
         if (_proposals.HasWaiting && CanPropose && _services.Store.IsNearlyFull)
         {
-            // Whoever waits is sent to the next leader.
+            // The store is nearly full: hand over leadership, so that waiting proposals are redirected to the next leader.
             _replica.MakeWay();
         }
 
@@ -326,7 +326,7 @@ internal sealed partial class AwakeReplica
         _proposals.OnProposed(result.FirstIndex, result.Term, proposal);
     }
 
-    /// <summary>Tells the machine and the proposers when leadership ends, or when somebody else's begins.</summary>
+    /// <summary>Tells the state machine and the proposers when this replica's leadership ends, or another replica's begins.</summary>
     private void NoticeRole()
     {
         if (_node.Role == RaftRole.Leader && _electedTerm != _node.Term)

@@ -11,8 +11,8 @@ internal sealed class Campaigns(RaftNode node, ReplicaServices services)
     public bool IsPending => _ticks > 0;
 
     /// <summary>
-    /// Somebody needs a leader. Where one is about to be elected, a second candidate would only end the reign of the first: then it is
-    /// waited for a moment.
+    /// Campaigns because a request needs a leader. If another candidate is about to be elected, waits a moment instead, since a second candidate would only
+    /// depose the first.
     /// </summary>
     public void OnDemand()
     {
@@ -49,7 +49,7 @@ internal sealed class Campaigns(RaftNode node, ReplicaServices services)
         }
     }
 
-    /// <summary>The vote of this term is somebody else's, who is alive.</summary>
+    /// <summary>This replica has voted in this term for another replica, whose silo is alive.</summary>
     private bool HasCandidate => node.Vote != 0 && node.Vote != node.Id && services.Liveness.IsAlive(new ReplicaId(node.Vote).Silo);
 
     private void Delay()

@@ -6,8 +6,9 @@ namespace Bayou.Replication;
 /// Which formats the cluster may use, so that servers of several builds can be one cluster. Each level has all that came before it; level 1 is what the first
 /// release writes. A level comes into force in this order:
 /// <list type="number">
-/// <item>Somebody uses a feature that needs it. It is refused unless all silos are there and say in their heartbeats that they know the level.</item>
-/// <item>The silo that was asked closes its store to servers that do not know the level, and says so in its heartbeats. Who hears that does the same.</item>
+/// <item>A client uses a feature that needs it. It is refused unless all silos are there and say in their heartbeats that they know the level.</item>
+/// <item>The silo that was asked closes its store to servers that do not know the level, and says so in its heartbeats. Each silo that hears it does the
+/// same.</item>
 /// <item>Once all silos have said so, the leader of the metadata writes the level into their log. With that entry it is in force.</item>
 /// </list>
 /// So nothing of a level is written, not even that entry, while a server could come back that stops at it. Pure, apart from the lock. Any thread.
@@ -62,7 +63,7 @@ internal sealed class ClusterLevel(int known, int required)
         }
     }
 
-    /// <summary>A silo was started anew, maybe by another build: it will say what holds now.</summary>
+    /// <summary>Forgets the levels of a silo that has restarted, maybe with another build: it will report them again.</summary>
     public void Forget(SiloNumber silo)
     {
         lock (_gate)

@@ -7,8 +7,8 @@ using Google.Protobuf;
 namespace Bayou.Replication;
 
 /// <summary>
-/// Brings commands for a group to the silo that leads it, and the results back. A command that found no leader is tried again
-/// until its time is up; one whose fate nobody knows is reported as such, and its caller looks at the state before it goes on.
+/// Brings commands for a group to the silo that leads it, and the results back. A command that found no leader is retried until its time is up. If a command's
+/// outcome is unknown, that is reported, and the caller checks the state before it goes on.
 /// </summary>
 internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Replica?> find, Func<GroupId, ReplicaWorker> workerOf, TimeSpan patience)
 {
@@ -19,7 +19,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
     private ulong _nextRequest = services.Peers.Current.FirstRequest;
 
     /// <summary>Completed with the encoded result of the command.</summary>
-    /// <exception cref="ReplicaUnavailableException">No leader was found in time, or nobody can say what became of the command.</exception>
+    /// <exception cref="ReplicaUnavailableException">No leader was found in time, or the outcome of the command is unknown.</exception>
     public async Task<ReadOnlyMemory<byte>> ProposeAsync(GroupId group, ReadOnlyMemory<byte> command, Func<object?, byte[]> encode)
     {
         var deadline = services.Now + patience.Ticks;

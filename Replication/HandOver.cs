@@ -9,7 +9,7 @@ internal sealed class HandOver(IReadOnlyList<ReplicaWorker> workers, ReplicaServ
     /// <summary>Time after which groups that were not relieved are left to elections.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>A leader gives up a transfer after an election timeout; one try more would help nobody.</summary>
+    /// <summary>How long to wait for one transfer. A leader gives up a transfer after an election timeout, and a second try would not help.</summary>
     private static readonly TimeSpan TransferPatience = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
@@ -53,7 +53,7 @@ internal sealed class HandOver(IReadOnlyList<ReplicaWorker> workers, ReplicaServ
         return true;
     }
 
-    /// <summary>Asks the next groups' successors to take over; how many groups are still led that somebody else could lead.</summary>
+    /// <summary>Asks the next groups' successors to take over; returns how many groups are still led here that another replica could lead.</summary>
     private async Task<int> CountAsync()
     {
         var counts = await Task.WhenAll(workers.Select(worker => worker.RunAsync(() => worker.HandOver(Batch))));

@@ -6,13 +6,13 @@ internal interface IReplicatedStateMachine
     /// <summary>Applies one command and returns what its proposer is told.</summary>
     object? Apply(ulong index, ReadOnlyMemory<byte> command);
 
-    /// <summary>Something here must go on although nobody asks for it: the group is not to be without a leader.</summary>
+    /// <summary>The group has background work that must go on without client requests, so it must not be left without a leader.</summary>
     bool NeedsLeader { get; }
 
-    /// <summary>As the leader: it gets ready for something that it would have to begin anew after a sleep.</summary>
+    /// <summary>As the leader: the machine is preparing something, such as reading a stream, that it would have to start over if the group slept.</summary>
     bool IsGettingReady => false;
 
-    /// <summary>A run of committed entries has been applied: tell whoever waits for news.</summary>
+    /// <summary>A run of committed entries has been applied: notify the readers that wait for changes.</summary>
     void OnApplied();
 
     /// <summary>This replica leads in <paramref name="term"/>, and everything committed before is applied.</summary>

@@ -43,7 +43,7 @@ internal interface IReplicationObserver
     /// <summary>A replica's log was found damaged; until it is mended it votes with care, or not at all.</summary>
     void OnDamaged(GroupId group, string what) { }
 
-    /// <summary>A damaged replica has what it lacked, or knows that nobody ever had it.</summary>
+    /// <summary>A damaged replica has got what it lacked, or knows that no other replica has it.</summary>
     void OnMended(GroupId group) { }
 
     /// <summary>
@@ -53,7 +53,7 @@ internal interface IReplicationObserver
     /// </summary>
     void OnLost(GroupId group, ulong lastHeldIndex, ulong lastKnownIndex) { }
 
-    /// <summary>A replica begins anew under another id.</summary>
+    /// <summary>A replica starts over under a new id.</summary>
     void OnRenewed(GroupId group, ReplicaId replica) { }
 
     /// <summary>A silo is taken for dead.</summary>

@@ -44,8 +44,8 @@ internal static class MembershipPlan
     }
 
     /// <summary>
-    /// A leader that is not to vote any more gives up its office before its vote, if that is possible: null if it stays, or if nobody who is
-    /// to vote can take over yet.
+    /// The replica to which a leader that is to lose its vote hands over first. Null if the leader stays a voter, or if none of the wanted voters can take over
+    /// yet.
     /// </summary>
     public static ulong? Successor(ConfState current, ulong leader, IReadOnlyList<ulong> voters, Func<ulong, bool> isCaughtUp) =>
         current.VotersOutgoing.Count > 0 || voters.Contains(leader)

@@ -21,7 +21,7 @@ internal abstract class Proposal(Replica replica) : ReplicaTask(replica)
     /// <summary>The first command was applied.</summary>
     public abstract void Complete(object? result);
 
-    /// <summary>Fails the proposal, which will not be applied, or nobody can say. Should it be completed after all, its proposer has gone on.</summary>
+    /// <summary>Fails the proposal: it will not be applied, or its outcome is unknown. If it is completed after all, its proposer has moved on.</summary>
     public abstract void Fail(ReplicaUnavailableException reason);
 
     protected override void Run() => Replica.Admit(this);

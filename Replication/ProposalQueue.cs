@@ -23,7 +23,7 @@ internal sealed class ProposalQueue
     /// <summary>A proposal is in the log; its first command is the entry at <paramref name="index"/>.</summary>
     public void OnProposed(ulong index, ulong term, Proposal proposal) => _proposed.Enqueue((index, term, proposal));
 
-    /// <summary>An entry was applied: answers whoever proposed it.</summary>
+    /// <summary>An entry was applied: answers its proposer.</summary>
     public void OnApplied(in Entry entry, object? result)
     {
         if (!_proposed.TryPeek(out var next) || next.Index > entry.Index)
@@ -42,7 +42,7 @@ internal sealed class ProposalQueue
         }
     }
 
-    /// <summary>Leadership is lost: nobody here can say any more what becomes of what was proposed.</summary>
+    /// <summary>Leadership is lost: fails the proposals under way, since this replica can no longer tell their outcome.</summary>
     public void FailProposed(string? leader)
     {
         while (_proposed.TryDequeue(out var next))
@@ -51,7 +51,7 @@ internal sealed class ProposalQueue
         }
     }
 
-    /// <summary>The store is out of reach: nobody should wait for it longer than they like. What becomes of the proposals shows when it is back.</summary>
+    /// <summary>The store is unreachable: fails the proposals under way so that proposers need not wait for it. Their outcome shows when it is back.</summary>
     public void ReleaseProposers()
     {
         foreach (var (_, _, proposal) in _proposed)
@@ -60,7 +60,7 @@ internal sealed class ProposalQueue
         }
     }
 
-    /// <summary>Another silo leads: whoever waits is sent there.</summary>
+    /// <summary>Another silo leads: refuses the waiting proposals and names that leader.</summary>
     public void RefuseWaiting(string? leader)
     {
         while (_waiting.TryDequeue(out var proposal))

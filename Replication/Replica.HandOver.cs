@@ -18,12 +18,12 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// Called as the leader before another replica takes over: whoever works beside the leader ends. Completed when the log has what they knew, since the next
-    /// leader goes on from there.
+    /// Called on the leader before another replica takes over, to stop the deliveries that run beside it. Completes when their state is in the log, since the
+    /// next leader goes on from there.
     /// </summary>
     public Func<Task> Leaving { get; set; } = static () => Task.CompletedTask;
 
-    /// <summary>Called as the leader when nobody has taken over after <see cref="Leaving"/>.</summary>
+    /// <summary>Called on the leader when no replica has taken over after <see cref="Leaving"/>.</summary>
     public Action Staying { get; set; } = static () => { };
 
     /// <summary>Silos that could take over: where the group sleeps, every member has the whole log; else the leader knows who is up to date.</summary>
@@ -32,8 +32,8 @@ internal sealed partial class Replica
         .Select(static voter => new ReplicaId(voter).Silo);
 
     /// <summary>
-    /// As the leader, on a silo that is short of space: has one take over that may lead. Tried now and then, so that a group which nobody takes goes on here.
-    /// It is done at once, since publishes wait for it that would be refused here.
+    /// As the leader, on a silo that is short of space: transfers leadership to a silo that may lead. Tried only now and then, so that the group goes on here
+    /// if no replica takes over. The transfer begins at once, since publishes that would be refused here wait for it.
     /// </summary>
     public void MakeWay()
     {

@@ -78,6 +78,6 @@ internal sealed partial class Replica
     /// <summary>Another silo fetches a part of the leader's snapshot.</summary>
     public void OnChunkServed(SiloNumber silo) => _driver?.OnChunkServed(silo);
 
-    /// <summary>A silo was started anew: what was on its way there is lost.</summary>
+    /// <summary>A silo has restarted: messages that were on their way to it are lost.</summary>
     public void OnPeerRestarted(SiloNumber silo) => _driver?.OnPeerRestarted(silo);
 }

@@ -77,13 +77,13 @@ internal sealed partial class Replica
     /// <summary>Called when leadership begins, with everything from before applied, and when it ends.</summary>
     public Action<bool> LeadingChanged { get; init; } = static _ => { };
 
-    /// <summary>Asked by a leader for the members that its group should have; null if nobody wants a change.</summary>
+    /// <summary>Asked by a leader for the members that its group should have; null if no change is wanted.</summary>
     public Func<WantedMembers?> WantedMembers { get; set; } = static () => null;
 
     /// <summary>Called when the group has let go of replicas that were to leave, and again until the metadata says so.</summary>
     public Action<GroupId, IReadOnlyList<ulong>> Settled { get; set; } = static (_, _) => { };
 
-    /// <summary>Called when the replica has found itself to differ from its leader, and again until somebody does something about it.</summary>
+    /// <summary>Called when the replica finds that it differs from its leader, and again until it is renewed.</summary>
     public Action<Replica> RenewalWanted { get; set; } = static _ => { };
 
     public ulong AppliedIndex => _position.AppliedIndex;
@@ -123,11 +123,11 @@ internal sealed partial class Replica
     public bool IsLeading => _isLeading;
 
     /// <summary>
-    /// This replica leads, and nobody can have been elected in its place: since it was known to lead, a majority has heard of its silo without a gap.
+    /// This replica leads, and no other can have been elected in its place: since it was known to lead, a majority has heard of its silo without a gap.
     /// A silo that stood still, or is cut off, does not know of its successor, but knows by its own clock that there may be one. Any thread.
     /// </summary>
     /// <remarks>
-    /// A leader that sleeps has no lease: who is woken without it may vote after a while. It has to ask when it is awake again, as after a
+    /// A leader that sleeps has no lease: a follower that is woken without it may vote after a while. It has to ask when it is awake again, as after a
     /// transfer that came to nothing.
     /// </remarks>
     public bool HoldsLease => _isLeading && (IsAlone || (!_isHandingOver && IsConfirmed && HasBeenHeard(Membership)));
@@ -152,7 +152,7 @@ internal sealed partial class Replica
     /// <summary>The same as of a moment ago. Any thread.</summary>
     public string? KnownLeader => Volatile.Read(ref _knownLeader);
 
-    /// <summary>Whether the replica looks for a leader; one that sleeps does without until somebody needs it. Any thread.</summary>
+    /// <summary>Whether the replica looks for a leader; a sleeping one does without until a request needs a leader. Any thread.</summary>
     public bool SeeksLeader => _driver is not null && !_isRetired && KnownLeader is null;
 
     /// <summary>As the leader: how far each member has the log; empty on any other replica.</summary>
@@ -195,7 +195,7 @@ internal sealed partial class Replica
     /// <summary>Queues a task for the group's worker. Any thread.</summary>
     public void Post(WorkerTask task) => _worker.Post(task);
 
-    /// <summary>Queues a task for whoever lets the worker run next. Any thread.</summary>
+    /// <summary>Queues a task for the worker's next run, without starting one. Any thread.</summary>
     public void Enqueue(WorkerTask task) => _worker.Enqueue(task);
 
     /// <summary>Lets the worker run, on this thread if it is free. Any thread.</summary>
@@ -241,8 +241,8 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// The replica is its worker's now. An untouched one leaves a first record, so that its loss could be noticed, and so that
-    /// nobody has to ask later under which id it began.
+    /// Called when the worker takes over the replica. An untouched replica writes a first record, so that its loss can be noticed, and so that the id under
+    /// which it began need not be asked for later.
     /// </summary>
     public void Begin()
     {
@@ -312,7 +312,7 @@ internal sealed partial class Replica
         }
     }
 
-    /// <summary>The silo that leads the group is dead, or was started anew. A group that sleeps elects another leader when it is woken.</summary>
+    /// <summary>The silo that leads the group is dead, or has restarted. A group that sleeps elects another leader when it is woken.</summary>
     public void LoseLeader()
     {
         if (_driver is { } driver)
@@ -327,8 +327,8 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// Sees to a group that nobody asks for anything: has it elect a leader, after a moment of this replica's own, if it is not to be
-    /// without one; as the leader, gives it the members that it should have.
+    /// Looks after a group that gets no requests. If the group needs a leader and has none, starts an election after a random delay; as the leader, gives the
+    /// group the members that it should have.
     /// </summary>
     public void Attend()
     {

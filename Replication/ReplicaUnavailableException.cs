@@ -34,7 +34,7 @@ public sealed class ReplicaUnavailableException : OrleansException
 /// <summary>Why a replica does not answer for its group.</summary>
 public enum ReplicaUnavailability
 {
-    /// <summary>Nobody can say whether the proposal is in the log: ask again, under the same number.</summary>
+    /// <summary>The proposal may or may not be in the log: send it again, under the same number.</summary>
     Unknown,
 
     /// <summary>Another silo leads the group; nothing was proposed.</summary>

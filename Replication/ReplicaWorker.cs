@@ -14,7 +14,7 @@ namespace Bayou.Replication;
 /// <param name="scheduler">Lends it threads.</param>
 /// <param name="outbox">Takes what is for other silos.</param>
 /// <param name="fail">Stops the process.</param>
-/// <param name="mayBlock">Any task may, so that none runs on the thread of whoever comes by.</param>
+/// <param name="mayBlock">Any task may block, so none runs on the caller's thread.</param>
 internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Outbox outbox, Action<Exception> fail, bool mayBlock = false) : IThreadPoolWorkItem
 {
     /// <summary>
@@ -44,14 +44,14 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     /// <summary>Memberships that the groups of this worker share.</summary>
     public MembershipPool Memberships { get; } = new();
 
-    /// <summary>Queues a task and sees to it that somebody runs it soon. Any thread.</summary>
+    /// <summary>Queues a task and schedules the worker to run it soon. Any thread.</summary>
     public void Post(WorkerTask task)
     {
         _inbox.Enqueue(task);
         Schedule();
     }
 
-    /// <summary>Queues a task that somebody will run who calls <see cref="Run"/> or <see cref="Schedule"/> next. Any thread.</summary>
+    /// <summary>Queues a task, which runs after the next call of <see cref="Run"/> or <see cref="Schedule"/>. Any thread.</summary>
     public void Enqueue(WorkerTask task) => _inbox.Enqueue(task);
 
     /// <summary>Runs what is queued, here, unless another thread is at it. What takes long, or may block, is left to the scheduler.</summary>
@@ -93,7 +93,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     /// <summary>The replica of a group, if this silo has one.</summary>
     public Replica? Find(GroupId group) => _replicas.GetValueOrDefault(group);
 
-    /// <summary>Brings a message to its group. What comes before the group is kept if nobody would send it again.</summary>
+    /// <summary>Delivers a message to its group. If the group is not here yet, a vote request is kept, since the candidate would not repeat it soon.</summary>
     public void Deliver(GroupId group, in RaftMessage message)
     {
         if (Find(group) is { } replica)
@@ -118,7 +118,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
 
         if (replica.MissesLeader)
         {
-            // Alone, there is nobody to wait for; together, all would campaign at once.
+            // A sole voter campaigns at once. With several voters the election is put off, or all would campaign at the same time.
             if (replica.Membership.Voters.Count == 1)
             {
                 replica.Wake().Node.Campaign();
@@ -185,7 +185,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     /// <summary>The group is to have other members: it is seen to when its turn comes.</summary>
     public void AttendLater(Replica replica) => _unattended.Enqueue(replica);
 
-    /// <summary>A unit of time has passed. At most <paramref name="wakes"/> groups that nobody asks for anything are woken.</summary>
+    /// <summary>A unit of time has passed. At most <paramref name="wakes"/> groups that get no requests are woken.</summary>
     public void Tick(long now, int wakes)
     {
         while (_sleepers.TryPeek(out var sleeper, out var due) && due <= now)
@@ -222,7 +222,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         }
     }
 
-    /// <summary>A silo was started anew: it leads nothing any more, and what was on its way there is lost.</summary>
+    /// <summary>A silo has restarted: it leads nothing any more, and messages that were on their way to it are lost.</summary>
     public void OnSiloRestarted(SiloNumber silo)
     {
         foreach (var replica in _awake)

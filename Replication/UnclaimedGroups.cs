@@ -4,7 +4,7 @@ using Bayou.Storage;
 namespace Bayou.Replication;
 
 /// <summary>
-/// Groups that the store recovered and nobody has asked for: groups that the metadata on this silo does not know yet, or whose replica is elsewhere now.
+/// Groups that the store recovered and no replica has claimed: groups that the metadata on this silo does not know yet, or whose replica is elsewhere now.
 /// Nothing of theirs is removed; checkpoints carry them on as they are.
 /// </summary>
 internal sealed class UnclaimedGroups(ISiloStore store)

@@ -26,7 +26,7 @@ internal static class ServerProcess
 
     /// <summary>
     /// How long an orderly stop may take. Orleans takes its leave in a table that needs a quorum, and where that has gone first, as when
-    /// a whole cluster is stopped, would go on trying for minutes. Whoever stops servers usually gives them ten seconds.
+    /// a whole cluster is stopped, would go on trying for minutes. Supervisors usually give a server ten seconds to stop.
     /// </summary>
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(8);
 
@@ -163,7 +163,7 @@ internal static class ServerProcess
         }
         catch (Exception exception) when (exception.GetBaseException() is InvalidOperationException)
         {
-            // Orleans refuses to stop a silo that was still starting. Nothing is lost with one that nobody has used.
+            // Orleans refuses to stop a silo that was still starting. No client has used it yet, so nothing is lost.
         }
 
         return Exit(server, exitCode);

@@ -3,8 +3,8 @@ using Npgsql;
 namespace Bayou.Storage.Postgres;
 
 /// <summary>
-/// Tells the operator why a database cannot be used, each reason once, and when it can be used again. The first failure is not worth a word: often it is a
-/// connection that broke and is made anew at once, and where it is more, the next try says why.
+/// Tells the operator why a database cannot be used, each reason once, and when it can be used again. The first failure is not reported: often it is a broken
+/// connection that is reopened at once, and if it is more than that, the next try reports it.
 /// </summary>
 /// <param name="lost">Takes the reason.</param>
 /// <param name="found">Called when it is over.</param>

@@ -22,7 +22,7 @@ public static class DatabaseSchema
         await using var transaction = await connection.BeginTransactionAsync(cancellation);
         await RunAsync($"SELECT pg_advisory_xact_lock({LockKey})");
 
-        // Asked first: whoever may not create schemas may not do so "if not exists" either.
+        // Checked first: a role that may not create schemas is refused even with "if not exists".
         if (await AskAsync("SELECT count(*)::int FROM pg_namespace WHERE nspname = $1", schema) == 0)
         {
             using var names = new NpgsqlCommandBuilder();

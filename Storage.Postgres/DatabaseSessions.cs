@@ -35,11 +35,13 @@ public static class DatabaseSessions
     }
 
     /// <summary>
-    /// Whether who is connected has a session to itself. A pool may lend one for each transaction instead, and then it is another one each time. It does not
-    /// say so: it shows where two want one at a time.
+    /// Whether each connection keeps a session to itself. A pool may instead lend a different session for each transaction. A pool does not announce that: it
+    /// shows only when two connections need a session at the same time.
     /// </summary>
     /// <param name="connectionString">Settings of Npgsql.</param>
-    /// <param name="searchPath">Whoever needs a session for this alone can do without where the user has it anyway (<c>ALTER ROLE</c>).</param>
+    /// <param name="searchPath">
+    /// For a caller that needs a session only to keep this search path: the result is true if the role has it anyway (<c>ALTER ROLE</c>).
+    /// </param>
     /// <param name="cancellation">Gives up.</param>
     public static async Task<bool> AreKeptAsync(string connectionString, string? searchPath = null, CancellationToken cancellation = default)
     {

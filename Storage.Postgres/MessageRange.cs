@@ -4,7 +4,7 @@ namespace Bayou.Storage.Postgres;
 /// <param name="First">The first that readers see.</param>
 /// <param name="Last">The last that was ever appended.</param>
 /// <param name="LastLogIndex">Log index of its batch.</param>
-/// <param name="Kept">Rows of messages before this one go. Between it and the first are trimmed ones whose ids somebody needs to know.</param>
+/// <param name="Kept">Rows of messages before this one go. Between it and the first are trimmed ones whose ids deduplication still needs.</param>
 internal readonly record struct MessageRange(ulong First, ulong Last, ulong LastLogIndex, ulong Kept)
 {
     /// <summary>Range of a channel that never had a message.</summary>

@@ -3,7 +3,7 @@ using Npgsql;
 
 namespace Bayou.Storage.Postgres;
 
-/// <summary>Reads the messages of channels. While the database is out of reach nobody waits for it here.</summary>
+/// <summary>Reads the messages of channels. While the database is unreachable, reads fail at once instead of waiting for it.</summary>
 internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway)
 {
     /// <summary>About as much as a reader should fetch at a time.</summary>

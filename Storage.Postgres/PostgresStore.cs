@@ -117,7 +117,7 @@ public sealed class PostgresStore : ISiloStore
     /// <inheritdoc/>
     public event Action<TimeSpan>? JournalSynced;
 
-    /// <summary>Takes over the store, once nobody else has it, and reads what is there. The tables are made where there are none.</summary>
+    /// <summary>Takes over the store, once no other server owns it, and reads what is there. The tables are made where there are none.</summary>
     /// <param name="options">Where it is.</param>
     /// <param name="watch">Has looked at its owner for as long as this server has waited for it.</param>
     /// <param name="fail">Called at most once, when the store is lost to this server. It must stop the process.</param>
@@ -337,8 +337,8 @@ public sealed class PostgresStore : ISiloStore
         _logs.TryGetValue(group, out var log) ? log.Value.Messages : _recovered.GetValueOrDefault(group, MessageRange.Empty);
 
     /// <summary>
-    /// Removes what an import has left that was broken off. Nobody may write before that is done: a transaction inserts its rows first, and would take them
-    /// away again.
+    /// Removes the rows that an aborted import has left. No write may be queued before that is done: a transaction inserts its rows first, so the truncation in
+    /// the same transaction would remove them.
     /// </summary>
     private void RemoveRemains()
     {

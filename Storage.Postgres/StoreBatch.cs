@@ -68,7 +68,8 @@ internal sealed class StoreBatch(Dictionary<GroupId, ulong> newest, Dictionary<G
     }
 
     /// <summary>
-    /// The commit index alone is not worth a row: whoever has the only replica finds it again, as everything that is stored is committed.
+    /// Writes term and vote if they changed. The commit index alone is not worth a write: the only replica of a group can recover it, since everything stored
+    /// is committed.
     /// </summary>
     private void AddVote(GroupId group, in StoredHardState state)
     {

@@ -54,8 +54,8 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         """;
 
     /// <summary>
-    /// The same for an earlier writing connection of this very server. Its session may be another of this server's by now, where a pool hands them out anew,
-    /// and so only a name that no other connection has tells them apart.
+    /// The same for an earlier writing connection of this server. A pool may since have given its session to another connection of this server, so only the
+    /// writer's unique application name tells them apart.
     /// </summary>
     private const string EndOwnSession = EndSession + " AND application_name LIKE 'bayou writer%'";
 

@@ -18,8 +18,8 @@ internal static class StoreOwner
         """;
 
     /// <summary>
-    /// How many messages a standby may have lacked, nobody knows any more. Few have 10,000 of one channel on their way to them; of a busy one it is as many as
-    /// its last thousand batches have.
+    /// Estimates how many messages a standby may have lacked, since the true number cannot be known. Few channels have 10,000 messages on their way to a
+    /// standby; for a busy channel the estimate is the number in its last thousand batches.
     /// </summary>
     private const string SuspectLoss = """
         UPDATE ReplicatedGroup SET LostCount = greatest(LostCount, 10000, (
@@ -44,7 +44,7 @@ internal static class StoreOwner
     }
 
     /// <summary>
-    /// Takes the store, if nobody has it or its owner is gone. Where no other server stands by, one that seems to be there is given the time to prove it.
+    /// Takes the store, if it has no owner or its owner is gone. Without a standby server, an owner that seems alive is given the time to prove it.
     /// </summary>
     /// <param name="database">Where it is.</param>
     /// <param name="watch">Has looked at its owner.</param>

@@ -3,15 +3,15 @@ using Npgsql;
 namespace Bayou.Storage.Postgres;
 
 /// <summary>
-/// Watches whether the store has an owner. One whose connection is gone, or who has said nothing for long, has none any more; while the database is away nobody
-/// can tell. Should the owner live all the same, it is fenced off by whoever takes over.
+/// Watches whether the store has an owner. An owner whose connection is gone, or that has been silent for long, no longer counts; while the database is
+/// unreachable this cannot be told. If the owner is alive all the same, the server that takes over fences it off.
 /// </summary>
 public sealed class StoreWatch : IDisposable
 {
     /// <summary>A server writes, or says that it is there, six times as often.</summary>
     public static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
 
-    /// <summary>For an owner to come back in after it has lost its connection, as when the database starts anew.</summary>
+    /// <summary>Time for an owner to reconnect after it has lost its connection, as when the database restarts.</summary>
     private static readonly TimeSpan Absence = TimeSpan.FromMilliseconds(400);
 
     private const string Query = """
@@ -45,7 +45,7 @@ public sealed class StoreWatch : IDisposable
     /// <summary>Epoch of the owner that was seen last.</summary>
     internal long Epoch => _seen?.Epoch ?? 0;
 
-    /// <summary>Name that the server with the store gives itself; empty if nobody had it yet.</summary>
+    /// <summary>Name that the owning server gives itself; empty if the store never had an owner.</summary>
     public string Owner { get; private set; } = "";
 
     /// <summary>Looks once. The answer is worth more the oftener it is asked.</summary>
@@ -78,7 +78,7 @@ public sealed class StoreWatch : IDisposable
         catch (PostgresException exception) when (exception.SqlState is PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.InvalidSchemaName
             or PostgresErrorCodes.UndefinedColumn or PostgresErrorCodes.UndefinedFunction)
         {
-            // There are no tables, or those of an earlier version: whoever opens the store sees to them.
+            // The tables are missing or of an earlier version: the server that opens the store creates or upgrades them.
             return true;
         }
         catch (Exception exception) when (DatabaseAwayException.IsCauseOf(exception))

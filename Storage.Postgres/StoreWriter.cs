@@ -5,8 +5,8 @@ namespace Bayou.Storage.Postgres;
 
 /// <summary>
 /// The one writer of the store. Each round takes everything that waits, commits it as one transaction, and only then tells the owners: batches grow with
-/// the load, and no timer is needed. While the database is away it tries again, and nobody is told anything. Should it come back without what it had confirmed,
-/// as a standby may that takes over, it is given that once more.
+/// the load, and no timer is needed. While the database is away it tries again, and no write is acknowledged. If the database comes back without transactions
+/// that it had confirmed, as after a failover to a standby, they are written again.
 /// </summary>
 internal sealed class StoreWriter : IDisposable
 {
@@ -160,7 +160,7 @@ internal sealed class StoreWriter : IDisposable
         }
     }
 
-    /// <summary>False if the database is away, and the server is to stop: nobody was told anything that is not true.</summary>
+    /// <summary>False if the database is away and the server is stopping; the writes of the batch are then not acknowledged.</summary>
     private bool TryWrite()
     {
         var start = _time.GetTimestamp();
@@ -200,7 +200,7 @@ internal sealed class StoreWriter : IDisposable
         {
             try
             {
-                // Of a connection that broke nobody knows whether it had committed.
+                // A connection that broke may or may not have committed the batch; Attach returns the number of the last committed one.
                 if (_connection.IsAttached || Attach() != _number)
                 {
                     _connection.Commit(_batch);

@@ -4,9 +4,8 @@ using Npgsql;
 namespace Bayou.Storage.Postgres;
 
 /// <summary>
-/// Removes rows that no checkpoint needs any more: entries that are applied, messages that were trimmed, groups that were deleted. It is what the last
-/// checkpoint says, whoever owns the store by now, so that it needs no fence. It takes its time, and nobody waits for it: what it does not get to is removed
-/// after the next checkpoint.
+/// Removes rows that no checkpoint needs any more: applied entries, trimmed messages, deleted groups. It follows the last checkpoint, whichever server owns the
+/// store by now, so it needs no fence. It runs in the background and no caller waits for it: what it does not get to is removed after the next checkpoint.
 /// </summary>
 internal sealed class Sweeper(NpgsqlDataSource database) : IDisposable
 {
@@ -80,7 +79,7 @@ internal sealed class Sweeper(NpgsqlDataSource database) : IDisposable
         }
         catch (Exception exception) when (DatabaseAwayException.IsCauseOf(exception) || _isStopping)
         {
-            // The rows are in nobody's way. Those of a group that is used go with its next checkpoint, others with the next start.
+            // The leftover rows do no harm. Those of a group in use are removed with its next checkpoint, others at the next start.
         }
     }
 

@@ -174,7 +174,9 @@ public sealed partial class ChannelLog
         return true;
     }
 
-    /// <summary>Nobody needs what was written so far, unless an import finds it of use: that sees to it itself.</summary>
+    /// <summary>
+    /// Marks the partly written segment for removal, unless the channel uses it or an import is under way, which may use it and cleans up itself.
+    /// </summary>
     internal void AbandonCompaction(SegmentKey written)
     {
         lock (_gate)
@@ -240,8 +242,8 @@ public sealed partial class ChannelLog
     }
 
     /// <summary>
-    /// Gives up segments that hold only what was trimmed. Those that are to be written anew together go together, or replicas would come to have other files,
-    /// since they do not do it at the same time.
+    /// Gives up segments that hold only trimmed messages. Segments that are to be compacted together are given up together; otherwise replicas would end up
+    /// with different files, since they do not compact at the same time.
     /// </summary>
     private void GiveUpTrimmed()
     {

@@ -35,7 +35,7 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>The same for somebody who knows the segment by its manifest.</summary>
+    /// <summary>The same for a caller that knows the segment only from a manifest.</summary>
     internal bool NoteFault(in SegmentInfo info, StorageCorruptException damage)
     {
         lock (_gate)

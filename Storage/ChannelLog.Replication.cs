@@ -27,7 +27,7 @@ public sealed partial class ChannelLog
 
     /// <summary>
     /// The channel as it stands, all of it handed to the operating system, so that <see cref="TryRead"/> can serve every byte it names.
-    /// Called by whoever appends, it stands at the applied index.
+    /// When called by the appending thread, it stands at the applied index.
     /// </summary>
     public ChannelManifest Describe()
     {
@@ -40,7 +40,7 @@ public sealed partial class ChannelLog
 
     /// <summary>
     /// Fills <paramref name="buffer"/> with bytes of a segment that a manifest of this channel named. False when they are gone: the
-    /// segment was trimmed or written anew, and a newer manifest is needed. <see cref="StorageCorruptException"/> when they are damaged here.
+    /// segment was trimmed or compacted, and a newer manifest is needed. <see cref="StorageCorruptException"/> when they are damaged here.
     /// </summary>
     public bool TryRead(ulong segmentFirst, long offset, Span<byte> buffer, ulong generation = 0)
     {
@@ -276,7 +276,7 @@ public sealed partial class ChannelLog
             var segment = _segments.Find(candidate => candidate.Key == staged.Key);
             if (segment is null && staged.Info.IsSealed && RunOf(staged.Info.First, staged.Info.Last) is { } run)
             {
-                // The other replica has written them anew, as this one cannot while they are damaged.
+                // The other replica has compacted these segments, which this one cannot do while they are damaged.
                 Replace(staged);
                 var replaced = ReplaceRun(run, staged.Info, deadBytes: 0);
                 _orders.RemoveAll(order => order.Generation <= staged.Info.Generation && order.First >= staged.Info.First && order.Last <= staged.Info.Last);
@@ -296,7 +296,7 @@ public sealed partial class ChannelLog
             }
             else
             {
-                // The index lacks what could not be read as it was made: it is made anew, from the whole file.
+                // The index lacks what was unreadable when it was built: drop it, so that it is rebuilt from the whole file.
                 WriteTail();
                 segment.Index = null;
                 _writer.Forget();

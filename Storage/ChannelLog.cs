@@ -162,7 +162,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
         {
             lock (_gate)
             {
-                // What is to be written anew goes after that, if it has to.
+                // While a compaction is pending, trimmed segments do not count: they are given up after it, if need be.
                 return _orders.Count == 0 && _segments.Count > 0 && _segments[0].Last < _first;
             }
         }

@@ -4,8 +4,8 @@ using Bayou.Storage.Subjects;
 namespace Bayou.Storage;
 
 /// <summary>
-/// Compaction that an entry of a channel's log has decided: that some segments are written anew as one, without what was deleted as of that entry. Every
-/// replica does the same, and so has the same bytes again. Until it is done the order is part of the manifest.
+/// Compaction that an entry of a channel's log has decided: some segments are rewritten as one, without what was deleted as of that entry. Every replica does
+/// the same, and so has the same bytes again. Until it is done the order is part of the manifest.
 /// </summary>
 public sealed class CompactionOrder
 {
@@ -21,8 +21,8 @@ public sealed class CompactionOrder
     /// <param name="first">First sequence of the first segment.</param>
     /// <param name="last">Last sequence of the last one.</param>
     /// <param name="floor">Everything below this sequence is dead.</param>
-    /// <param name="dead">Who else is, at least of those between the two. It may go on changing.</param>
-    /// <param name="isErasure">Somebody wants no copy of what was deleted to stay on the disk.</param>
+    /// <param name="dead">The other dead sequences, at least those from first to last. The set may change afterwards.</param>
+    /// <param name="isErasure">No copy of the deleted messages may stay on the disk.</param>
     internal static CompactionOrder Of(ulong generation, ulong first, ulong last, ulong floor, SequenceSet dead, bool isErasure)
     {
         var written = new System.Buffers.ArrayBufferWriter<byte>();

@@ -1,8 +1,8 @@
 namespace Bayou.Storage;
 
 /// <summary>
-/// The operating system refused a read, a write or a sync. After a failed write or sync nobody knows what the disk holds, and
-/// asking again may hide the loss, so the process has to stop and read its files anew.
+/// The operating system refused a read, a write or a sync. After a failed write or sync the content of the disk is unknown, and a retry may hide the loss, so
+/// the process has to stop and read its files again.
 /// </summary>
 public class DiskFailureException : IOException
 {

@@ -21,7 +21,7 @@ public interface IChannelLog
     /// <summary>A cursor of its own for one reader, at the first message.</summary>
     IBatchReader OpenReader();
 
-    /// <summary>The same for somebody who reads a whole channel, and lets go of each batch before he takes the next one.</summary>
+    /// <summary>The same for a reader that scans a whole channel, and lets go of each batch before it takes the next one.</summary>
     IBatchReader OpenScan() => OpenReader();
 
     /// <summary>
@@ -34,7 +34,7 @@ public interface IChannelLog
 
     /// <summary>
     /// Hides all messages before <paramref name="firstSequence"/>; what they take is given back later. From <paramref name="kept"/> on they are kept until a
-    /// trim says otherwise, since somebody needs to know their ids; 0 for none. Never moves backwards.
+    /// trim says otherwise, since deduplication needs their ids; 0 for none. Never moves backwards.
     /// </summary>
     void TrimTo(ulong firstSequence, ulong kept = 0);
 
@@ -48,8 +48,8 @@ public interface IChannelLog
     void SkipTo(ulong firstSequence);
 
     /// <summary>
-    /// By an entry of the log: the segments between two sequences are to be written anew as one, without what is dead as of now. Everything below
-    /// <paramref name="floor"/> is, and what is in <paramref name="dead"/>. An erasure leaves no copy of it.
+    /// Orders a compaction, for an entry of the log: the segments between two sequences are to be rewritten as one, without the messages that are dead as of
+    /// now: those below <paramref name="floor"/> and those in <paramref name="dead"/>. An erasure leaves no copy of them.
     /// </summary>
     void Compact(ulong logIndex, ulong first, ulong last, ulong floor, SequenceSet dead, bool isErasure)
     {
@@ -58,7 +58,7 @@ public interface IChannelLog
     /// <summary>Something that <see cref="Compact"/> was told is still to be done.</summary>
     bool HasOrders => false;
 
-    /// <summary>Forgets what <see cref="CountDeleted"/> was told, which is told anew.</summary>
+    /// <summary>Resets the counts of <see cref="CountDeleted"/>, before the caller reports the deleted messages again.</summary>
     void ForgetDeleted()
     {
     }

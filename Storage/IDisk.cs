@@ -2,7 +2,7 @@ namespace Bayou.Storage;
 
 /// <summary>
 /// The only way from the store to files. Paths are relative to one root, separated by '/'. An operation that changes the disk
-/// throws <see cref="DiskFailureException"/> when it fails; nobody retries it, but for a write that found no space
+/// throws <see cref="DiskFailureException"/> when it fails; callers do not retry it, except for a write that found no space
 /// (<see cref="DiskFullException"/>).
 /// </summary>
 public interface IDisk : IDisposable

@@ -70,7 +70,7 @@ public interface ISiloStore : IDisposable
     }
 
     /// <summary>
-    /// Called when there are files that nobody needs any more, which go with the next checkpoint. Any thread. It must be short and must not call the store.
+    /// Raised when files are no longer needed; they are removed with the next checkpoint. Any thread. A handler must be short and must not call the store.
     /// </summary>
     event Action? FilesGivenUp
     {
@@ -150,7 +150,7 @@ public interface ISiloStore : IDisposable
     /// <summary>From here on only servers that know this level open the store. Blocks until that is durable; one call at a time.</summary>
     void RequireLevel(int level);
 
-    /// <summary>Nothing has become durable for this long although something waits: whoever waits for it had better not.</summary>
+    /// <summary>Whether a write has waited longer than the limit without anything becoming durable. Callers should then not count on the store.</summary>
     bool IsStalled(TimeSpan limit);
 
     /// <summary>Lets go of <see cref="Groups"/>, once their owners have what they need.</summary>
@@ -163,7 +163,7 @@ public interface ISiloStore : IDisposable
     void AgeCache();
 
     /// <summary>
-    /// Ends a replica that cannot be trusted, and keeps what it had where nobody uses it. Only groups with replicas elsewhere come to that.
+    /// Ends a replica that cannot be trusted, and moves its data aside, where the store does not use them. Only for groups with replicas elsewhere.
     /// </summary>
     void Quarantine(GroupId group) => throw new NotSupportedException("This store has the only replica of each group.");
 

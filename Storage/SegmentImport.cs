@@ -33,8 +33,8 @@ public sealed class SegmentImport : IDisposable
     public long MissingBytes => _staged.Values.Sum(segment => segment.Missing.Sum(range => range.Length));
 
     /// <summary>
-    /// For the import of a snapshot, asked by whoever appends: the channel went on meanwhile, into files that the import counts on. It has to begin
-    /// again.
+    /// For the import of a snapshot, read by the appending thread: the channel has meanwhile appended to files that the import relies on, so the import has to
+    /// start over.
     /// </summary>
     public bool IsOutgrown => _log.HasOutgrown(this);
 

@@ -22,7 +22,7 @@ public readonly record struct SegmentInfo(
     ulong First, ulong Last, long FirstTimestamp, long LastTimestamp, ulong LastLogIndex, long Length, bool IsSealed, UInt128 Hash)
 {
     /// <summary>
-    /// Log index of the entry by which it was written anew without what was deleted; 0 for one that is as it was appended. Part of the file's name.
+    /// Log index of the entry that ordered the compaction which wrote this segment; 0 for one that is as it was appended. Part of the file's name.
     /// </summary>
     public ulong Generation { get; init; }
 

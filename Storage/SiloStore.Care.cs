@@ -32,8 +32,8 @@ public sealed partial class SiloStore
     public void ConfirmGroups() => Volatile.Write(ref _mayLackGroups, false);
 
     /// <summary>
-    /// Ends a replica that cannot be trusted: its segments are moved to <c>quarantine/</c>, where nobody removes them, and the group is
-    /// gone. It may begin anew with a write that says <see cref="JournalWrite.GroupCreated"/> and a new <see cref="OpenLog"/>; the old log
+    /// Ends a replica that cannot be trusted: its segments are moved to <c>quarantine/</c>, where the store never removes them, and the group is
+    /// gone. It may be created again with a write that says <see cref="JournalWrite.GroupCreated"/> and a new <see cref="OpenLog"/>; the old log
     /// is at its end for readers and takes no appends. To be called by the group's owner after its last write of the old replica, with no
     /// import under way, and not from a callback of the store. Blocks on the disk.
     /// </summary>
@@ -76,7 +76,7 @@ public sealed partial class SiloStore
     {
         foreach (var key in recovery.Checkpoint.Condemned)
         {
-            // A group that began anew may use the names of its former life.
+            // A group that was created again may reuse the file names of its earlier replica.
             if (!recovery.Channels.TryGetValue(key.Group, out var channel) || (!key.IsFolder && !channel.Names(key)))
             {
                 _segments.Condemned.Add(key);

@@ -38,7 +38,9 @@ public sealed partial class SiloStore : ISiloStore
     private int _checkpointing;
     private bool _isRoomWanted;
 
-    /// <summary>Length of segments that were written anew since the last checkpoint began, which has to come before they can go.</summary>
+    /// <summary>
+    /// Bytes of the segments that compaction has replaced since the last checkpoint began. They can be removed only after another checkpoint.
+    /// </summary>
     private long _replacedBytes;
     private bool _mayLackGroups;
 
@@ -247,7 +249,7 @@ public sealed partial class SiloStore : ISiloStore
 
     /// <summary>
     /// Instead of <see cref="Start"/>, as a simulation wants it: the caller sees to it that <see cref="Pump"/> is called whenever the store
-    /// <see cref="HasWork"/>. Whoever has to wait here for that, or for another caller, calls <paramref name="waitUntil"/>, which returns
+    /// <see cref="HasWork"/>. A method of the store that has to wait for that, or for another caller, calls <paramref name="waitUntil"/>, which returns
     /// once its argument has become true.
     /// </summary>
     public void Drive(Action<Func<bool>> waitUntil)
@@ -379,7 +381,7 @@ public sealed partial class SiloStore : ISiloStore
 
     ICheckpoint ISiloStore.BeginCheckpoint() => BeginCheckpoint();
 
-    /// <summary>The disk has not finished a write for this long: whoever waits for one had better not.</summary>
+    /// <summary>Whether the current write to the disk has taken longer than the limit. Callers should then not count on the store.</summary>
     public bool IsStalled(TimeSpan limit) => _writer.WritingFor > limit;
 
     /// <inheritdoc/>
@@ -461,7 +463,7 @@ public sealed partial class SiloStore : ISiloStore
         }
     }
 
-    /// <summary>Forgets a log that was deleted: its group is gone, or begins anew.</summary>
+    /// <summary>Forgets a log that was deleted: its group is gone, or is created again.</summary>
     private void Forget(GroupId group, Lazy<ChannelLog> deleted)
     {
         _recovered.TryRemove(group, out _);
@@ -565,7 +567,7 @@ public sealed partial class SiloStore : ISiloStore
             return _changing.EnterScope();
         }
 
-        // Whoever holds it may stand still as long as this thread blocks. Once taken, entering again does not block.
+        // In a simulation the lock's holder may stand still as long as this thread blocks. Once the lock is taken, entering again does not block.
         _waitUntil(_changing.TryEnter);
         var scope = _changing.EnterScope();
         _changing.Exit();

@@ -45,7 +45,8 @@ public sealed record StorageOptions
     public long SegmentBytes { get; init; } = 16 << 20;
 
     /// <summary>
-    /// A channel's segments are written anew once so much of what the full ones hold was deleted, in percent. Default 40. At 0 each is, once.
+    /// A channel's segments are compacted once this share of the full segments is deleted, in percent. Default 40. At 0 every segment is compacted once, even
+    /// without deletions.
     /// </summary>
     public int CompactionPercent { get; init; } = 40;
 

@@ -16,7 +16,7 @@ using OpenTelemetry.Trace;
 namespace Bayou.Telemetry;
 
 /// <summary>
-/// Metrics for whoever collects them: a page for Prometheus beside the other monitoring pages, and OTLP to a collector that was named, which gets spans and the
+/// Exports metrics: a page for Prometheus beside the other monitoring pages, and OTLP to a collector that was named, which gets spans and the
 /// log as well. docs/TELEMETRY.md is for operators. The page is OpenTelemetry's own. Its package is a pre-release, since OpenTelemetry's mapping to Prometheus'
 /// names is not final; a test holds the names to the document.
 /// </summary>
@@ -32,10 +32,10 @@ internal static class TelemetryServices
     /// <summary>The page and the exporters.</summary>
     public static ServerFeature Feature { get; } = new(ServerFeature.Telemetry, AddTelemetry, MapTelemetry);
 
-    /// <summary>The meters that are exported. Orleans', Kestrel's and others count per message or connection once somebody listens; these do not.</summary>
+    /// <summary>The meters that are exported. Orleans', Kestrel's and others count per message or connection once they have a listener; these do not.</summary>
     private static readonly string[] Meters = [GatewayMetrics.MeterName, GrainMetrics.MeterName, StorageMetrics.MeterName, "System.Runtime"];
 
-    /// <summary>Adds what exports metrics, as far as there is somebody to export them to.</summary>
+    /// <summary>Adds the exporters of metrics, if there is a monitoring port to scrape or a collector to send to.</summary>
     private static void AddTelemetry(WebApplicationBuilder builder, ServerOptions options)
     {
         var services = builder.Services;

@@ -3,7 +3,7 @@ using System.Buffers;
 namespace Bayou.Client.Streaming;
 
 /// <summary>
-/// Takes a message where it is read; its payload is good only until this returns. One that is empty says that nobody listens to what was asked.
+/// Handles a message on the reading thread; the payload is valid only until this returns. An empty payload means that the request had no responders.
 /// </summary>
 internal delegate void MessageHandler(string subject, string? replyTo, in ReadOnlySequence<byte> payload);
 
@@ -19,13 +19,13 @@ internal interface INatsBus
     /// <summary>Calls when a connection was lost or is there again, until the result is disposed of.</summary>
     IDisposable Watch(Action onChange);
 
-    /// <summary>A subject that nobody else uses.</summary>
+    /// <summary>Creates a unique inbox subject.</summary>
     string NewInbox();
 
     /// <summary>Sends a message, once there is a connection.</summary>
     ValueTask PublishAsync(string subject, ReadOnlyMemory<byte> payload, string? replyTo, CancellationToken cancellation);
 
-    /// <summary>Asks, and returns the answer; null if nobody listens.</summary>
+    /// <summary>Sends a request and returns the reply; null if there are no responders.</summary>
     /// <exception cref="TimeoutException">There was no answer in time.</exception>
     Task<byte[]?> RequestAsync(string subject, ReadOnlyMemory<byte> payload, TimeSpan timeout, CancellationToken cancellation);
 

@@ -193,7 +193,7 @@ internal sealed class PublishWindow(
             return;
         }
 
-        // Empty: nobody listened.
+        // An empty payload means that the request had no responders.
         var error = payload.IsEmpty ? null : PubAck.Parser.ParseFrom(payload).Error;
         var isHeard = error is not null && !Registration.IsPassing(error);
         PendingPublish? publish;

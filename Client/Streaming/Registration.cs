@@ -11,13 +11,13 @@ namespace Bayou.Client.Streaming;
 /// </summary>
 internal sealed class Registration(INatsBus bus, ChannelConnectionOptions options, string clientId, TimeProvider time)
 {
-    /// <summary>How long somebody may take to come who listens: a server that starts, or the next leader.</summary>
+    /// <summary>How long to wait for a responder to appear: a server that is starting, or the next leader.</summary>
     private static readonly TimeSpan AbsencePatience = TimeSpan.FromSeconds(5);
 
     /// <summary>For so long after it was out of reach a server may say that it knows a client, and find out that it does not.</summary>
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(30);
 
-    /// <summary>Between two tries where nobody listens.</summary>
+    /// <summary>Delay before a request that had no responders is sent again.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
 
     /// <summary>The number of the protocol that has pings.</summary>
@@ -57,7 +57,7 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
     /// <summary>Where the server takes what.</summary>
     public ConnectResponse Subjects { get; private set; } = new();
 
-    /// <summary>Introduces the client, perhaps anew.</summary>
+    /// <summary>Registers the client with the server, for the first time or again.</summary>
     /// <exception cref="ChannelException">The server refused.</exception>
     /// <exception cref="TimeoutException">No server answered.</exception>
     public async Task OpenAsync(CancellationToken cancellation)
@@ -98,8 +98,8 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
             return RegistrationState.Away;
         }
 
-        // A server that was there all the time has not forgotten: it has accepted another client of this name. Whoever answered that by coming back would
-        // take turns with it for ever.
+        // A server that was reachable all the time has not forgotten this client: it has accepted another client with the same id. If the replaced client
+        // registered again, the two would replace each other for ever.
         var hadGap = _wasAway || bus.Link != _link;
         if (hadGap)
         {
@@ -115,7 +115,7 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
         return hadGap ? RegistrationState.Returned : RegistrationState.Known;
     }
 
-    /// <summary>Asks, and asks again where nobody can say yet: a server that starts, or a cluster that has no leader.</summary>
+    /// <summary>Sends a request, and retries while no server can answer yet: the server is starting, or the cluster has no leader.</summary>
     /// <exception cref="TimeoutException">There was no answer in time.</exception>
     public async Task<TAnswer> RequestAsync<TAnswer>(
         string subject, IMessage request, MessageParser<TAnswer> parser, Func<TAnswer, string> errorOf, CancellationToken cancellation)
@@ -158,11 +158,11 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
         }
         catch (OperationCanceledException)
         {
-            // Then nobody hears it.
+            // There was no connection in time, so the message is dropped.
         }
     }
 
-    /// <summary>Takes leave, if there is somebody to hear it.</summary>
+    /// <summary>Sends the close request, if the client is registered and connected.</summary>
     public async Task CloseAsync()
     {
         if (IsOpen && bus.IsConnected)
@@ -198,7 +198,7 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
     {
         if (!bus.IsConnected)
         {
-            // Whoever ends the client or a subscription of it meanwhile would have to wait.
+            // A ping would wait for the connection, and hold up a caller that closes the client or one of its subscriptions meanwhile.
             return null;
         }
 

@@ -15,6 +15,6 @@ internal enum RegistrationState
     /// <summary>Another client has taken the name.</summary>
     Replaced,
 
-    /// <summary>Nobody answers.</summary>
+    /// <summary>No server answers the ping.</summary>
     Away,
 }

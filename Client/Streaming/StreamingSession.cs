@@ -20,7 +20,7 @@ internal sealed class StreamingSession : IAsyncDisposable
     private readonly PublishWindow _publishes;
     private readonly List<Inbox> _inboxes = [];
 
-    /// <summary>Held by whoever changes what the server knows of this client.</summary>
+    /// <summary>Held during every operation that changes the server's state of this client.</summary>
     private readonly SemaphoreSlim _turn = new(1);
 
     private readonly SemaphoreSlim _wake = new(0);
@@ -108,7 +108,7 @@ internal sealed class StreamingSession : IAsyncDisposable
         }
         catch (Exception exception) when (exception is ChannelException or TimeoutException or NatsException or ObjectDisposedException)
         {
-            // Where the server has not heard of it, it notices that nobody listens.
+            // If the server missed the close request, it notices later that the subscription's inbox has no subscriber.
         }
         finally
         {

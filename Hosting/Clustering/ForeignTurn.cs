@@ -24,7 +24,7 @@ internal sealed class ForeignTurn(Lazy<ReplicaHost> replicas) : IForeignTurn
         }
         catch (ReplicaUnavailableException)
         {
-            // Somebody else may lead by now.
+            // Another server may lead the metadata by now.
         }
     }
 }

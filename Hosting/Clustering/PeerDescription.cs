@@ -35,7 +35,7 @@ internal static class PeerDescription
     /// <summary>Port on which the silo takes calls of gateways that are processes of their own.</summary>
     public const string GatewayPortKey = "gateways";
 
-    /// <summary>Key for the role of a server that is nobody's peer.</summary>
+    /// <summary>Key for the role of a server that is not a peer of the cluster.</summary>
     public const string RoleKey = "role";
 
     /// <summary>A gateway that is a process of its own.</summary>

@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting.Clustering;
 
 /// <summary>
-/// Starts replicas before anything else of the server, since Orleans waits for the metadata, and gives up what they lead before
-/// anything else stops, so that nobody notices.
+/// Starts the replicas before the rest of the server, since Orleans waits for the metadata. Hands over their leadership before anything else stops, so that
+/// clients do not notice the stop.
 /// </summary>
 internal sealed class ReplicaService(ReplicaHost replicas, IServiceProvider services, IHostApplicationLifetime lifetime, ILoggerFactory loggers)
     : IHostedLifecycleService
@@ -61,8 +61,8 @@ internal sealed class ReplicaService(ReplicaHost replicas, IServiceProvider serv
     }
 
     /// <summary>
-    /// The cluster knows better than this server's data. An orderly stop would have to take leave of those who do not listen; and whoever
-    /// found out must not wait for it.
+    /// Exits at once, because the cluster knows a newer state than this server's data. An orderly stop would have to say goodbye to peers that ignore this
+    /// server. Runs as a task, since the thread that detected it must not wait for the exit.
     /// </summary>
     private void OnOutdated(OutdatedDataException reason) => _ = Task.Run(() =>
     {

@@ -7,9 +7,9 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Hosting.Clustering;
 
 /// <summary>
-/// Which of the servers that share only a cluster id answers the clients of foreign servers. Each has a store of its own, and clients are to find theirs
-/// again: so the order is that of the stores' identities, which outlast a restart, and whoever has met one that comes first leaves the clients to that one
-/// while it is away, too.
+/// Decides which of the servers that share only a cluster id answers the clients of foreign servers. Each has its own store, and clients must find theirs
+/// again. So servers are ordered by the identities of their stores, which outlast a restart, and a server that has met one earlier in the order leaves the
+/// clients to it even while it is away.
 /// </summary>
 /// <param name="streaming">The options of the streaming side.</param>
 /// <param name="store">The identity of the store; empty for a store that has no place, since it is about to join others.</param>

@@ -46,7 +46,7 @@ internal sealed class ConfigFiles
 
     private static bool HasBlock(ConfigMap map) => map.FindIgnoringCase(RootSchema.Streaming) is not null;
 
-    /// <summary>The other file's block; it is not read, and whoever wrote it should know.</summary>
+    /// <summary>Leaves out the block that the other file provides, and warns the operator that it is ignored.</summary>
     private static ConfigMap Except(ConfigMap map, string key, ConfigReport report) =>
         Where(map, entry => !IsNamed(entry, key), entry =>
             report.AddWarning(entry.Origin, $"\"{entry.ShownKey}\" is ignored: -sc names another file for it"));

@@ -188,7 +188,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             Add("authorization.password", "authorization.password is empty");
         }
 
-        // The guest is whoever gives nothing, so that its password keeps nobody out.
+        // The no_auth_user may have an empty password: clients without credentials log in as that user, so its password protects nothing.
         if (gateway.Tls is not { MapUsers: true } && gateway.Users.FirstOrDefault(user => user.Password is "" && user.Name != gateway.NoAuthUser) is { } open)
         {
             Add("authorization.users", $"password of user \"{open.Name}\" is empty");

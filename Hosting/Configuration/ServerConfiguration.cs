@@ -172,7 +172,9 @@ internal static class ServerConfiguration
         return options with { Peers = new PeerOptions { ByRoutes = true, NodeId = name } };
     }
 
-    /// <summary>A list of peers that serves every server of the cluster names this one, too. One that names nobody else means a cluster of one.</summary>
+    /// <summary>
+    /// Removes this server from its peers, since a list shared by all servers names it too. A list that names only this server means a cluster of one.
+    /// </summary>
     private static PeerOptions WithoutItself(PeerOptions peers)
     {
         string[] others = [.. peers.Peers.Where(peer => peer != peers.NodeId)];
@@ -194,7 +196,7 @@ internal static class ServerConfiguration
         return options.Gateway.JetStream.StoreDirectory is { } other && directory == usual && !Directory.Exists(usual) ? other : directory;
     }
 
-    /// <summary>Options without credentials, which a server that nobody logs in to may have as empty texts.</summary>
+    /// <summary>Drops the options for clients, for a server that no client logs in to. Its credentials may be empty strings, which count as not set.</summary>
     private static GatewayOptions WithoutClients(GatewayOptions gateway) => gateway with
     {
         Tls = null,

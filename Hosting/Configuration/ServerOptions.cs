@@ -83,7 +83,9 @@ internal sealed record ServerOptions
     /// <summary>Address of these pages; the client address where none is given (<c>https</c>).</summary>
     public IPAddress? SecureMonitoringHost { get; init; }
 
-    /// <summary>Whether nobody is to look after the server over NATS (<c>no_system_account</c>). Default false.</summary>
+    /// <summary>
+    /// Whether administration over NATS is ruled out: users in the default system account are an error (<c>no_system_account</c>). Default false.
+    /// </summary>
     public bool HasNoSystemAccount { get; init; }
 
     /// <summary>Options of the log.</summary>

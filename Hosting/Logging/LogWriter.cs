@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting.Logging;
 
 /// <summary>
-/// Writes log lines from one task behind a bounded queue. Whoever logs never waits: while the disk or the terminal is
+/// Writes log lines from one task behind a bounded queue. A thread that logs never waits: while the disk or the terminal is
 /// slower than the server, lines are dropped and counted, and the count is written once there is room again.
 /// </summary>
 internal sealed class LogWriter : IAsyncDisposable

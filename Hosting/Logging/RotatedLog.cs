@@ -45,7 +45,9 @@ internal sealed class RotatedLog(LoggingOptions options, Func<LoggingOptions, St
 
     public ValueTask DisposeAsync() => _output.DisposeAsync();
 
-    /// <summary>Null, or why it could not be done, as where the folder may not be written or somebody else has moved the file.</summary>
+    /// <summary>
+    /// Renames the log file. Returns null, or the reason for a failure, such as a folder that is not writable or a file that another process has moved.
+    /// </summary>
     private string? PutAside(string name)
     {
         try

@@ -34,7 +34,7 @@ internal sealed class ServerLogger(string category, LogWriter writer) : ILogger
     /// <summary>The first line of the message. Orleans puts whole stacks into some, and the whole call into that of a timeout.</summary>
     private static string ReasonOf(Exception exception) => exception is TimeoutException ? "no answer in time" : exception.Message.Split('\r', '\n')[0];
 
-    /// <summary>The streaming side signs as NATS Streaming does; a library is named, since nobody expects its voice.</summary>
+    /// <summary>Streaming lines get the prefix of NATS Streaming. A library's lines get its category, since operators do not expect them in this log.</summary>
     private static string Prefix(string category)
     {
         if (LogCategories.IsStreaming(category))

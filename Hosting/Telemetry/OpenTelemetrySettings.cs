@@ -36,7 +36,7 @@ internal static class OpenTelemetrySettings
     public static bool IsDisabled(IConfiguration configuration) =>
         string.Equals(configuration["OTEL_SDK_DISABLED"], "true", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Somebody is to be sent metrics.</summary>
+    /// <summary>Whether an OTLP endpoint for metrics is configured.</summary>
     public static bool HasCollector(IConfiguration configuration) =>
         !string.IsNullOrEmpty(configuration[Endpoint]) || !string.IsNullOrEmpty(configuration[MetricsEndpoint]);
 

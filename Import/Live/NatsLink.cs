@@ -33,17 +33,17 @@ internal sealed class NatsLink : IAsyncDisposable
         _reader = new NatsReader(PipeReader.Create(_stream));
     }
 
-    /// <summary>Cancelled when the connection is over, whoever ended it.</summary>
+    /// <summary>Cancelled when the connection ends, whichever side ended it.</summary>
     public CancellationToken Ended => _ended.Token;
 
-    /// <summary>A subject that nobody else has.</summary>
+    /// <summary>Creates a unique inbox subject.</summary>
     public static string NewInbox() => $"_INBOX.{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(11))}";
 
     /// <summary>
     /// Connects, with TLS if the server demands it or the address is of the scheme <c>tls</c>, and logs in with what the address names before its host:
     /// <c>user:password@</c> or <c>token@</c>.
     /// </summary>
-    /// <exception cref="SourceException">Nobody is there, or it does not want us.</exception>
+    /// <exception cref="SourceException">The server cannot be reached, or refuses the connection.</exception>
     public static async Task<NatsLink> ConnectAsync(Uri server, CancellationToken cancellation)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
@@ -204,7 +204,7 @@ internal sealed class NatsLink : IAsyncDisposable
         }
         catch (Exception exception) when (exception is IOException or ObjectDisposedException or InvalidDataException or FormatException or SourceException)
         {
-            // Whoever waits for something hears that the connection is over.
+            // Waiting callers learn below, through Ended, that the connection is over.
         }
 
         _socket.Dispose();

@@ -4,5 +4,5 @@ namespace Bayou.Import.Live;
 /// <param name="Subject">What it was sent to.</param>
 /// <param name="ReplyTo">Where an answer goes; empty for none.</param>
 /// <param name="Payload">Without headers.</param>
-/// <param name="IsUnanswered">It is the word of the server that nobody listens to a request.</param>
+/// <param name="IsUnanswered">The message is the server's status that a request had no responders.</param>
 internal readonly record struct NatsMessage(string Subject, string ReplyTo, byte[] Payload, bool IsUnanswered);

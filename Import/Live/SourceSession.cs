@@ -13,7 +13,7 @@ public sealed class SourceSession : IAsyncDisposable
 
     private SourceSession(NatsLink link, string client) => (_link, _client) = (link, client);
 
-    /// <summary>Cancelled when the connection is over, whoever ended it.</summary>
+    /// <summary>Cancelled when the connection ends, whichever side ended it.</summary>
     public CancellationToken Ended => _link.Ended;
 
     /// <summary>Begins a session at the first of several servers that is there.</summary>
@@ -71,7 +71,7 @@ public sealed class SourceSession : IAsyncDisposable
         }
         catch (SourceException)
         {
-            // Should the server have subscribed all the same, it finds nobody there.
+            // If the server has created the subscription all the same, it finds that the inbox has no subscriber.
             await _link.UnsubscribeAsync(subscription);
             throw;
         }

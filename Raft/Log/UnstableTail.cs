@@ -20,10 +20,10 @@ internal sealed class UnstableTail(ulong offset)
 
     public ulong End => Offset + (ulong)_entries.Count;
 
-    /// <summary>The snapshot that nobody has begun to write.</summary>
+    /// <summary>The snapshot, unless its write to storage has begun.</summary>
     public Snapshot? NextSnapshot => _isSnapshotInProgress ? null : Snapshot;
 
-    /// <summary>The entries that nobody has begun to write.</summary>
+    /// <summary>The entries whose write to storage has not begun.</summary>
     public ReadOnlyMemory<Entry> NextEntries => Slice(OffsetInProgress, End);
 
     public bool HasNextEntries => OffsetInProgress < End;

@@ -21,7 +21,7 @@ public sealed record ConfChange
     /// <summary>The steps, taken in order; none leaves a joint configuration.</summary>
     public IReadOnlyList<ConfChangeStep> Steps { get; init; } = [];
 
-    /// <summary>Passed on to whoever applies the change.</summary>
+    /// <summary>Passed on to the code that applies the change.</summary>
     public ReadOnlyMemory<byte> Context { get; init; }
 
     /// <summary>Whether the change leaves a joint configuration.</summary>

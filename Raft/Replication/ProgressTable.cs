@@ -14,7 +14,7 @@ internal sealed class ProgressTable : IAcknowledgedIndexes
 
     public ReadOnlySpan<Progress> Members => _members;
 
-    /// <summary>Starts the progress of every member anew; <paramref name="newProgress"/> is told its id and whether it is a learner.</summary>
+    /// <summary>Creates fresh progress for every member; <paramref name="newProgress"/> is told its id and whether it is a learner.</summary>
     public static ProgressTable Of(MemberSet members, Func<ulong, bool, Progress> newProgress) =>
         new(members.AllVoters.Select(id => newProgress(id, false)).Concat(members.ConfState.Learners.Select(id => newProgress(id, true))));
 

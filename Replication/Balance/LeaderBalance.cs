@@ -41,7 +41,7 @@ internal static class LeaderBalance
         return transfers;
     }
 
-    /// <summary>How many groups a silo may give up at a time; 0 if nobody leads so few that it should.</summary>
+    /// <summary>How many groups a silo may give up at a time; 0 unless another silo leads at least two groups fewer.</summary>
     public static int Surplus(SiloNumber own, IReadOnlyDictionary<SiloNumber, int> led)
     {
         if (!led.TryGetValue(own, out var count))

@@ -27,7 +27,7 @@ internal sealed class LeaderLoads(TimeSpan probation)
         }
     }
 
-    /// <summary>A silo is taken for dead, or was started anew: what it said does not count any more.</summary>
+    /// <summary>Forgets the load that a silo reported, because it is taken for dead or has restarted.</summary>
     public void Forget(SiloNumber silo)
     {
         lock (_gate)

@@ -11,15 +11,15 @@ namespace Bayou.Replication.Formation;
 /// <list type="bullet">
 /// <item>A silo founds one only after every configured peer has said that it belongs to none, and that it sees the very same
 /// silos, by the ids of their directories, as this one does. All of them then found the same cluster, each by itself.</item>
-/// <item>If any peer belongs to a cluster, this one never founds another. Named among its founders, it takes its place, which
-/// nobody has used yet; otherwise, as after the loss of its disk, it asks to be taken in as a new silo.</item>
+/// <item>If any peer belongs to a cluster, this one never founds another. Named among its founders, it takes its place, which is still unused; otherwise, as
+/// after the loss of its disk, it asks to be taken in as a new silo.</item>
 /// </list>
 /// A founder whose directory is lost before all have founded leaves its peers without agreement until it is back, under a new
-/// id, and everybody has heard of that. Founders whose configurations name different founders would wait for ever, so they give up.
+/// id, and all of them have heard of that. Founders whose configurations name different founders would wait for ever, so they give up.
 /// It rests on the links: after the word of a new directory none of the old one arrives.
 /// <para>
 /// A silo whose disk has lost the metadata of its cluster founds none either: it waits for a peer that knows that cluster. When no peer does, or
-/// one belongs to another cluster, nothing on its disk is of use to anybody, and the operator has to know.
+/// one belongs to another cluster, the data on its disk are useless, and the operator has to know.
 /// </para>
 /// </summary>
 internal sealed class ClusterFormation : IFormation
@@ -44,7 +44,7 @@ internal sealed class ClusterFormation : IFormation
         _cluster = cluster;
     }
 
-    /// <summary>Why the cluster does not take this silo in; null if nobody has refused.</summary>
+    /// <summary>Why the cluster does not take this silo in; null if it has not refused.</summary>
     public string? Refusal { get; private set; }
 
     /// <summary>State of the formation, for the operator.</summary>
@@ -159,7 +159,7 @@ internal sealed class ClusterFormation : IFormation
     /// <summary>The names of those who found the cluster, in order.</summary>
     private IEnumerable<string> Founders => _peers.Append(_own.Name).Order(StringComparer.Ordinal);
 
-    /// <summary>Somebody wants to found a cluster with this silo, and names others than this one does.</summary>
+    /// <summary>Whether a peer wants to found a cluster with this silo, but names other founders than this silo does.</summary>
     private bool Contradicts(Wire.Formation word) =>
         _mayFound && _peers.Count > 0 && word.Peers.Contains(_own.Name) && !word.Peers.Order(StringComparer.Ordinal).SequenceEqual(Founders);
 

@@ -84,7 +84,7 @@ internal sealed class FrameDispatcher(
         return header.Cluster == current.Cluster && header.Cluster != Guid.Empty && header.To == current.Own && header.To != SiloNumber.None;
     }
 
-    /// <summary>The sender takes itself for one of this cluster, under a number that nobody has now.</summary>
+    /// <summary>Whether the sender claims to belong to this cluster, under a number that no listed silo has.</summary>
     private bool IsFromUnlisted(in FrameHeader header)
     {
         var current = peers.Current;
@@ -162,7 +162,7 @@ internal sealed class FrameDispatcher(
 /// <summary>Receiver of frames from other silos that concern the silo rather than a group. Any thread.</summary>
 internal interface IFrameReceiver
 {
-    /// <summary>A silo is heard for the first time, or was started anew since it was last heard.</summary>
+    /// <summary>A silo is heard for the first time, or has restarted since it was last heard.</summary>
     void OnSiloStarted(SiloNumber silo, HeardStart heard);
 
     /// <summary>A silo knows a start of this one that its data directory does not remember.</summary>
@@ -170,12 +170,10 @@ internal interface IFrameReceiver
 
     void OnHeartbeat(SiloNumber from, Heartbeat heartbeat);
 
-    /// <summary>Somebody says how it stands with its cluster; it may be a stranger.</summary>
+    /// <summary>A peer reports the state of its cluster formation; it need not belong to this cluster.</summary>
     void OnFormation(string peer, FrameHeader header, Wire.Formation word);
 
-    /// <summary>
-    /// Somebody speaks as one of this cluster under a number that is nobody's here: he was of it, or has come to it since.
-    /// </summary>
+    /// <summary>A peer claims to belong to this cluster under a number that is not listed here: it is a former member, or has joined since.</summary>
     void OnUnlisted(string peer, FrameHeader header);
 
     void OnCommand(SiloNumber from, Command command);

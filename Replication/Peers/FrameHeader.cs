@@ -13,7 +13,7 @@ namespace Bayou.Replication.Peers;
 ///  24  16   silo that sends
 ///  40  u64  its number, 0 before it has one
 ///  48  u64  its start
-///  56  u64  number of the silo it is meant for, 0 for whoever bears the name
+///  56  u64  number of the silo it is meant for, 0 for any silo with that name
 ///  64  u64  the newest start of that silo which the sender knows, 0 for none
 ///  72  u64  the start of the sender that the receiver knows, as it said last and the sender remembers it; 0 for none
 ///  80       items: u8 kind, u32 length, content

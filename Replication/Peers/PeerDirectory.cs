@@ -77,8 +77,8 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
                 .With(Silos, Newest);
 
         /// <summary>
-        /// Whether a silo speaks that was taken in after all that are known here. Only the metadata gives numbers, and each once, so it is
-        /// of the cluster, or was. It has to be listened to: it may lead the metadata, and nobody else can tell who it is.
+        /// Whether the sender is a silo that joined after all those known here. Only the metadata gives out numbers, each once, so it is or was a member. Its
+        /// frames must be accepted: it may lead the metadata, and then no other silo can tell this one about it.
         /// </summary>
         public bool IsNewcomer(in FrameHeader header) =>
             Own != SiloNumber.None

@@ -7,8 +7,8 @@ namespace Bayou.Replication.Peers;
 /// exchanging heartbeats of their own. Pure: time is an argument, in ticks of 100 ns from any fixed origin. A silo that was never
 /// heard of is neither alive nor suspected. Any thread.
 /// <para>
-/// It also knows what the others have heard of this silo, since heartbeats are echoed. Who has heard it within <see cref="Lease"/> does not suspect it yet
-/// whatever happens on the way, and while the replicas are awake helps to elect nobody in their place.
+/// It also knows what the others have heard of this silo, since heartbeats are echoed. A peer that has heard this silo within <see cref="Lease"/> does not
+/// suspect it yet, whatever happens on the network, and while the replicas are awake does not help to elect other leaders in their place.
 /// </para>
 /// </summary>
 internal sealed class PeerLiveness(TimeSpan suspectAfter)
@@ -96,8 +96,8 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
     }
 
     /// <summary>
-    /// A frame of <paramref name="silo"/> arrived. If the silo was started anew since it was last heard, whatever it led it leads no
-    /// more, however fast it came back.
+    /// A frame of <paramref name="silo"/> arrived. If the silo has restarted since it was last heard, it no longer leads any of its groups, however fast it
+    /// came back.
     /// </summary>
     public HeardStart OnHeard(SiloNumber silo, SiloStart start, SiloStart follows, long now)
     {
@@ -195,7 +195,9 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         }
     }
 
-    /// <summary>The link to a silo broke and could not be made anew: no need to wait for the silence. True if that is news.</summary>
+    /// <summary>
+    /// The link to a silo broke and reconnecting failed, so it counts as dead without waiting for the timeout. True if it was alive until now.
+    /// </summary>
     public bool OnLinkDown(SiloNumber silo)
     {
         lock (_gate)
@@ -323,6 +325,6 @@ internal enum HeardStart
     /// <summary>The silo is heard for the first time.</summary>
     First,
 
-    /// <summary>The sender was started anew since it was last heard.</summary>
+    /// <summary>The sender has restarted since it was last heard.</summary>
     Newer,
 }

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Bayou.Replication.Peers;
 
 /// <summary>
-/// A replica of a group as consensus knows it: the silo it lies on, and how often that silo had to begin anew. What a replica
-/// promised and then lost is never promised again under the same id.
+/// A replica of a group as consensus knows it: its silo, and how often the replica on that silo had to start over. What a replica promised and then lost is
+/// never promised again under the same id.
 /// </summary>
 internal readonly record struct ReplicaId
 {
@@ -22,7 +22,7 @@ internal readonly record struct ReplicaId
 
     public ushort Incarnation => (ushort)Value;
 
-    /// <summary>The id under which the silo begins anew.</summary>
+    /// <summary>The id under which the replica starts over on the same silo.</summary>
     public ReplicaId Next() => new(Silo, checked((ushort)(Incarnation + 1)));
 
     public override string ToString() =>
@@ -35,7 +35,7 @@ internal readonly record struct ReplicaId
 /// </summary>
 internal readonly record struct SiloNumber(ulong Value) : IComparable<SiloNumber>
 {
-    /// <summary>Nobody: a silo that belongs to no cluster yet.</summary>
+    /// <summary>No number: the silo belongs to no cluster yet.</summary>
     public static readonly SiloNumber None;
 
     public int CompareTo(SiloNumber other) => Value.CompareTo(other.Value);

@@ -8,7 +8,7 @@ namespace Bayou.Replication.Peers;
 /// copy that went another way: it lacks what was acknowledged since, and must take part in nothing. The number of starts alone would not do, since
 /// one that is started often enough, as by a supervisor, has had more than any other.
 /// <para>
-/// What nobody can tell is a copy made since the newest start that anybody remembers: it may as well have been stopped then. That is a copy made
+/// A copy made since the newest start that any peer remembers cannot be detected: the silo may as well have been stopped then. That is a copy made
 /// since the silo was started last; or one from the start before, if everything lost its power when the last one had been heard and
 /// the metadata had not noted it, which takes its leader one round. A leader that goes on finds out all the same: it knows the log to have been longer.
 /// </para>
@@ -20,7 +20,7 @@ internal sealed class StartMemory(IReadOnlyList<SiloStart> starts)
 
     public SiloStart Present => starts[0];
 
-    /// <summary>Whether the directory has been through a start that somebody else knows; none is no claim. Any thread.</summary>
+    /// <summary>Whether the directory has been through a start that a peer knows; true if the peer names none. Any thread.</summary>
     public bool Remembers(SiloStart start) => start.Epoch <= Volatile.Read(ref _noted) || starts.Contains(start);
 
     /// <summary>

@@ -83,8 +83,8 @@ internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
     }
 
     /// <summary>
-    /// Somebody got from here what is not what it should be. What is damaged here is found by reading everything, away from the
-    /// worker, since nobody else may read it for long.
+    /// Another replica got damaged data from this one. Finds the damage by reading everything, off the worker, since ordinary reads may not reach it for a long
+    /// time.
     /// </summary>
     public void Verify()
     {

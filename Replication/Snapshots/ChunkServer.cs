@@ -9,7 +9,7 @@ namespace Bayou.Replication.Snapshots;
 /// <summary>Answers a request for a piece of a segment, away from the worker: the piece may have to come from a slow disk.</summary>
 internal sealed class ChunkServer(IReplicaScheduler scheduler)
 {
-    /// <summary>Nobody asks for more at a time.</summary>
+    /// <summary>The largest chunk that is served; no replica asks for more at a time.</summary>
     private const int MaxChunkBytes = 4 << 20;
 
     public void Serve(Replica replica, SiloNumber target, ChunkRequest request)

@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Bayou.Silo.Administration;
 
-/// <summary>Speaks to the monitoring port of a server. <see cref="HttpRequestException"/> where nobody, or no Bayou, answers.</summary>
+/// <summary>Client of a server's monitoring port. <see cref="HttpRequestException"/> if no server answers, or one that is not Bayou.</summary>
 internal sealed class AdminClient : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);

@@ -46,7 +46,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
         DefaultValueFactory = static _ => new ChannelConnectionOptions().ClusterId,
     };
 
-    /// <summary>Channels by way of a connection. Somebody sits before it and sees that it takes a while, so it is patient.</summary>
+    /// <summary>Opens channels over a connection. The timeout is long, since the user at the terminal can see that a request takes a while.</summary>
     public Task<ChannelConnection> OpenChannelsAsync(ParseResult parse, NatsConnection nats, string? clientId, CancellationToken cancellation) =>
         ChannelConnection.OpenAsync(
             nats,

@@ -5,8 +5,8 @@ using Bayou.Gateway.Administration;
 namespace Bayou.Silo.Commands;
 
 /// <summary>
-/// Form in which people see a message: text as text, in one line, and anything else as hexadecimal digits. Whoever published it may have put characters in it
-/// that command a terminal, or turn the direction of what follows; those are written as escapes.
+/// Formats a message for people: text as text, in one line, and anything else as hexadecimal digits. The publisher may have put in characters that control a
+/// terminal or change the direction of the text; those are written as escapes.
 /// </summary>
 internal static class PayloadText
 {

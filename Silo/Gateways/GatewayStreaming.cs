@@ -38,7 +38,9 @@ internal sealed class GatewayStreaming(
 
     private void OnFailure(Exception exception) => _trouble = exception.Message;
 
-    /// <summary>Silos that start, or of which the routes say nothing, are waited for without end; whoever set them up should know.</summary>
+    /// <summary>
+    /// Logs periodically that the gateway still waits for silos, since it waits without limit for those that are starting or unknown to the routes.
+    /// </summary>
     private async Task ReportWaitingAsync()
     {
         using var timer = new PeriodicTimer(ReportInterval, time);

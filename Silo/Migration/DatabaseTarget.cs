@@ -16,7 +16,7 @@ internal sealed class DatabaseTarget : IImportTarget
     /// <exception cref="IOException">Something is there already, or the database cannot be used.</exception>
     public static async Task<DatabaseTarget> CreateAsync(ServerOptions options)
     {
-        // Nobody stands by for an import.
+        // An import has no standby server.
         var place = new DatabasePlace(options with { Streaming = options.Streaming with { FaultToleranceGroup = "" } });
         place.Notes.WriteTo(Console.Error.WriteLine);
         var target = new DatabaseTarget(place, await place.OpenAnyAsync(static failure => Environment.FailFast(failure.Message, failure)));

@@ -8,8 +8,8 @@ using Npgsql;
 namespace Bayou.Silo.Postgres;
 
 /// <summary>
-/// Prepares the database before anything needs it, and says when it is lost and found. Channels do without it: clients publish and receive, while nobody can
-/// connect anew.
+/// Prepares the database before anything needs it, and logs when it is lost and when it is back. Channels work without it: connected clients publish and
+/// receive, but new clients cannot connect.
 /// </summary>
 internal sealed class DatabaseWatch(NpgsqlDataSource database, string connectionString, TimeProvider time, ILoggerFactory loggers)
     : BackgroundService, IHealthCheck
@@ -110,7 +110,7 @@ internal sealed class DatabaseWatch(NpgsqlDataSource database, string connection
         }
         catch (Exception exception) when (!cancellation.IsCancellationRequested)
         {
-            // Whatever it is, such as a name that nobody knows any more: the server must not stop for it.
+            // The server must not stop for any failure here, not even for a host name that no longer resolves.
             database.Clear();
             _outage.Note(exception);
             _failure = exception.Message;

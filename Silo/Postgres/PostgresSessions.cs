@@ -36,7 +36,7 @@ internal sealed class PostgresSessions(NpgsqlDataSource database, StreamingOptio
         }
         catch (Exception exception) when (exception is DbException or SocketException)
         {
-            // As a silo that does not answer: whoever needs it tries again.
+            // Reported like a silo that does not answer, so that the caller tries again.
 #pragma warning disable MA0054 // The driver's exception stays here: Orleans does not carry its type to other processes.
             throw new TimeoutException($"The database does not answer: {exception.Message}");
 #pragma warning restore MA0054

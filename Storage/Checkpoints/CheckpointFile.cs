@@ -69,7 +69,7 @@ internal sealed class CheckpointFile(IDisk disk, Guid silo, Action<string> log)
         }
     }
 
-    /// <summary>Looks at both copies, and writes a damaged one anew from the other; returns what was read and how many were damaged.</summary>
+    /// <summary>Checks both copies, and rewrites a damaged one from the other; returns the bytes read and how many copies were damaged.</summary>
     public (long Bytes, int Damaged) Verify()
     {
         var whole = Array.ConvertAll(Copies, ReadCopy);

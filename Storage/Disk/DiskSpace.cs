@@ -42,7 +42,7 @@ internal sealed class DiskSpace
         _lookEveryBytes = Math.Min(LookEveryBytes, _threshold / BatchesUnderWay);
         _isLow = disk.FreeBytes < _threshold;
 
-        // The first batch looks again: by then somebody listens.
+        // The first batch checks the free space again: by then BecameLow is set.
         _batches = LookEveryBatches;
         TryRestoreBallast();
     }
@@ -98,7 +98,7 @@ internal sealed class DiskSpace
                 return false;
             }
 
-            // Not synced: whoever writes may hold what readers wait for, and the room is there at once.
+            // Not synced: the writer may hold a lock that readers wait for, and the space is free at once.
             _disk.Delete(BallastPath);
             Volatile.Write(ref _isLow, _threshold > 0);
             _log($"The disk is full. {BallastPath} was removed to make room; free some space.");

@@ -6,7 +6,7 @@ namespace Bayou.Storage.Disk;
 /// <param name="Kernel">Version of Linux.</param>
 internal readonly record struct FileSystemKind(string Name, DriveType Type, Version Kernel)
 {
-    /// <summary>Nobody else can see the files, so that a lock keeps everybody out. Of those that are not known, another machine may see the files.</summary>
+    /// <summary>Only this machine can see the files, so a lock keeps all other servers out. An unknown file system may be visible to another machine.</summary>
     public bool IsOfThisMachine => Type is DriveType.Fixed or DriveType.Ram or DriveType.Removable;
 
     /// <summary>

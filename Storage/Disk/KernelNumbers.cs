@@ -13,7 +13,9 @@ internal static class KernelNumbers
         _ => 0x4000,
     };
 
-    /// <summary>The system call <c>futex</c>; 0 where it is not used, since the time that it takes has several layouts there, or nobody has tried it.</summary>
+    /// <summary>
+    /// Number of the system call <c>futex</c>; 0 on processors where it is not used, because its timeout argument has several layouts there or it is untested.
+    /// </summary>
     public static nint Futex(Architecture processor) => processor switch
     {
         Architecture.X64 => 202,

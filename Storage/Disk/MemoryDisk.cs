@@ -151,7 +151,7 @@ public sealed class MemoryDisk(bool tracksCrash = false) : IDisk
 
     public void Dispose()
     {
-        // The bytes belong to whoever still holds the disk.
+        // Nothing is freed: other holders of the disk may still use its bytes.
     }
 
     private static string DirectoryOf(string path) => path.LastIndexOf('/') is var slash and > 0 ? path[..slash] : "";

@@ -139,7 +139,7 @@ internal sealed class OwnerFile : IDisposable
         }
         catch (FileNotFoundException)
         {
-            // Somebody tidied up.
+            // The file was deleted from outside; it is written again below.
         }
 
         Write(Has);
@@ -149,7 +149,7 @@ internal sealed class OwnerFile : IDisposable
     private DirectoryInUseException Lost(string successor) =>
         new(_root, new IOException($"this one stood still meanwhile, and {Name} says that it is {successor}"));
 
-    /// <summary>Opens the file anew, since only then a network file system asks whether another machine has changed it.</summary>
+    /// <summary>Reopens the file for each read, since only then does a network file system check whether another machine has changed it.</summary>
     private string Read()
     {
         using var file = File.OpenHandle(_path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);

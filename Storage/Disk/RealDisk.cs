@@ -109,7 +109,7 @@ public sealed class RealDisk : IDisk
         return file;
     }
 
-    // Whoever writes it syncs it, and nobody else may: the kernel reports a failed write to only one of two syncs of the same handle.
+    // Only the file's writer may sync it: the kernel reports a failed write to only one of two syncs of the same handle.
     public IDiskFile OpenUnbuffered(string path) => OpenDirect(path, _owner) ?? (IDiskFile)Open(path, create: false, written: null, _owner);
 
     public bool Exists(string path) => File.Exists(Full(path));
@@ -280,7 +280,9 @@ public sealed class RealDisk : IDisk
         }
     }
 
-    /// <summary>Claims the file that keeps other servers out where the lock may not; null where it does, since nobody else can see the file system.</summary>
+    /// <summary>
+    /// Claims the file that keeps other servers out where the lock may not; null if the lock is enough, since no other machine sees the file system.
+    /// </summary>
     private OwnerFile? Claim(bool hasLocks, bool isShared, Action<string>? log)
     {
         if (hasLocks && _kind.IsOfThisMachine)

@@ -79,7 +79,7 @@ internal sealed class RealDiskFile(SafeFileHandle handle, string path, WrittenFi
 
     public void Extend(long length)
     {
-        // The length first: a kill in the middle must not leave a length that nobody asked for.
+        // Set the length first: a kill in the middle must not leave the file with a length between the old and the requested one.
         var before = Length;
         SetLength(Math.Max(before, length));
         try

@@ -34,7 +34,9 @@ internal sealed partial class WindowsCalls : SystemCalls
     private const int DeleteLikePosix = 1 | 2;
     private const int ReplaceLikePosix = 1 | 2;
 
-    /// <summary>Scanners open what was just written, and for a moment nobody else may do anything with it. To give up would end the server.</summary>
+    /// <summary>
+    /// Tries of a file operation. Scanners open a file that was just written and lock other processes out for a moment; giving up would end the server.
+    /// </summary>
     private const int Attempts = 200;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(25);
 

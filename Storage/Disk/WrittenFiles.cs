@@ -1,12 +1,12 @@
 namespace Bayou.Storage.Disk;
 
 /// <summary>
-/// Files that were written and not synced since, where files have to be synced one by one. A file that is closed stays open here until then: once nobody has it
-/// open, the kernel may forget that it could not write it. And whoever closes it, maybe on the journal's thread, need not wait.
+/// Files that were written and not synced since, where files have to be synced one by one. A closed file stays open here until its sync: once its last handle
+/// is closed, the kernel may forget a failed write. Also, the caller that closes it, maybe on the journal's thread, need not wait.
 /// </summary>
 internal sealed class WrittenFiles
 {
-    /// <summary>Files that wait here after they were closed, which cost a descriptor each. Beyond that whoever closes one waits for its sync.</summary>
+    /// <summary>Limit of closed files that wait here, at one descriptor each. Beyond it, the caller that closes a file waits for its sync.</summary>
     private const int MaxClosed = 64;
 
     private readonly Lock _gate = new();
@@ -14,7 +14,7 @@ internal sealed class WrittenFiles
     private readonly HashSet<RealDiskFile> _closed = [];
     private readonly HashSet<string> _folders = new(StringComparer.Ordinal);
 
-    /// <summary>Held while a file is synced, so that nobody takes it for synced too early.</summary>
+    /// <summary>Held while a file is synced, so that another thread does not take it for synced too early.</summary>
     private readonly Lock _syncing = new();
     private DiskFailureException? _failure;
 
@@ -36,7 +36,7 @@ internal sealed class WrittenFiles
         }
     }
 
-    /// <summary>Nobody writes or reads the file any more.</summary>
+    /// <summary>Closes a file that is no longer read or written; if it is not synced yet, its handle stays open until it is.</summary>
     public void Close(RealDiskFile file)
     {
         lock (_gate)
@@ -76,7 +76,7 @@ internal sealed class WrittenFiles
             }
             catch (DiskFailureException e)
             {
-                // The kernel says it once. Whoever waits for the lock must not go on as if the file were durable.
+                // The kernel reports the failure only once. A thread that waits for the lock must not go on as if the file were durable.
                 _failure ??= e;
                 throw;
             }
@@ -125,7 +125,7 @@ internal sealed class WrittenFiles
         }
     }
 
-    /// <summary>Somebody may remove the folder at any moment, and with it the names.</summary>
+    /// <summary>Syncs the names in a folder. Another thread may remove the folder at any moment, and the names with it.</summary>
     private static void SyncNames(string folder)
     {
         try
@@ -134,7 +134,7 @@ internal sealed class WrittenFiles
         }
         catch (DiskFailureException) when (!Directory.Exists(folder))
         {
-            // Whoever removes it sees to it that it stays away.
+            // The code that removes the folder makes the removal durable.
         }
     }
 

@@ -39,7 +39,7 @@ internal sealed class GroupReplay(GroupId group)
 
     public ChannelManifest Channel { get; private set; } = ChannelManifest.Empty;
 
-    /// <summary>Range in the journal that a checkpoint has to have written anew.</summary>
+    /// <summary>Range of entries that a checkpoint must have journaled again.</summary>
     public DirtyGroup Dirty => _entries.Count == 0 ? default : new DirtyGroup(_entries[0].Index, _entries[^1].Index, Deleted: false);
 
     /// <summary>The journal has told of a loss that its records do not make good.</summary>
@@ -50,8 +50,8 @@ internal sealed class GroupReplay(GroupId group)
     private ulong LastIndex => AppliedIndex + (ulong)_entries.Count;
 
     /// <summary>
-    /// Adds an entry in place of all of the same or a higher index. One behind a gap only tells that there was more. While a checkpoint
-    /// is taken, an entry may come before those below it are written anew, so a gap counts only if it is still there at the end.
+    /// Adds an entry, replacing all with the same or a higher index. An entry behind a gap only shows that there were more. During a checkpoint an entry may
+    /// come before those below it are journaled again, so a gap counts only if it is still there at the end.
     /// </summary>
     public void Add(in JournalEntry entry)
     {
@@ -122,7 +122,7 @@ internal sealed class GroupReplay(GroupId group)
         _mayLackEntries |= write.Has(JournalRecordKind.Fault);
     }
 
-    /// <summary>Writes are lost, and nobody knows of which groups.</summary>
+    /// <summary>Notes that writes of unknown groups are lost, so this group may be affected.</summary>
     public void LoseUnknown() => _isUnproven = _mayLackEntries = _mayLackHardState = true;
 
     public RecoveredGroup ToRecovered()

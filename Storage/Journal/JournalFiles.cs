@@ -20,7 +20,7 @@ internal sealed class JournalFiles(IDisk disk, StorageOptions options)
     private readonly Queue<string> _spares = [];
     private IReadOnlyCollection<string> _damaged = [];
 
-    /// <summary>Files in which damage was found: they are kept for whoever wants to look, and never used again.</summary>
+    /// <summary>Marks files in which damage was found: they are kept for the operator to inspect, and never used again.</summary>
     public void Distrust(IReadOnlyCollection<string> paths) => _damaged = paths;
 
     /// <summary>By how much a file grows at a time: less than usual where that would take most of what the disk has left.</summary>

@@ -25,7 +25,7 @@ internal sealed class JournalReplay
     /// <summary>Groups whose files belong into the quarantine of this number.</summary>
     public IReadOnlyDictionary<GroupId, uint> Quarantined => _quarantined;
 
-    /// <summary>Writes are lost, and nobody knows of which groups.</summary>
+    /// <summary>Whether writes are lost whose groups are unknown.</summary>
     public bool HasLostUnknown { get; private set; }
 
     /// <summary>Whether the journal told of a loss in a group of <see cref="Groups"/> that was not known when it was written.</summary>

@@ -124,8 +124,8 @@ internal sealed class JournalScanner(ulong siloSeed, JournalReplay replay, Damag
     }
 
     /// <summary>
-    /// Where, behind the end of a last batch that is not whole, something lies that is neither old nor whole; null if nothing does. Unfinished
-    /// writes leave no such sectors: later batches were there, and nobody can say what they held.
+    /// Offset of a sector that is neither old nor whole, behind the end of an incomplete last batch; null if there is none. Unfinished writes leave no such
+    /// sectors: later batches were there, and their content is unknown.
     /// </summary>
     private long? FindDamagedBeyond(JournalWindow window, in BatchProbe probe, ulong file, long offset)
     {

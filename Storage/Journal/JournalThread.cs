@@ -1,6 +1,6 @@
 namespace Bayou.Storage.Journal;
 
-/// <summary>The thread that writes. When it fails, it fails for good: whoever waits on the journal learns it from the owner.</summary>
+/// <summary>The thread that writes the journal. A failure is final: callers that wait on the journal learn of it from the journal's owner.</summary>
 internal sealed class JournalThread : IDisposable
 {
     private readonly JournalWriter _writer;

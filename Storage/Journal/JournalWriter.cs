@@ -128,7 +128,7 @@ internal sealed class JournalWriter : IDisposable
     /// <summary>Start of a checkpoint, set by <see cref="JournalCommand.Roll"/>: what was written before, and where the journal goes on.</summary>
     public (Dictionary<GroupId, DirtyGroup> Dirty, JournalPosition Start) LastRoll { get; private set; }
 
-    /// <summary>Whether a group has journaled its log anew from <paramref name="firstIndex"/> or before, since the last roll.</summary>
+    /// <summary>Whether a group has journaled its log again from <paramref name="firstIndex"/> or before, since the last roll.</summary>
     public bool HasRewritten(GroupId group, ulong firstIndex)
     {
         lock (_gate)

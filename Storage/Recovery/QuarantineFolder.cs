@@ -6,7 +6,7 @@ namespace Bayou.Storage.Recovery;
 
 /// <summary>
 /// <c>quarantine/&lt;group&gt;-&lt;n&gt;</c> holds the segments of a replica that could not be trusted any more, <c>quarantine/</c> itself
-/// damaged journal files that are not needed any more: kept for whoever wants to know why. The store never looks into it again.
+/// damaged journal files that are not needed any more: kept for the operator to find the cause. The store never looks into it again.
 /// </summary>
 internal static class QuarantineFolder
 {

@@ -3,7 +3,7 @@ using Bayou.Records;
 namespace Bayou.Storage.Segments;
 
 /// <summary>
-/// Carries out the <see cref="CompactionOrder"/>s of all channels, one after the other and a piece per call, so that whoever calls decides how much the disk
+/// Carries out the <see cref="CompactionOrder"/>s of all channels, one after the other and a piece per call, so that the caller decides how much the disk
 /// has to do. Nothing that a checkpoint names is touched: what is written has a name of its own, and is durable before the channel takes it.
 /// </summary>
 /// <param name="services">The disk and the sizes.</param>

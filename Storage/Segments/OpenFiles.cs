@@ -1,9 +1,6 @@
 namespace Bayou.Storage.Segments;
 
-/// <summary>
-/// The segment files that are open, at most so many; the one longest unused is closed first. A file stays open while somebody
-/// rents it.
-/// </summary>
+/// <summary>The open segment files, up to a limit; the least recently used is closed first. A file stays open while it is rented.</summary>
 internal sealed class OpenFiles(IDisk disk, int capacity) : IDisposable
 {
     private readonly Lock _gate = new();
@@ -93,7 +90,7 @@ internal sealed class OpenFiles(IDisk disk, int capacity) : IDisposable
         {
             var previous = node.Previous;
 
-            // The first is the one just opened, which nobody has rented yet.
+            // The first file was just opened and is not rented yet, so it is skipped.
             if (node.Value.Rentals == 0 && previous is not null)
             {
                 _recent.Remove(node);
@@ -123,7 +120,7 @@ internal sealed class OpenFiles(IDisk disk, int capacity) : IDisposable
 
         public IDiskFile File => file;
 
-        /// <summary>Index in the file's footer, once somebody has read it.</summary>
+        /// <summary>Index from the file's footer; null until a reader has loaded it.</summary>
         public SparseIndex? Index { get; set; }
 
         public int Rentals { get; set; }

@@ -9,7 +9,7 @@ namespace Bayou.Storage.Segments;
 /// </summary>
 internal sealed class PackedSegmentWriter : IDisposable
 {
-    /// <summary>A packed batch takes no further record beyond this size: whoever wants one of them reads all of it.</summary>
+    /// <summary>A packed batch takes no further record beyond this size, since a reader has to read the whole batch to get one record.</summary>
     private const int FrameBytes = SegmentLayout.IndexSpacingBytes;
 
     private const int PieceBytes = 1 << 20;
@@ -29,7 +29,7 @@ internal sealed class PackedSegmentWriter : IDisposable
     private (long First, long Last) _time;
 
     /// <param name="disk">Where to.</param>
-    /// <param name="key">Names the file, which is begun anew.</param>
+    /// <param name="key">Names the file, which is created or truncated.</param>
     /// <param name="logIndex">Of the last batch that the segment stands for.</param>
     public PackedSegmentWriter(IDisk disk, SegmentKey key, ulong logIndex)
     {

@@ -3,8 +3,8 @@ using static Bayou.Storage.Segments.SegmentLayout;
 namespace Bayou.Storage.Segments;
 
 /// <summary>
-/// Walks the frames of one segment, a chunk at a time. Every chunk is a new array: batches are slices of it and live as long as
-/// somebody holds one. Only where nobody holds a batch when he takes the next one, <paramref name="reusesChunks"/>, is it the same.
+/// Walks the frames of one segment, a chunk at a time. Every chunk is a new array: batches are slices of it and keep it alive. With
+/// <paramref name="reusesChunks"/> the array is reused, so the reader must let go of each batch before it takes the next one.
 /// </summary>
 internal sealed class SegmentCursor(SegmentReader read, int chunkBytes, bool reusesChunks = false)
 {

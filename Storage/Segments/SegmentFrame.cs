@@ -2,7 +2,7 @@ using Bayou.Records;
 
 namespace Bayou.Storage.Segments;
 
-/// <summary>Content of one frame of a segment: a batch as its leader stamped it or, in a segment that was written anew, what is left of several.</summary>
+/// <summary>Content of one frame of a segment: a batch as its leader stamped it or, in a compacted segment, what is left of several.</summary>
 internal readonly struct SegmentFrame
 {
     private readonly RecordBatch _batch;

@@ -41,7 +41,7 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
     }
 
     /// <summary>
-    /// Those of the <paramref name="damaged"/> segments that the other replica has whole, as they are or written anew with others; <paramref name="hasRunOf"/>
+    /// Those of the <paramref name="damaged"/> segments that the other replica has whole, as they are or compacted with others; <paramref name="hasRunOf"/>
     /// says whether some segments here make up exactly such a new one.
     /// </summary>
     public List<StagedSegment> PlanRepair(ChannelManifest manifest, List<SegmentInfo> damaged, Func<ulong, ulong, bool> hasRunOf)

@@ -6,7 +6,7 @@ namespace Bayou.Storage.Subjects;
 /// <summary>
 /// Sequences and sizes of some messages of one subject as bytes, the newest first: its sequence and size, then for each older one how far it is from the
 /// one before, and its size. That is about five bytes for a message, the newest one is found at once, and what retention takes is cut off the end.
-/// An empty list has no bytes. Changes are written to another place, since whoever holds the bytes has to make room for them.
+/// An empty list has no bytes. Changes are written to another place, since the owner of the bytes has to make room for them.
 /// </summary>
 internal static class MessageList
 {

@@ -9,7 +9,7 @@ namespace Bayou.Storage.Subjects;
 /// Numbers out of 65,536 that follow each other, as two bytes for each number, as four for each run of them, or as one bit for each that there might
 /// be; or a row of whole chunks, which is one run. It changes its form when another one is much smaller, not at once, or it might go to and fro.
 /// Numbers that are alone are runs whose last one is not written down, so lists of both kinds are read by the same code.
-/// Somebody may be reading while the one writer changes it: bits are set and runs grow in place, which is one write each; everything else gives a new
+/// Other threads may be reading while the one writer changes it: bits are set and runs grow in place, which is one write each; everything else gives a new
 /// chunk.
 /// </summary>
 internal sealed class SequenceChunk

@@ -8,8 +8,8 @@ namespace Bayou.Storage.Subjects;
 /// each in the form that is smallest for it, so that no number ever costs more than a bit. Chunks that are full and touch are one, of any length:
 /// a bucket that keeps one old message below billions of dead ones costs nothing for them.
 /// One thread writes. Others may read at the same time and need no lock: a number that was in the set before they asked is in it, one that is being
-/// added may be. That works because a chunk either changes word by word, or is replaced as a whole, as the row of chunks is. What is removed are
-/// only the lowest numbers, for which nobody asks any more. Counts are exact for the writer.
+/// added may be. That works because a chunk either changes word by word, or is replaced as a whole, as the row of chunks is. Only the lowest numbers are ever
+/// removed, which readers no longer ask for. Counts are exact for the writer.
 /// </summary>
 public sealed class SequenceSet
 {
@@ -113,7 +113,7 @@ public sealed class SequenceSet
         var chunks = _chunks;
         for (var i = Math.Max(0, Find(chunks, sequence)); i < chunks.Length; i++)
         {
-            // Behind the very last chunk the numbers begin anew.
+            // Past the very last chunk the numbers wrap around to 0, so the result is checked against both bounds.
             if (sequence <= chunks[i].Last
                 && chunks[i].NextInside(Math.Max(sequence, chunks[i].First)) is var next && next >= sequence && next <= chunks[i].Last)
             {

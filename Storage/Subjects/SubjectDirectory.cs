@@ -4,7 +4,7 @@ namespace Bayou.Storage.Subjects;
 
 /// <summary>
 /// Parts of an index in the order of their subjects, with the borders between them, and for each between which sequences its messages lie. These may be
-/// too wide, where messages were deleted, and never too narrow: whoever looks for messages of some age passes over the other parts.
+/// too wide, where messages were deleted, and never too narrow: a search for messages of some age skips the other parts.
 /// </summary>
 internal sealed class SubjectDirectory<T>
 {

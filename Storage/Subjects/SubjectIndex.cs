@@ -11,7 +11,7 @@ namespace Bayou.Storage.Subjects;
 /// Subjects are sorted, so what a wildcard describes lies together behind its literal beginning, and neighbours share most of their bytes. That and
 /// messages as differences make 35 bytes of a subject of 20 with one message, where a dictionary takes more than 100. Two levels above the pages are
 /// enough for more subjects than fit into memory. Each level knows between which sequences its messages lie: retention finds the oldest messages that
-/// way without being told their subjects, and whoever counts what is new passes over the pages where nothing is.
+/// way without being told their subjects, and a count of new messages skips the pages that have none.
 /// One thread at a time. Look-ups allocate nothing.
 /// </summary>
 public sealed class SubjectIndex

@@ -5,7 +5,7 @@ namespace Bayou.Storage.Subjects;
 /// <summary>
 /// Subjects in order, each with a few bytes, in one array: the beginning that all of them share, then for each the length of its rest, the rest and the
 /// bytes, then room, and at the end where each one begins. A search halves these. An object or a string for each subject would take more than what it
-/// holds; here a subject takes what its rest takes and six bytes. Whoever fills a page divides it before moving its bytes becomes slow.
+/// holds; here a subject takes what its rest takes and six bytes. The caller splits a page before moving its bytes becomes slow.
 /// </summary>
 internal sealed class SubjectPage
 {

@@ -14,7 +14,7 @@ namespace Bayou.Hosting.Configuration.Language;
 /// </summary>
 internal sealed class ConfigParser
 {
-    /// <summary>Maps, arrays and includes inside each other; nobody writes more, and a stack has an end.</summary>
+    /// <summary>Limit for nested maps, arrays and includes: real configurations stay below it, and the stack is finite.</summary>
     private const int MaxDepth = 64;
 
     private readonly ConfigCursor _cursor;

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 namespace Bayou.Hosting.Configuration.Language;
 
 /// <summary>
-/// Characters without a width, which web pages put into long words and programs at the start of files. Nobody sees them, so outside of quotes they are nothing.
+/// Zero-width characters, which web pages put into long words and programs at the start of files. Users cannot see them, so they are ignored outside of quotes.
 /// </summary>
 internal static partial class InvisibleCharacters
 {

@@ -157,7 +157,7 @@ internal static class ImportSchema
         return export with { Subject = subject, IsService = isService };
     }
 
-    /// <summary>To nats-server nobody is everybody.</summary>
+    /// <summary>Sets the accounts that may import. An empty list is an error, because nats-server takes it to mean all accounts.</summary>
     private static ExportOptions SetAccounts(ExportOptions export, object value, ConfigEntry entry, SchemaReader reader)
     {
         var accounts = (string[])value;

@@ -16,7 +16,9 @@ internal static partial class Option
 
     public static ConfigOption<T> String<T>(string name, Func<T, string, T> set) => Scalar(name, OptionType.String, set);
 
-    /// <summary>The path of a file. What is in it may be secret, so whoever gives that instead is told so without seeing it again.</summary>
+    /// <summary>
+    /// An option that takes the path of a file. If the file's content is given instead, the error does not repeat it, since it may be secret.
+    /// </summary>
     public static ConfigOption<T> File<T>(string name, Func<T, string, T> set) => Checked<T>(name, OptionType.String, (target, value, entry, reader) =>
     {
         if (!FileContent().IsMatch((string)value))

@@ -206,7 +206,7 @@ internal static class TlsSchema
         return certificates;
     }
 
-    /// <summary>Names that nobody knows have been taken for long, so they are no error.</summary>
+    /// <summary>Reads curve names. An unknown name is only a warning, because such names have long been accepted.</summary>
     public static IReadOnlyList<TlsCurve> ReadCurves(string[] names, ConfigEntry entry, SchemaReader reader)
     {
         foreach (var name in names.Except(Enum.GetNames<TlsCurve>()))

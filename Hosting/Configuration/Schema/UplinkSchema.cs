@@ -30,7 +30,7 @@ internal static class UplinkSchema
         Option.Boolean<ServerOptions>("secure", (o, value) => Change(o, u => u with { IsTlsRequired = value || u.IsTlsRequired }))
             .Means("Refuse to connect to that system without TLS.", "false");
 
-    /// <summary>The keys of <c>tls { }</c>. Whoever sets one wants TLS.</summary>
+    /// <summary>The keys of <c>tls { }</c>. Setting any of them makes TLS required.</summary>
     public static readonly OptionSchema<ServerOptions> Tls = new(
         File("client_cert", (u, value) => u with { CertificateFile = value, IsTlsRequired = true })
             .Means("PEM file with the certificate of this server."),

@@ -4,7 +4,7 @@ using Bayou.Load.Protocol;
 
 namespace Bayou.Load.KeyValue;
 
-/// <summary>Receives the changes of a bucket, which nobody acknowledges.</summary>
+/// <summary>Receives the changes of a bucket; a watcher does not acknowledge them.</summary>
 public sealed class KeyValueWatchPort(NatsConnection connection) : ISubscribePort
 {
     public NatsConnection Connection => connection;

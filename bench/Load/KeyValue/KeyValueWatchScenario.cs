@@ -6,7 +6,7 @@ using Bayou.Load.Scenarios;
 
 namespace Bayou.Load.KeyValue;
 
-/// <summary>Puts one value after the other into a bucket, and measures how soon somebody who watches it has each.</summary>
+/// <summary>Puts one value after the other into a bucket, and measures how soon a watcher receives each.</summary>
 public sealed class KeyValueWatchScenario(Workload workload, Func<Crew, KeyValueBucket> open) : IScenario
 {
     public Workload Workload => workload;

@@ -9,6 +9,6 @@ public ref struct Message
     public ReadOnlySpan<byte> Payload;
     public int Sid;
 
-    /// <summary>True for the answer a server gives when nobody listens on the subject of a request.</summary>
+    /// <summary>True for the status that a server sends when the subject of a request has no subscribers.</summary>
     public readonly bool IsNoResponders => Payload.IsEmpty && Headers.StartsWith("NATS/1.0 503"u8);
 }
