@@ -13,15 +13,18 @@ namespace Bayou.Grains.Metadata;
 /// </summary>
 public sealed class SurvivorStore
 {
-    private readonly ISiloStore _store;
+    private readonly SiloStore _store;
     private readonly Dictionary<GroupId, RecoveredGroup> _groups;
     private readonly MetadataStateMachine _metadata = new();
     private readonly ReplicaPosition _position = new();
     private readonly SiloNumber _own;
 
-    /// <summary>Reads the store, and changes nothing.</summary>
-    /// <exception cref="IOException">The store is not that of a server of a cluster.</exception>
-    public SurvivorStore(ISiloStore store)
+    /// <summary>Groups with damage in the middle of their messages. No other server can mend it, and a stream cannot be led past it.</summary>
+    private readonly HashSet<GroupId> _unreadable;
+
+    /// <summary>Reads the whole store, and changes nothing.</summary>
+    /// <exception cref="IOException">The store is not that of a server of a cluster, or does not know which channels it has.</exception>
+    public SurvivorStore(SiloStore store)
     {
         _store = store;
         _groups = store.Groups.ToDictionary(static group => group.Group);
@@ -30,6 +33,12 @@ public sealed class SurvivorStore
             throw new IOException("The data directory does not have the metadata of a cluster.");
         }
 
+        if (recovered.Fault is not null || store.MayLackGroups)
+        {
+            throw new IOException("The journal is damaged, so that it is not known which channels there are. Use a copy of the data directory, or a backup.");
+        }
+
+        _unreadable = [.. _groups.Keys.Where(group => store.Verify(group).FaultCount > 0 || store.OpenLog(group).Faults.Count > 0)];
         _metadata.Restore(_position.Restore(recovered.State, recovered.AppliedIndex, recovered.AppliedTerm, out _).Span);
         foreach (var entry in recovered.Entries)
         {
@@ -59,6 +68,12 @@ public sealed class SurvivorStore
     public void Write()
     {
         _metadata.KeepOnly(_own, HeldOf);
+        foreach (var group in _unreadable)
+        {
+            _store.Quarantine(group);
+            _groups.Remove(group);
+        }
+
         foreach (var group in _groups.Keys)
         {
             _store.Append(new JournalWrite { Group = group });
@@ -92,21 +107,32 @@ public sealed class SurvivorStore
         checkpoint.Complete();
     }
 
-    /// <summary>The replica of a channel that the store has; null if it has none.</summary>
-    private ReplicaId? HeldOf(ChannelPlacement placement) => ChannelRegistry.IdOf(_groups.GetValueOrDefault(placement.Group));
+    /// <summary>The replica of a channel that the store has; null if it has none that can be used.</summary>
+    private ReplicaId? HeldOf(ChannelPlacement placement)
+    {
+        if (!_groups.TryGetValue(placement.Group, out var recovered) || _unreadable.Contains(placement.Group))
+        {
+            return null;
+        }
+
+        // A replica has no state before its first checkpoint: its log has everything. One that was added later may not have been sent anything yet.
+        return ChannelRegistry.IdOf(recovered)
+            ?? (placement.On(_own) is { } own && (recovered.Entries.Count > 0 || placement.Founders.Contains(own.Value)) ? own : null);
+    }
 
     private SurvivingChannel Describe(string name, ChannelPlacement placement) => new(
-        name,
-        placement.Stream?.Name,
-        IsHere: HeldOf(placement) is not null,
-        HadOthers: placement.Replicas.Concat(placement.Leaving).Any(replica => new ReplicaId(replica).Silo != _own),
-        IsDamaged: _groups.GetValueOrDefault(placement.Group)?.Fault is not null);
+        placement.Stream?.Name ?? name,
+        _unreadable.Contains(placement.Group) ? Survival.Unreadable
+        : HeldOf(placement) is null ? Survival.Elsewhere
+        : _groups[placement.Group].Fault is not null ? Survival.CutShort
+        : placement.Replicas.Concat(placement.Leaving).Any(replica => new ReplicaId(replica).Silo != _own) ? Survival.MayLackNewest
+        : Survival.Whole);
 
     /// <summary>Gives a channel's replica the only vote. Changes of members that its log still has would bring the others back, so they are emptied.</summary>
     private GroupCheckpoint Isolate(RecoveredGroup recovered, ReplicaId own)
     {
         var position = new ReplicaPosition();
-        var machine = position.Restore(recovered.State, recovered.AppliedIndex, recovered.AppliedTerm, out _);
+        var machine = recovered.State.IsEmpty ? default : position.Restore(recovered.State, recovered.AppliedIndex, recovered.AppliedTerm, out _);
         position.Membership = ConfState.OfVoters([own.Value]);
         var again = new JournalWrite { Group = recovered.Group };
         again.Entries.AddRange(recovered.Entries.Select(static entry =>
@@ -118,15 +144,31 @@ public sealed class SurvivorStore
             HardState = recovered.HardState,
             AppliedIndex = recovered.AppliedIndex,
             AppliedTerm = recovered.AppliedTerm,
-            State = position.Encode(own, machine),
+
+            // Without a state the replica begins with the founders of its placement.
+            State = recovered.State.IsEmpty ? default(ReadOnlyMemory<byte>) : position.Encode(own, machine),
         };
     }
 }
 
-/// <summary>A channel of a cluster, as one server has it.</summary>
-/// <param name="Channel">Its name in the cluster.</param>
-/// <param name="Stream">The name of its stream; null for a channel of NATS Streaming.</param>
-/// <param name="IsHere">Whether the server has a replica.</param>
-/// <param name="HadOthers">Whether other servers had replicas, which may have acknowledged messages without this one.</param>
-/// <param name="IsDamaged">Whether the disk has lost the end of the replica's log.</param>
-public sealed record SurvivingChannel(string Channel, string? Stream, bool IsHere, bool HadOthers, bool IsDamaged);
+/// <summary>A channel of a cluster, or its stream, as one server has it.</summary>
+public sealed record SurvivingChannel(string Name, Survival Survival);
+
+/// <summary>How much of a channel a server can keep by itself.</summary>
+public enum Survival
+{
+    /// <summary>No other server had a replica.</summary>
+    Whole,
+
+    /// <summary>Other servers had replicas, which may have acknowledged messages without this one.</summary>
+    MayLackNewest,
+
+    /// <summary>The disk has lost the end of the replica's log.</summary>
+    CutShort,
+
+    /// <summary>A file of its messages is damaged.</summary>
+    Unreadable,
+
+    /// <summary>The server has no replica.</summary>
+    Elsewhere,
+}

@@ -36,19 +36,21 @@ internal static class RecoverCommand
     {
         using var store = Open(directory);
         var survivor = new SurvivorStore(store);
-        if (survivor.Lost.Count == 0)
+        if (survivor.Lost.Count > 0)
+        {
+            output.WriteLine($"Servers that are given up for good: {string.Join(", ", survivor.Lost)}. Their data directories must never be used again.");
+        }
+        else if (survivor.Channels.All(static channel => channel.Survival == Survival.Whole))
         {
             output.WriteLine("This server is a cluster of its own already.");
             return;
         }
 
-        output.WriteLine($"Servers that are given up for good: {string.Join(", ", survivor.Lost)}. Their data directories must never be used again.");
-        List(
-            "Kept, but the newest messages and acks may be missing, and their sequences are then given again",
-            static one => one is { IsHere: true, IsDamaged: false, HadOthers: true });
-        List("Kept up to where the journal is damaged; later messages and acks are LOST", static one => one is { IsHere: true, IsDamaged: true });
-        List("Kept whole", static one => one is { IsHere: true, IsDamaged: false, HadOthers: false });
-        List("LOST, since this server has no replica", static one => !one.IsHere);
+        List("Kept whole", Survival.Whole);
+        List("Kept, but the newest messages and acks may be missing, and their sequences are then given again", Survival.MayLackNewest);
+        List("Kept up to where the journal is damaged; later messages and acks are LOST", Survival.CutShort);
+        List("LOST, since a file of their messages is damaged; the files are moved to the folder quarantine", Survival.Unreadable);
+        List("LOST, since this server has no replica", Survival.Elsewhere);
         output.WriteLine("Streams, consumers and sessions that were made or deleted while this server was away are not known here.");
         if (isConfirmed)
         {
@@ -59,9 +61,9 @@ internal static class RecoverCommand
             ? "Done. Start this server; servers with empty data directories join it and get their replicas."
             : "Nothing was given up yet. Copy the data directory to a safe place, then add --confirm.");
 
-        void List(string heading, Func<SurvivingChannel, bool> isListed)
+        void List(string heading, Survival survival)
         {
-            if (survivor.Channels.Where(isListed).Select(static one => one.Stream ?? one.Channel).ToList() is { Count: > 0 } names)
+            if (survivor.Channels.Where(one => one.Survival == survival).Select(static one => one.Name).ToList() is { Count: > 0 } names)
             {
                 output.WriteLine($"{heading}: {string.Join(", ", names)}");
             }

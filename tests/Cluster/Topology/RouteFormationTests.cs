@@ -68,13 +68,61 @@ public sealed class RouteFormationTests : IAsyncDisposable
         await Task.WhenAll(a.KillAsync(), c.KillAsync());
         await b.Process.WaitForLogAsync("Cluster has no majority");
         Assert.StartsWith("2 of 3 servers are down: c, renamed.", await b.Process.AdministerAsync("channel create x", exitCode: 3), StringComparison.Ordinal);
-        await b.StopAsync();
-        var (exitCode, output) = await Programs.TryAsync([ServerProgram.Path, "recover", "-dir", b.DataDirectory, "--confirm"]);
-        Assert.True(exitCode == 0, output);
+
+        // No checkpoint has the new stream yet: it is in the journal alone.
+        await b.KillAsync();
+        var output = await RecoverAsync(b);
         Assert.Matches("newest messages and acks may be missing.*: NEW", output);
         Assert.Contains("LOST, since this server has no replica: OLD", output, StringComparison.Ordinal);
         await b.StartAsync();
         Assert.Equal("new", await ReadAsync(b, "NEW"));
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Recovery_sets_a_damaged_stream_aside_and_keeps_the_others()
+    {
+        var (a, b) = (Begin(0), Begin(1));
+        await Task.WhenAll(a.ReadyAsync(), b.ReadyAsync());
+        await using (var connection = await ServerCluster.ConnectAsync(b))
+        {
+            foreach (var stream in (string[])["SOUND", "DAMAGED"])
+            {
+                await StreamApi.CreateAsync(connection, stream, replicas: 2);
+                await connection.RequestAsync(stream, Encoding.UTF8.GetBytes($"message of {stream}"));
+                await UntilCurrentAsync(connection, stream, followers: 1);
+            }
+        }
+
+        await b.StopAsync();
+        await a.KillAsync();
+        var file = Directory.GetFiles(b.DataDirectory, "*.seg", SearchOption.AllDirectories).Max(StringComparer.Ordinal)!;
+        var bytes = await File.ReadAllBytesAsync(file, TestContext.Current.CancellationToken);
+        bytes[bytes.AsSpan().IndexOf("message of DAMAGED"u8)] ^= 1;
+        await File.WriteAllBytesAsync(file, bytes, TestContext.Current.CancellationToken);
+        Assert.Matches("LOST, since a file of their messages is damaged.*: DAMAGED", await RecoverAsync(b));
+        await b.StartAsync();
+        Assert.Equal("message of SOUND", await ReadAsync(b, "SOUND"));
+        Assert.NotEmpty(Directory.GetFiles(Path.Combine(b.DataDirectory, "quarantine"), "*.seg", SearchOption.AllDirectories));
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Seed_without_routes_that_has_a_new_disk_joins_its_cluster_again()
+    {
+        var (a, b, c) = (Begin(0), Begin(1), Begin(2));
+        await Task.WhenAll(a.ReadyAsync(), b.ReadyAsync(), c.ReadyAsync());
+        await using (var connection = await ServerCluster.ConnectAsync(b))
+        {
+            await StreamApi.CreateAsync(connection, "KEPT", replicas: 3);
+            await connection.RequestAsync("KEPT", "kept"u8);
+        }
+
+        await a.KillAsync();
+        Directory.Delete(a.DataDirectory, recursive: true);
+        await using var seed = ServerCluster.Prepare(_directory.Path, _settings[0], [_settings[0]]);
+        await seed.StartAsync();
+        Assert.Equal("kept", await ReadAsync(seed, "KEPT"));
     }
 
     [Fact]
@@ -117,6 +165,8 @@ public sealed class RouteFormationTests : IAsyncDisposable
     }
 
     /// <summary>The port of the routes takes links only with the ticket that a route is told.</summary>
+    private static Task<string> RecoverAsync(ClusterNode node) => Programs.RunAsync([ServerProgram.Path, "recover", "-dir", node.DataDirectory, "--confirm"]);
+
     private static async Task AssertStrangerIsSentAwayAsync(int port)
     {
         using var client = new TcpClient();
@@ -127,11 +177,11 @@ public sealed class RouteFormationTests : IAsyncDisposable
         Assert.Matches(@"^(INFO [^\n]*\n)?\z", await reader.ReadToEndAsync(patience.Token));
     }
 
-    private static async Task UntilCurrentAsync(NatsConnection connection, string stream)
+    private static async Task UntilCurrentAsync(NatsConnection connection, string stream, int followers = 2)
     {
         using var patience = new CancellationTokenSource(Patience.Long);
         while ((await connection.AskJetStreamAsync("STREAM.INFO." + stream)).GetProperty("cluster").GetProperty("replicas").EnumerateArray()
-            .Count(static replica => replica.GetProperty("current").GetBoolean()) < 2)
+            .Count(static replica => replica.GetProperty("current").GetBoolean()) < followers)
         {
             await Task.Delay(100, patience.Token);
         }
@@ -140,7 +190,8 @@ public sealed class RouteFormationTests : IAsyncDisposable
     private static async Task<string> ReadAsync(ClusterNode node, string stream)
     {
         await using var connection = await ServerCluster.ConnectAsync(node);
-        return Encoding.UTF8.GetString((await StreamApi.ReadLastAsync(connection, stream, stream))!.Value.Payload);
+        var answer = await connection.AskJetStreamAsync("STREAM.MSG.GET." + stream, $$"""{"last_by_subj":"{{stream}}"}""");
+        return Encoding.UTF8.GetString(answer.GetProperty("message").GetProperty("data").GetBytesFromBase64());
     }
 
     /// <summary>Starts a server without routes, and stores the name of a stream in it.</summary>
