@@ -41,6 +41,9 @@ internal sealed class FormationDriver(
     /// </summary>
     public Task Gathered => _gathered.Task;
 
+    /// <summary>To give way to another cluster wipes the store, so the word of damaged metadata that there are no channels is not enough.</summary>
+    private bool MayHideChannels => _metadata!.Replica.IsDamaged || owner.MayHaveUnlistedChannels;
+
     /// <summary>This silo belongs to a cluster: strangers are told so.</summary>
     public void OnFormed(MetadataReplica metadata)
     {
@@ -229,9 +232,7 @@ internal sealed class FormationDriver(
 
         // A silo that has only just joined knows nothing yet. It stays for as long as a member is there to tell it.
         var hasChannels = silos == 0 ? services.Peers.Current.Silos.Keys.Any(services.Liveness.IsAlive) : _metadata!.MayHaveChannels();
-
-        // To give way wipes the store, so the word of damaged metadata is not enough.
-        var isInDoubt = _rivals.Exist && (_metadata!.Replica.IsDamaged || owner.MayHaveUnlistedChannels);
+        var isInDoubt = _rivals.Exist && MayHideChannels;
         var own = new ClusterRank(hasChannels || isInDoubt, silos, services.Peers.Current.Cluster);
         if (_rivals.Tick(own) is { } better)
         {
@@ -251,7 +252,7 @@ internal sealed class FormationDriver(
             Name = services.Peers.Current.OwnName,
             Cluster = ByteString.CopyFrom(services.Peers.Current.Cluster.ToByteArray()),
             Level = (uint)machine.Level,
-            HasChannels = machine.Channels.Count > 0,
+            HasChannels = machine.Channels.Count > 0 || MayHideChannels,
             Founders = { machine.Silos.Founders.Select(static founder => ClusterFormation.ToWire(founder, SiloNumber.None)) },
             Silos = { machine.Silos.Present.Select(silo => ClusterFormation.ToWire(machine.Silos.All[silo].Identity, silo)) },
         };

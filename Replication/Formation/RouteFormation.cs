@@ -23,8 +23,8 @@ internal sealed class RouteFormation(PeerIdentity own, Func<Neighbours> neighbou
     /// <summary>Ticks in which the routes may bring news of one more server.</summary>
     private const int SettleTicks = 10;
 
-    /// <summary>Ticks that a server without routes waits to be called: it may be the seed of a cluster, with a new disk. Routes call each second.</summary>
-    private const int SeedTicks = 30;
+    /// <summary>Ticks that a server without routes waits to be called: it may be the seed of a cluster, with a new disk. Routes call every 2 s.</summary>
+    private const int SeedTicks = 40;
 
     /// <summary>Ticks that a majority waits for the other servers, one of which may have data.</summary>
     private const int StragglerTicks = 100;
