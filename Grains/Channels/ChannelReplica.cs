@@ -547,12 +547,8 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChan
     {
         if (isLeading)
         {
-            if (_machine.Consumers.Count > 0)
-            {
-                // Only the previous leader knew whether clients were reading from these consumers, so count them as in use.
-                NoteUse();
-            }
-
+            // Only the previous leader knew whether clients were reading: ordered consumers and mirrors are in no log.
+            NoteUse();
             Led(this);
         }
         else

@@ -3,8 +3,8 @@ using Bayou.Grains.Interfaces.Administration;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// Counts how long a channel has been without a message and without a subscriber. Every replica counts for itself, so that a new leader goes on
-/// where the last one was; a start gives a whole period to clients that come back. Pure: the time, in ticks of 100 ns, is an argument.
+/// Counts how long a channel has been without a message and without a subscriber. Every replica counts for itself, so that an idle channel gets a leader
+/// to end it. A start or a new leader gives a whole period to clients that come back. Pure: the time, in ticks of 100 ns, is an argument.
 /// </summary>
 internal sealed class InactivityClock(long now)
 {

@@ -48,7 +48,7 @@ public sealed class InactivityTests
         cluster.Run(Period - TimeSpan.FromSeconds(2));
         var lost = cluster.Leader!;
         lost.Kill("test");
-        Assert.True(cluster.RunUntil(() => Others().All(machine => cluster.Read(machine) is null), Moment));
+        Assert.True(cluster.RunUntil(() => Others().All(machine => cluster.Read(machine) is null), Period + (2 * Moment)));
         lost.Start();
         Assert.True(cluster.RunUntil(() => lost.IsUp && lost.Program!.IsWhole && cluster.Read(lost) is null, Period));
         Assert.Equal(1UL, cluster.Publish("two"));
@@ -105,6 +105,21 @@ public sealed class InactivityTests
 
         cluster.Inboxes.Desert("listener");
         Assert.True(cluster.RunUntil(() => cluster.Leader is null, (2 * Period) + Moment));
+    }
+
+    /// <summary>The log does not know of an ordered consumer, whose client needs a moment to find the next leader.</summary>
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void ChannelWithAnOrderedConsumer_OutlivesItsLeader(int seed)
+    {
+        using var cluster = Start(seed);
+        cluster.Publish("one");
+        cluster.Ask(static silo => silo.PutConsumerAsync(QuietCluster.Channel, Consumer with { Address = "listener", IsVolatile = true }));
+        cluster.Inboxes.Listen("listener", static _ => { });
+        cluster.Run(3 * Period);
+        cluster.Leader!.Kill("test");
+        cluster.Run(Period - TimeSpan.FromSeconds(1));
+        Assert.All(cluster.Machines.Where(static machine => machine.IsUp), machine => Assert.NotNull(cluster.Read(machine)));
     }
 
     /// <summary>A client that waits for messages uses the channel, and one that has asked within the period.</summary>
