@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Replicas;
+using Bayou.Grains.Sessions;
 using Bayou.Grains.Streams;
 using Bayou.Records.Encryption;
 using Google.Protobuf;
@@ -26,7 +27,9 @@ public sealed class BackupAdministration(
             .Select(static channel => new BackedUpChannel(channel.Key, channel.Value))
             .Where(channel => ChannelPattern.Matches(pattern, channel.Name) || ChannelPattern.Matches(pattern, channel.StreamName))
             .ToList()));
-        await WriteAsync(target, BackupPart.Head, MakeHead(level).ToByteArray(), cancellation);
+        var head = MakeHead(level);
+        head.WildcardDurables.Add(await host.Metadata.QueryAsync(WildcardDurables.KeysIn));
+        await WriteAsync(target, BackupPart.Head, head.ToByteArray(), cancellation);
         await target.FlushAsync(cancellation);
         foreach (var channel in CopiesFirst(channels))
         {

@@ -33,6 +33,9 @@ public sealed class BackupReader
     /// <summary>Fingerprint of the key that payloads are encrypted with; empty if they are not.</summary>
     internal ReadOnlySpan<byte> KeyFingerprint => _head.KeyFingerprint.Span;
 
+    /// <summary>Keys of the durables by wildcard.</summary>
+    internal IEnumerable<string> WildcardDurables => _head.WildcardDurables;
+
     /// <summary>Summary of the parts that were read so far.</summary>
     internal BackupSummary Summary => new(_channels, _messages, _offset);
 

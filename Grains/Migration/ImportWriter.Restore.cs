@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Grains.Sessions;
 using Bayou.Grains.Streams;
 
 namespace Bayou.Grains.Migration;
@@ -32,6 +33,11 @@ public sealed partial class ImportWriter
         }
 
         Raise(backup.Level);
+        foreach (var durable in backup.WildcardDurables)
+        {
+            _metadata.Apply(new MetadataCommand { PutRow = WildcardDurables.Restore(durable, backup.TakenAt) });
+        }
+
         while (true)
         {
             var (part, body) = backup.Read();

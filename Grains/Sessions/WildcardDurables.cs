@@ -1,6 +1,8 @@
 using System.Buffers.Binary;
 using Bayou.Grains.Metadata;
+using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Replicas;
+using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Sessions;
@@ -17,7 +19,15 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
 
     private const string RowPrefix = "wildcard/";
 
-    private long Today => time.GetUtcNow().ToUnixTimeSeconds() / (24 * 60 * 60);
+    private long Today => DayOf(time.GetUtcNow());
+
+    /// <summary>The keys of all such durables, for a backup.</summary>
+    internal static List<string> KeysIn(MetadataStateMachine metadata) =>
+        [.. metadata.Rows.Keys.Where(static key => key.StartsWith(RowPrefix, StringComparison.Ordinal)).Select(static key => key[RowPrefix.Length..])];
+
+    /// <summary>The row of a durable from a backup. Groups have other numbers then; a channel that does not know the durable was created after it.</summary>
+    internal static PutRow Restore(string durable, DateTimeOffset takenAt) =>
+        new() { Key = RowPrefix + durable, Value = ByteString.CopyFrom(ValueOf(begunAt: 0, DayOf(takenAt))) };
 
     /// <summary>The newest group when the durable began; null if there is no such durable. The call counts as a use of the durable.</summary>
     public async Task<ulong?> ResumeAsync(string durable)
@@ -30,7 +40,7 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
         var begunAt = BinaryPrimitives.ReadUInt64LittleEndian(row.Value.Span);
         if (UsedOn(row) != Today)
         {
-            await host.Metadata.PutRowAsync(RowPrefix + durable, row.Version, ValueOf(begunAt));
+            await host.Metadata.PutRowAsync(RowPrefix + durable, row.Version, ValueOf(begunAt, Today));
         }
 
         return begunAt;
@@ -45,7 +55,7 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
         }
 
         // Where another member of its group was faster, the row is there, and says nearly the same.
-        await host.Metadata.PutRowAsync(RowPrefix + durable, expectedVersion: 0, ValueOf(newest));
+        await host.Metadata.PutRowAsync(RowPrefix + durable, expectedVersion: 0, ValueOf(newest, Today));
         return true;
     }
 
@@ -83,11 +93,13 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
         [.. (await sessions.ListAsync()).Values.SelectMany(static session => session.Wildcards.Values).Select(static wildcard => wildcard.DurableKey)
             .OfType<string>()];
 
-    private byte[] ValueOf(ulong begunAt)
+    private static long DayOf(DateTimeOffset moment) => moment.ToUnixTimeSeconds() / (24 * 60 * 60);
+
+    private static byte[] ValueOf(ulong begunAt, long day)
     {
         var value = new byte[2 * sizeof(ulong)];
         BinaryPrimitives.WriteUInt64LittleEndian(value, begunAt);
-        BinaryPrimitives.WriteInt64LittleEndian(value.AsSpan(sizeof(ulong)), Today);
+        BinaryPrimitives.WriteInt64LittleEndian(value.AsSpan(sizeof(ulong)), day);
         return value;
     }
 

@@ -228,7 +228,12 @@ internal sealed partial class StreamRestores(
                 TakesOver = string.Empty,
                 IsVolatile = false,
             };
-            await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, ConsumerIntent.Create));
+            var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, ConsumerIntent.Create));
+            if (change is not { Outcome: ConsumerOutcome.Done })
+            {
+                var reason = change?.Outcome == ConsumerOutcome.TooMany ? ApiErrors.MaximumConsumersLimit.Description : change?.Reason;
+                throw new InvalidDataException($"consumer {name} cannot be created: {(string.IsNullOrEmpty(reason) ? "the stream refuses it" : reason)}");
+            }
         }
     }
 

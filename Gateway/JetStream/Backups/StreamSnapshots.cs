@@ -100,14 +100,20 @@ internal sealed class StreamSnapshots(
             {
                 var excerpt = await LeaderCalls.RetryAsync(
                     time, () => grains.GetStream(stream.Channel).CopyAsync(new ExcerptRequest(after, Since: 0, Filters: [], Copier: string.Empty)));
-                foreach (var message in (excerpt?.Messages ?? []).Where(message => message.Sequence <= last))
+                if (excerpt is null)
+                {
+                    replies.SendStatus(request.DeliverSubject, "500 Stream Deleted");
+                    return;
+                }
+
+                foreach (var message in excerpt.Messages.Where(message => message.Sequence <= last))
                 {
                     // A backup can be read without the server's key.
                     backup.Add(stored.Open(message));
                     newest = message.Sequence;
                 }
 
-                after = excerpt?.Last ?? last;
+                after = excerpt.Last;
                 await chunks.SendAsync(backup.Output, isLast: false);
             }
 
@@ -129,6 +135,12 @@ internal sealed class StreamSnapshots(
         catch (TimeoutException)
         {
             replies.SendStatus(request.DeliverSubject, "408 No Flow Response");
+        }
+        catch (Exception)
+        {
+            // The client has had its answer, and waits here.
+            replies.SendStatus(request.DeliverSubject, "500 Snapshot Failed");
+            throw;
         }
         finally
         {

@@ -1,5 +1,7 @@
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
+using Bayou.TestKit.Stan;
+using Bayou.TestKit.Stan.Wire;
 using Xunit;
 
 namespace Bayou.ProcessTests.Backups;
@@ -33,6 +35,33 @@ public sealed class InventoryTests
         await using var restored = await StartAsync(directory, "restored");
         Assert.Equal(before, await DescribeAsync(restored));
         await ForEachUserAsync(restored, static inventory => inventory.GoOnAsync());
+    }
+
+    [Fact]
+    public async Task Restored_durable_by_wildcard_gets_the_channels_that_were_created_while_it_was_away()
+    {
+        using var directory = new TemporaryDirectory();
+        var file = directory.File("backup");
+        await File.WriteAllTextAsync(directory.File("server.conf"), "bayou { wildcard_subscriptions: true }", TestContext.Current.CancellationToken);
+        await using (var server = await StartAsync(directory, "lost"))
+        {
+            await using var connection = await NatsConnection.ConnectAsync(server.Port);
+            var client = await StanClient.ConnectAsync(connection, "client");
+            await (await SubscribeAsync(client)).CloseAsync();
+            await client.PublishAsync("shop.late", "missed");
+            await server.AdministerAsync($"backup {file}");
+        }
+
+        await Programs.RunAsync([ServerProgram.Path, "restore", "--from", file, "-dir", directory.File("restored")]);
+        await using var restored = await StartAsync(directory, "restored");
+        await using var again = await NatsConnection.ConnectAsync(restored.Port);
+        var reader = await StanClient.ConnectAsync(again, "client");
+        var subscription = await SubscribeAsync(reader);
+        await reader.PublishAsync("shop.late", "new");
+        Assert.Equal("missed", (await subscription.NextAsync()).Data.ToStringUtf8());
+
+        static Task<StanSubscription> SubscribeAsync(StanClient client) =>
+            client.SubscribeAsync("shop.*", static request => (request.DurableName, request.StartPosition) = ("all", StartPosition.NewOnly));
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 // Backups of streams over the API, as `nats stream backup` and `restore` make them.
 import assert from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { range, unique } from "../support.mjs";
 import { AckPolicy, check, milliseconds, refused, sequences, stream, take, texts } from "./shared.mjs";
 
@@ -64,6 +65,29 @@ await check({
     archive.chunks = [new Uint8Array(100)];
     assert.equal((await restore(nc, name, archive)).error.err_code, 10062);
     await refused(jsm.streams.info(name), 10059, "stream not found");
+  },
+
+  async consumer_that_does_not_fit_fails_the_restore({ nc, js, jsm }) {
+    const name = await stream({ js, jsm }, 1);
+    for (const durable_name of ["c", "d"]) await jsm.consumers.add(name, { durable_name, ack_policy: AckPolicy.Explicit });
+    const archive = await backup(nc, name);
+    await jsm.streams.delete(name);
+    archive.answer.config.max_consumers = 1;
+    assert.match((await restore(nc, name, archive)).error.description, /maximum consumers/);
+    await refused(jsm.streams.info(name), 10059, "stream not found");
+  },
+
+  async backup_of_a_stream_that_is_deleted_meanwhile_fails({ nc, js, jsm }) {
+    // More than the server sends without an answer, and nothing that it can compress.
+    const name = await stream({ js, jsm });
+    for (let i = 0; i < 24; i++) await js.publish(`${name}.a`, randomBytes(1_000_000));
+    const chunks = nc.subscribe(unique("_INBOX.backup."));
+    await ask(nc, `$JS.API.STREAM.SNAPSHOT.${name}`, { deliver_subject: chunks.getSubject() });
+    await jsm.streams.delete(name);
+    for await (const chunk of chunks) {
+      if (chunk.data.length === 0) return assert.notEqual(chunk.headers.code, 204);
+      chunk.respond();
+    }
   },
 
   async interest_begins_and_ends({ js, jsm }) {
