@@ -42,7 +42,7 @@ public sealed class JetStreamGateway : IDisposable
         Receivers = new AccountReceivers(Find);
         Page = new JetStreamPage(Find, _catalog, grains, options.JetStream, counts, identity, time);
 
-        IInternalSubscriber Listen(StreamSettings stream)
+        StreamPublisher Listen(StreamSettings stream)
         {
             var replies = Find(ChannelKey.Parse(stream.Name).Account).Replies;
             return new StreamPublisher(

@@ -13,7 +13,7 @@ namespace Bayou.Gateway.JetStream;
 /// client's, so that a publisher finds a stream with the match that it makes anyway, and a server without streams pays nothing.
 /// </summary>
 internal sealed partial class StreamCatalog(
-    AccountTable accounts, IGrainFactory grains, Func<StreamSettings, IInternalSubscriber> listen, InterestScope scope, ClientGate gate, TimeProvider time,
+    AccountTable accounts, IGrainFactory grains, Func<StreamSettings, StreamPublisher> listen, InterestScope scope, ClientGate gate, TimeProvider time,
     ILogger logger) : IDisposable
 {
     /// <summary>Pause before the next attempt after a call to the streams grain has failed.</summary>
@@ -123,13 +123,7 @@ internal sealed partial class StreamCatalog(
 
         foreach (var stream in news.Changed.Where(stream => Find(stream.Name)?.Version != stream.Version))
         {
-            // First the new subscriptions: between the two a message would be lost.
-            var subscriber = listen(stream);
-            var router = accounts.GetOrAdd(ChannelKey.Parse(stream.Name).Account).Router;
-            var entry = new Entry(
-                stream, router, [.. stream.Subjects.Select(subject => router.Subscribe(Encoding.UTF8.GetBytes(subject), subscriber, scope: scope))]);
-            Forget(stream.Name);
-            _streams[stream.Name] = entry;
+            Follow(stream);
         }
 
         _version = news.Version;
@@ -137,16 +131,37 @@ internal sealed partial class StreamCatalog(
         Interlocked.Exchange(ref _changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }
 
+    /// <summary>A subject that stays keeps its subscription: a message that met both the old and a new one would be stored twice.</summary>
+    private void Follow(StreamSettings stream)
+    {
+        var router = accounts.GetOrAdd(ChannelKey.Parse(stream.Name).Account).Router;
+        var known = _streams.GetValueOrDefault(stream.Name);
+        var kept = known?.Router == router && (known.Stream.Created, known.Stream.Channel) == (stream.Created, stream.Channel) ? known : null;
+        kept?.Publisher.Change(stream);
+        var publisher = kept?.Publisher ?? listen(stream);
+        var subscriptions = stream.Subjects.Distinct(StringComparer.Ordinal).ToDictionary(
+            static subject => subject,
+            subject => kept?.Subscriptions.GetValueOrDefault(subject) ?? router.Subscribe(Encoding.UTF8.GetBytes(subject), publisher, scope: scope),
+            StringComparer.Ordinal);
+        _streams[stream.Name] = new Entry(stream, router, publisher, subscriptions);
+
+        // Only now: between an old subscription and a new one a message would be lost.
+        foreach (var former in known?.Subscriptions.Values.Except(subscriptions.Values) ?? [])
+        {
+            known!.Router.Unsubscribe(former);
+        }
+    }
+
     private void Forget(string stream)
     {
         if (_streams.TryRemove(stream, out var entry))
         {
-            Array.ForEach(entry.Subscriptions, entry.Router.Unsubscribe);
+            Array.ForEach([.. entry.Subscriptions.Values], entry.Router.Unsubscribe);
         }
     }
 
     [LoggerMessage(3201, LogLevel.Warning, "Reading the JetStream streams of the cluster failed, retrying")]
     private partial void LogNotFollowed(Exception exception);
 
-    private sealed record Entry(StreamSettings Stream, SubjectRouter Router, InternalSubscription[] Subscriptions);
+    private sealed record Entry(StreamSettings Stream, SubjectRouter Router, StreamPublisher Publisher, Dictionary<string, InternalSubscription> Subscriptions);
 }

@@ -16,21 +16,27 @@ internal sealed class StreamPublisher(
 {
     private readonly PubAck _ack = new(stream.Name, domain);
     private readonly byte[] _name = Encoding.UTF8.GetBytes(stream.Name);
-    private readonly SubjectTransform? _transform = SubjectTransform.Of(stream.Transform);
+    private readonly ChannelName _channel = new(stream.Channel);
     private readonly StreamingConnection _server = new();
     private readonly Lock _gate = new();
+    private volatile Rules _rules = new(stream.MaxMessageBytes, SubjectTransform.Of(stream.Transform), isSilent);
     private ChannelPublisher? _publisher;
 
     public bool IsReceiver => true;
 
+    /// <summary>Goes on with the stream's new settings. Another publisher could overtake the messages that this one still has.</summary>
+    public void Change(StreamSettings settings) =>
+        _rules = new(settings.MaxMessageBytes, SubjectTransform.Of(settings.Transform), SettingsCodec.ConfigOf(settings).NoAck);
+
     public void OnMessage(in PublishedMessage message)
     {
+        var rules = _rules;
         var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
-        if (FindRefusal(message, headers) is { } refusal)
+        if (FindRefusal(message, headers, rules.MaxMessageBytes) is { } refusal)
         {
-            if (isSilent || message.ReplyTo.IsEmpty)
+            if (rules.IsSilent || message.ReplyTo.IsEmpty)
             {
-                backlog.CountRefused(new ChannelName(stream.Channel), 1, refusal.Description);
+                backlog.CountRefused(_channel, 1, refusal.Description);
             }
 
             Refuse(message.ReplyTo, refusal);
@@ -39,21 +45,21 @@ internal sealed class StreamPublisher(
 
         if (headers.Rollup == Rollup.Unknown)
         {
-            backlog.CountRefused(new ChannelName(stream.Channel), 1, "Nats-Rollup is neither sub nor all");
+            backlog.CountRefused(_channel, 1, "Nats-Rollup is neither sub nor all");
             return;
         }
 
         var connection = message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : _server;
         var channel = Open();
-        var subject = _transform?.TryApply(message.ShownSubject, out var transformed) == true ? transformed : message.ShownSubject;
+        var subject = rules.Transform?.TryApply(message.ShownSubject, out var transformed) == true ? transformed : message.ShownSubject;
         var stored = new ChannelMessage
         {
             Subject = subject, MessageId = headers.MessageId, Headers = messages.SealHeaders(message.Headers), Payload = message.Payload,
         };
         connection.OnPublishIssued(stored.Cost);
-        if (!channel.TryAdd(connection, stored, isSilent ? [] : message.ReplyTo))
+        if (!channel.TryAdd(connection, stored, rules.IsSilent ? [] : message.ReplyTo))
         {
-            backlog.CountRefused(new ChannelName(stream.Channel), 1, PublishBacklog.IsFull);
+            backlog.CountRefused(_channel, 1, PublishBacklog.IsFull);
             Refuse(message.ReplyTo, ApiErrors.InsufficientResources);
             connection.OnPublishRefused(stored.Cost);
         }
@@ -107,21 +113,21 @@ internal sealed class StreamPublisher(
         _ => ApiErrors.StreamSealed,
     };
 
-    private ApiError? FindRefusal(in PublishedMessage message, in PublishHeaders headers) =>
+    private ApiError? FindRefusal(in PublishedMessage message, in PublishHeaders headers, long maxBytes) =>
         !headers.ExpectedStream.IsEmpty && !headers.ExpectedStream.SequenceEqual(_name) ? ApiErrors.StreamNotMatch
         : !headers.ExpectedSubject.IsEmpty && headers.ExpectedLastSubjectSequence is null ? ApiErrors.StreamExpectedLastSeqPerSubjectInvalid
-        : stream.MaxMessageBytes > 0 && message.Headers.Length + message.Payload.Length > stream.MaxMessageBytes ? ApiErrors.StreamMessageExceedsMaximum
+        : maxBytes > 0 && message.Headers.Length + message.Payload.Length > maxBytes ? ApiErrors.StreamMessageExceedsMaximum
         : null;
 
     private void Refuse(ReadOnlySpan<byte> replyTo, ApiError error)
     {
-        if (!isSilent)
+        if (!_rules.IsSilent)
         {
             replies.Send(replyTo, replyTo: [], _ack.Refuse(error));
         }
     }
 
-    /// <summary>One that has been refused for good is not used again: the channel may have ended, and another one come in its place.</summary>
+    /// <summary>Made with the first message: most gateways publish to few of the streams.</summary>
     private ChannelPublisher Open()
     {
         lock (_gate)
@@ -129,4 +135,7 @@ internal sealed class StreamPublisher(
             return _publisher ??= open(this);
         }
     }
+
+    /// <summary>The settings that can change while clients publish.</summary>
+    private sealed record Rules(long MaxMessageBytes, SubjectTransform? Transform, bool IsSilent);
 }

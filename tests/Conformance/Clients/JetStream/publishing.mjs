@@ -102,6 +102,22 @@ await check({
     assert.deepEqual((await take(subscription)).map((message) => message.string()), ["x"]);
   },
 
+  async updates_of_the_stream_leave_each_message_once_and_in_order({ nc, js, jsm }) {
+    const name = await stream({ js, jsm });
+    const acks = [];
+    for (let update = 1; update <= 20; update++) {
+      let isUpdated = false;
+      const updating = jsm.streams.update(name, { description: `${update}` }).finally(() => (isUpdated = true));
+      while (!isUpdated) {
+        for (let i = 0; i < 200; i++) acks.push(js.publish(`${name}.a`, "x", { timeout: 60_000 }));
+        await nc.flush();
+      }
+      await updating;
+    }
+    assert.equal((await Promise.all(acks)).findIndex(({ seq }, index) => seq !== index + 1), -1);
+    assert.equal((await jsm.streams.info(name)).state.messages, acks.length);
+  },
+
   async expectation_for_another_subject_needs_its_sequence({ js, jsm }) {
     const name = await stream({ js, jsm });
     const lacking = js.publish(`${name}.a`, "x", withHeader("Nats-Expected-Last-Subject-Sequence-Subject", `${name}.b`));
