@@ -38,20 +38,28 @@ public static class ChannelPattern
     /// <summary>Whether there can be a channel that both take in.</summary>
     public static bool Overlap(string one, string other)
     {
-        var (left, right) = (one.Split('.'), other.Split('.'));
-        for (var i = 0; i < Math.Min(left.Length, right.Length); i++)
+        var left = one.AsSpan().Split('.');
+        var right = other.AsSpan().Split('.');
+        while (left.MoveNext())
         {
-            if (left[i] == ">" || right[i] == ">")
+            if (!right.MoveNext())
+            {
+                return false;
+            }
+
+            var first = one.AsSpan(left.Current);
+            var second = other.AsSpan(right.Current);
+            if (first is ">" || second is ">")
             {
                 return true;
             }
 
-            if (left[i] != right[i] && left[i] != "*" && right[i] != "*")
+            if (first is not "*" && second is not "*" && !first.SequenceEqual(second))
             {
                 return false;
             }
         }
 
-        return left.Length == right.Length;
+        return !right.MoveNext();
     }
 }

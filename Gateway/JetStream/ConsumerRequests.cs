@@ -83,12 +83,18 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
             return error;
         }
 
-        // Others matter only where they share the messages.
-        var known = stream.Retention == StreamRetention.WorkQueue ? null : request.Config.GivenName ?? string.Empty;
-        var all = (known is "" ? [] : await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectConsumersAsync(known)) ?? [])
-            .ToDictionary(static consumer => consumer.Settings.Name, static consumer => SettingsCodec.ConfigOf(consumer.Settings), StringComparer.Ordinal);
-        return await PutAsync(request, stream, all);
+        var known = request.Config.GivenName is { } name ? await ReadConfigsAsync(stream, name) : [];
+
+        // Other consumers matter only in a work queue. For the usual new one the leader finds out whether its filter is taken.
+        var isUsual = known.Count == 0 && stream.MaxConsumers <= 0
+            && request.Config is { Filters.Count: > 0, AckPolicy: AckPolicy.Explicit, DeliverPolicy: DeliverPolicy.All };
+        return await PutAsync(request, stream, stream.Retention != StreamRetention.WorkQueue || isUsual ? known : await ReadConfigsAsync(stream, name: null));
     }
+
+    /// <summary>The configuration of the consumer of a name, or of all.</summary>
+    private async Task<Dictionary<string, ConsumerConfig>> ReadConfigsAsync(StreamSettings stream, string? name) =>
+        (await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectConsumersAsync(name)) ?? [])
+            .ToDictionary(static consumer => consumer.Settings.Name, static consumer => SettingsCodec.ConfigOf(consumer.Settings), StringComparer.Ordinal);
 
     private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream, Dictionary<string, ConsumerConfig> known)
     {

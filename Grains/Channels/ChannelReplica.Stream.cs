@@ -329,6 +329,10 @@ public sealed partial class ChannelReplica
         {
             interest.OnProgress(progress);
         }
+        else if (command.CreateSubscription is { Consumer: { IsVolatile: false } } created && _machine.Find(created.Number) is { } consumer)
+        {
+            interest.OnConsumerAdded(consumer);
+        }
         else
         {
             interest.OnConsumersChanged();

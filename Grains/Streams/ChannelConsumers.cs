@@ -131,7 +131,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
             return new ConsumerChange(ConsumerOutcome.TooMany);
         }
 
-        if (channel.Stream?.Retention == StreamRetention.WorkQueue && (await ListAsync()).Any(other => Overlap(other.Filters, settings.Filters)))
+        if (channel.Stream?.Retention == StreamRetention.WorkQueue && await IsTakenAsync(settings.Filters))
         {
             return new ConsumerChange(ConsumerOutcome.FiltersTaken);
         }
@@ -227,8 +227,25 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     }
 
     /// <summary>Whether there can be a message that both want.</summary>
-    private static bool Overlap(string[] some, string[] others) =>
-        some.Length == 0 || others.Length == 0 || some.Any(one => others.Any(other => Interfaces.ChannelPattern.Overlap(one, other)));
+    private static bool Overlap(IReadOnlyList<string> some, string[] others)
+    {
+        for (var i = 0; i < some.Count; i++)
+        {
+            foreach (var other in others)
+            {
+                if (Interfaces.ChannelPattern.Overlap(some[i], other))
+                {
+                    return true;
+                }
+            }
+        }
+
+        return some.Count == 0 || others.Length == 0;
+    }
+
+    /// <summary>Whether another consumer of a work queue wants some of these messages. A work queue may have thousands, so none is decoded for it.</summary>
+    private async Task<bool> IsTakenAsync(string[] filters) => _volatile.Values.Any(other => Overlap(other.Settings.Filters, filters))
+        || await channel.QueryAsync(machine => machine.Consumers.Any(other => Overlap(other.Consumer!.Filters, filters)));
 
     private async Task<List<ConsumerSettings>> ListAsync()
     {

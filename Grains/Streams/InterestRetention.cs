@@ -66,6 +66,18 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         _due.Add(new SequenceRange(machine.FirstSequence, machine.LastSequence));
     }
 
+    /// <summary>A consumer was created. It can be done only with messages from before its start, so the other consumers and messages need no look.</summary>
+    public void OnConsumerAdded(SubscriptionState consumer)
+    {
+        _isUnreadable = false;
+        if (_needs is not null)
+        {
+            AddNeed(_needs, consumer);
+        }
+
+        _due.Add(new SequenceRange(machine.FirstSequence, Math.Min(consumer.LastSent, machine.LastSequence)));
+    }
+
     /// <summary>A consumer has come further.</summary>
     public void OnProgress(Progress progress)
     {
@@ -162,8 +174,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         var needs = new FilterTree<Func<ulong, bool>>();
         foreach (var consumer in machine.Consumers.Concat(machine.Subscriptions))
         {
-            var isVolatile = consumer.Consumer is { IsVolatile: true };
-            needs.Add(FilterOf(consumer), sequence => isVolatile || consumer.LastSent < sequence || consumer.Pending.Contains(sequence));
+            AddNeed(needs, consumer);
         }
 
         foreach (var copier in _copiers)
@@ -172,6 +183,12 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
 
         return needs;
+    }
+
+    private static void AddNeed(FilterTree<Func<ulong, bool>> needs, SubscriptionState consumer)
+    {
+        var isVolatile = consumer.Consumer is { IsVolatile: true };
+        needs.Add(FilterOf(consumer), sequence => isVolatile || consumer.LastSent < sequence || consumer.Pending.Contains(sequence));
     }
 
     /// <summary>Subscribers of NATS Streaming, which may share the stream, get every message.</summary>

@@ -210,7 +210,7 @@ public sealed class InterestRetentionTests : IDisposable
         {
             CreateSubscription = new SubscriptionRecord { Number = number, DurableName = $"c{number}", Consumer = new ConsumerRecord { Filters = { filter } } },
         });
-        _interest.OnConsumersChanged();
+        _interest.OnConsumerAdded(_stream.Machine.Find(number)!);
     }
 
     /// <summary>Applies an entry about a consumer, as its channel does.</summary>
