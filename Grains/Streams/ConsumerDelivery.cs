@@ -129,7 +129,7 @@ internal sealed class ConsumerDelivery : IDisposable
         {
             _pace = settings.BytesPerSecond == Settings.BytesPerSecond ? _pace : PaceOf(settings);
             Settings = settings;
-            _plan.Change(settings, Now);
+            _plan.Change(settings);
             _receivers.Change(settings);
         }
 

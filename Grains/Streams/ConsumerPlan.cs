@@ -90,22 +90,21 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public bool IsBeforeFirstAck => Deliveries == 0 || Deliveries == (ulong)_pending.Count || (_numbers.TryPeek(out var number, out _) && number == 1);
 
     /// <summary>
-    /// Goes on with other settings. Messages that were given up, and may go out more often now, do so; a shorter wait holds for those that are out, too.
+    /// Goes on with other settings. Messages that were given up, and may go out more often now, do so. Another wait holds for those that are out, too, from
+    /// when their wait began.
     /// </summary>
-    public void Change(ConsumerSettings settings, long now)
+    public void Change(ConsumerSettings settings)
     {
-        var isSooner = settings.AckWait < _settings.AckWait || !settings.Backoff.AsSpan().SequenceEqual(_settings.Backoff);
+        var hasOtherWaits = settings.AckWait != _settings.AckWait || !settings.Backoff.AsSpan().SequenceEqual(_settings.Backoff);
+        var waiting = hasOtherWaits
+            ? _pending.Where(static pair => !pair.Value.IsCounted && pair.Value.DueAt != Sent.Never)
+                .Select(pair => (pair.Key, Begun: pair.Value.DueAt - WaitAfter(pair.Value.Deliveries))).ToList()
+            : [];
         (_settings, _policy) = (settings, PolicyOf(settings));
-        if (isSooner)
+        foreach (var (sequence, begun) in waiting)
         {
-            foreach (var sequence in _pending.Keys)
-            {
-                ref var sent = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
-                if (!sent.IsCounted && sent.DueAt != Sent.Never)
-                {
-                    Postpone(sequence, ref sent, Math.Min(sent.DueAt, now + WaitAfter(sent.Deliveries)));
-                }
-            }
+            ref var sent = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
+            Postpone(sequence, ref sent, begun + WaitAfter(sent.Deliveries));
         }
 
         foreach (var sequence in Failed.Change(_policy))

@@ -39,14 +39,16 @@ public sealed class ConsumerPlanTests
         Assert.True(plan.TryPeekAgain(out _));
     }
 
-    [Fact]
-    public void AShorterWait_HoldsForMessagesThatAreOut()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(1000)]
+    public void AnotherWait_HoldsForMessagesThatAreOut(int seconds)
     {
         var plan = PlanWith(Settings, sent: 1);
-        plan.Change(Settings with { AckWait = TimeSpan.FromSeconds(1) }, now: Second);
-        plan.Expire((2 * Second) - 1);
+        plan.Change(Settings with { AckWait = TimeSpan.FromSeconds(seconds) });
+        plan.Expire((seconds * Second) - 1);
         Assert.False(plan.TryPeekAgain(out _));
-        plan.Expire(2 * Second);
+        plan.Expire(seconds * Second);
         Assert.True(plan.TryPeekAgain(out _));
     }
 
@@ -97,7 +99,7 @@ public sealed class ConsumerPlanTests
     {
         var plan = PlanWith(Settings with { MaxDeliveries = 1 }, sent: 1);
         Assert.Equal([1], plan.Expire(5 * Second));
-        plan.Change(Settings with { MaxDeliveries = 2 }, now: 5 * Second);
+        plan.Change(Settings with { MaxDeliveries = 2 });
         Assert.Empty(plan.Expire(5 * Second));
         Assert.True(plan.TryPeekAgain(out _));
         plan.Send(1, 5 * Second);
@@ -109,7 +111,7 @@ public sealed class ConsumerPlanTests
     {
         var plan = PlanWith(Settings with { MaxDeliveries = 1 }, sent: 1);
         plan.Take(new ConsumerAck(1, AckMeaning.Again), now: 0);
-        plan.Change(Settings with { MaxDeliveries = 2 }, now: 5 * Second);
+        plan.Change(Settings with { MaxDeliveries = 2 });
         Assert.Empty(plan.Expire(0));
         Assert.True(plan.TryPeekAgain(out _));
     }
