@@ -91,7 +91,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, ILocalChannels l
         {
             return await grains.GetStream(channel.Value).AcknowledgeAsync(consumer, acks, isConfirmed) == true;
         }
-        catch (Exception exception) when (exception is not LeaderMovedException && LeaderCalls.IsPassing(exception))
+        catch (Exception exception) when (LeaderCalls.IsPassing(exception))
         {
             if (!await locals.TryAcknowledgeAsync(channel, consumer, acks, isConfirmed))
             {

@@ -10,7 +10,7 @@ namespace Bayou.Gateway.JetStream;
 /// The streams of one account under the names that its clients give them; the cluster has them with the account in front, and so has every
 /// <see cref="StreamSettings.Channel"/>.
 /// </summary>
-internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGrainFactory grains)
+internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGrainFactory grains, TimeProvider time)
 {
     private readonly string _prefix = ChannelKey.PrefixOf(account.Name);
 
@@ -46,7 +46,7 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
 
     /// <summary>The stream of a name, which may be a channel of NATS Streaming; null if there is none.</summary>
     public async ValueTask<StreamSettings?> FindAsync(string name) =>
-        ChannelKey.IsName(name) && (catalog.Find(KeyOf(name)) ?? await Streams.FindAsync(KeyOf(name))) is { } stream ? Shown(stream) : null;
+        ChannelKey.IsName(name) && (catalog.Find(KeyOf(name)) ?? await AskAsync(KeyOf(name))) is { } stream ? Shown(stream) : null;
 
     public async Task<IReadOnlyList<StreamSettings>> ListAsync() =>
         [.. (await Streams.ListAsync()).Where(stream => ChannelKey.Parse(stream.Name).Account == account.Name).Select(Shown)];
@@ -58,18 +58,20 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     public Task<AccountUsage[]> SumAsync() => grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(account.Name);
 
     /// <summary>Creates a stream; its channel, if it is to have a name for clients of NATS Streaming, has that in the same account.</summary>
-    public async Task<StreamChange> CreateAsync(StreamSettings stream) => Shown(await Streams.CreateAsync(stream with
+    public async Task<StreamChange> CreateAsync(StreamSettings stream) => Shown(await LeaderCalls.RetryAsync(time, () => Streams.CreateAsync(stream with
     {
         Name = KeyOf(stream.Name),
         Channel = stream.Channel.Length > 0 ? KeyOf(stream.Channel) : stream.Channel,
-    }));
+    })));
 
     public async Task<StreamChange> UpdateAsync(StreamSettings stream) => Shown(await Streams.UpdateAsync(stream with { Name = KeyOf(stream.Name) }));
 
-    public Task DeleteAsync(string name) => Streams.DeleteAsync(KeyOf(name));
+    public Task DeleteAsync(string name) => LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name)));
 
     /// <inheritdoc cref="StreamCatalog.ReachAsync"/>
     public Task ReachAsync(string name, ulong? version, TimeSpan limit) => catalog.ReachAsync(KeyOf(name), version, limit);
+
+    private Task<StreamSettings?> AskAsync(string key) => LeaderCalls.RetryAsync(time, () => Streams.FindAsync(key));
 
     private static StreamChange Shown(StreamChange change) => change.Stream is { } stream ? change with { Stream = Shown(stream) } : change;
 }

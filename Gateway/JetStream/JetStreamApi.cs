@@ -41,7 +41,7 @@ internal sealed partial class JetStreamApi
         Receivers = new JetStreamReceivers(_router, stored, _domain, time);
         var advisories = new Advisories(Replies, _domain, time);
         Streams = new StreamRequests(
-            new AccountStreams(account, catalog, grains), grains, channels, stored, options.JetStream, identity.Name, options.Cluster?.Name, time,
+            new AccountStreams(account, catalog, grains, time), grains, channels, stored, options.JetStream, identity.Name, options.Cluster?.Name, time,
             advisories, Counts);
         Consumers = new ConsumerRequests(Streams, grains, time, advisories);
         _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, time);
@@ -221,19 +221,19 @@ internal sealed partial class JetStreamApi
 
         public void OnMessage(in PublishedMessage message)
         {
-            // Without JetStream of its own, the account acknowledges messages of another one.
-            if (!api.Streams.Account.AreAllowed || !AckSubject.TryParse(message.Subject, out var ack))
-            {
-                return;
-            }
-
-            var body = AckBody.Parse(message.Payload);
-            var (stream, consumer) = (Encoding.UTF8.GetString(ack.Stream), Encoding.UTF8.GetString(ack.Consumer));
             var client = api.ClientOf(message);
             var replyTo = message.ReplyTo.IsEmpty ? null : Encoding.UTF8.GetString(message.ReplyTo);
 
             // If the account imports the subject, the consumer may be one of another account, which answers itself.
             var isOwn = replyTo is null || api.Streams.Account.TakeRequests(message.Subject);
+            if (!api.Streams.Account.AreAllowed || !AckSubject.TryParse(message.Subject, out var ack))
+            {
+                Confirm(client, replyTo, isOwn ? false : null);
+                return;
+            }
+
+            var body = AckBody.Parse(message.Payload);
+            var (stream, consumer) = (Encoding.UTF8.GetString(ack.Stream), Encoding.UTF8.GetString(ack.Consumer));
             if (body.Kind == AckKind.Unknown)
             {
                 Confirm(client, replyTo, isOwn ? true : null);

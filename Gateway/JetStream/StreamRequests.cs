@@ -171,7 +171,7 @@ internal sealed class StreamRequests(
 
         var current = SettingsCodec.ConfigOf(stream);
         current = stream.IsCapturing ? current : current with { DenyDelete = false, DenyPurge = false };
-        var consumers = (await grains.GetStream(stream.Channel).InspectConsumersAsync(null) ?? [])
+        var consumers = (await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectConsumersAsync(null)) ?? [])
             .ToDictionary(static consumer => consumer.Settings.Name, static consumer => SettingsCodec.ConfigOf(consumer.Settings), StringComparer.Ordinal);
         var problem = StreamRules.Update(current, requested, Limits, consumers, out var config);
         if ((problem ?? await CheckStorageAsync(config) ?? await CheckOthersAsync(config)) is { } error)
@@ -201,7 +201,7 @@ internal sealed class StreamRequests(
             return ApiErrors.StreamMsgDeleteFailed("the stream is a channel of NATS Streaming, and is deleted by the server's administration");
         }
 
-        await LeaderCalls.RetryAsync(time, () => account.DeleteAsync(stream.Name));
+        await account.DeleteAsync(stream.Name);
         await account.ReachAsync(stream.Name, version: null, CatalogPatience);
         advisories.Tell(AdvisoryAction.Delete, stream.Name);
         return new Done();

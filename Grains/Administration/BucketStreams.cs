@@ -19,7 +19,8 @@ internal sealed class BucketStreams(IGrainFactory grains, TimeProvider time, str
     public async Task<StreamSettings?> FindAsync(string bucket)
     {
         var key = ChannelKey.Parse(bucket);
-        return await Streams.FindAsync(key.Beside(mark + key.Name).ToString()) is { } stream && IsBucket(stream) ? stream : null;
+        var stream = await LeaderCalls.RetryAsync(time, () => Streams.FindAsync(key.Beside(mark + key.Name).ToString()));
+        return stream is not null && IsBucket(stream) ? stream : null;
     }
 
     /// <summary>The name of a bucket as its subjects have it. A copy has the subjects of its original.</summary>

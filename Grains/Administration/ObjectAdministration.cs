@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
@@ -44,7 +45,7 @@ public sealed class ObjectAdministration(IGrainFactory grains, TimeProvider time
 
         return found.Options?.Link is not { } link ? new ObjectContent(found.Size, (target, cancellation) => CopyAsync(stream, found, target, cancellation))
             : isLinked || link.Name is null ? null
-            : await OpenAsync(link.Bucket, link.Name, isLinked: true);
+            : await OpenAsync(ChannelKey.Parse(store).Beside(link.Bucket).ToString(), link.Name, isLinked: true);
     }
 
     /// <summary>As the subjects have it, with its padding.</summary>

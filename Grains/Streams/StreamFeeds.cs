@@ -1,4 +1,5 @@
 using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Replicas;
 using Bayou.Records;
@@ -107,7 +108,7 @@ public sealed partial class StreamFeeds(
             }
             catch (Exception exception)
             {
-                if (exception is not ReplicaUnavailableException && exception.Message != trouble)
+                if (exception is not (ReplicaUnavailableException or LeaderMovedException) && exception.Message != trouble)
                 {
                     trouble = exception.Message;
                     LogTrouble(stream, trouble);

@@ -35,17 +35,7 @@ public sealed class StreamsGrain(
 
     public async Task<StreamChange> DeleteAsync(string name)
     {
-        StreamSettings? stream;
-        try
-        {
-            stream = await FindAsync(name);
-        }
-        catch (ReplicaUnavailableException exception)
-        {
-            throw new LeaderMovedException("The metadata are led by nobody now.", exception);
-        }
-
-        if (stream is null)
+        if (await FindAsync(name) is not { } stream)
         {
             return new StreamChange(StreamOutcome.NotFound);
         }
@@ -62,7 +52,16 @@ public sealed class StreamsGrain(
 
     public async Task<StreamSettings?> FindAsync(string name)
     {
-        await host.Metadata.PassBarrierAsync();
+        try
+        {
+            await host.Metadata.PassBarrierAsync();
+        }
+        catch (ReplicaUnavailableException exception) when (host.Metadata.Replica.ReachesMajority)
+        {
+            // The caller asks again: an election is under way.
+            throw new LeaderMovedException("The metadata have no leader now.", exception);
+        }
+
         return Find(name);
     }
 
@@ -132,7 +131,8 @@ public sealed class StreamsGrain(
             }
 
             await host.Registry.WaitForAsync(new ChannelName(StreamNames.ChannelOf(stream)), result.Group, Patience);
-            return new StreamChange(StreamOutcome.Done, await FindAsync(stream.Name));
+            await host.Metadata.PassBarrierAsync();
+            return new StreamChange(StreamOutcome.Done, Find(stream.Name));
         }
         catch (ReplicaUnavailableException exception)
         {

@@ -52,6 +52,31 @@ public sealed class FailoverTests(ThreeNodes nodes, ITestOutputHelper output)
         }
     }
 
+    /// <summary>The other servers stand still until the stop has begun, so no publish can have been answered before.</summary>
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Server_that_stops_answers_the_publishes_of_its_own_streaming_clients()
+    {
+        const int count = 100;
+        var cluster = await nodes.GetAsync();
+        var channel = (await ThreeNodes.OpenChannelsAsync(cluster, 1))[0];
+        var leader = cluster.LeaderOf(channel);
+        await using var connection = await ServerCluster.ConnectAsync([leader, .. cluster.Except(leader)]);
+        var client = await StanClient.ConnectAsync(connection);
+        await client.PublishAsync(channel, "second");
+        var (process, others) = (leader.Process, cluster.Except(leader).Select(static node => node.Process).ToList());
+        others.ForEach(static other => other.Freeze());
+        var acks = Enumerable.Range(0, count).Select(_ => client.TryPublishAsync(channel, "x"u8)).ToList();
+        await connection.RoundTripAsync();
+        var stopping = leader.StopAsync();
+        await process.WaitForLogAsync("Shutting down");
+        others.ForEach(static other => other.Thaw());
+        Assert.All(await Task.WhenAll(acks), static ack => Assert.Empty(ack.Error));
+        Assert.Equal(0, await stopping);
+        await cluster.Running.First().Process.WaitForPageAsync(
+            $"streaming/channelsz?channel={channel}", static page => page.GetProperty("msgs").GetInt32() == count + 2);
+    }
+
     /// <summary>The channel is also a stream, which has a consumer.</summary>
     [Fact]
     public async Task Messages_that_were_acknowledged_just_before_their_leader_stops_do_not_come_again()

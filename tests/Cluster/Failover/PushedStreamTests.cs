@@ -33,16 +33,20 @@ public sealed class PushedStreamTests(ThreeNodes nodes)
     /// <summary>One of the killed servers leads the metadata.</summary>
     [Fact]
     [Trait("Stage", "long")]
-    public async Task Stream_is_deleted_at_the_first_try_just_after_a_server_was_killed()
+    public async Task Streams_are_managed_at_the_first_try_just_after_a_server_was_killed()
     {
         for (var victim = 0; victim < 3; victim++)
         {
             var cluster = await nodes.GetAsync();
-            var stream = UniqueName.Next("brief");
+            var (deleted, updated, created) = (UniqueName.Next("brief"), UniqueName.Next("brief"), UniqueName.Next("brief"));
             await using var client = await ServerCluster.ConnectAsync(cluster.Except(cluster.Nodes[victim]).First());
-            await AskAsync(client, "STREAM.CREATE." + stream, new { name = stream, subjects = new[] { stream }, num_replicas = 3 });
+            await AskAsync(client, "STREAM.CREATE." + deleted, new { name = deleted, num_replicas = 3 });
+            await AskAsync(client, "STREAM.CREATE." + updated, new { name = updated, num_replicas = 3 });
             await cluster.Nodes[victim].KillAsync();
-            await AskAsync(client, "STREAM.DELETE." + stream, body: null);
+            await Task.WhenAll(
+                AskAsync(client, "STREAM.DELETE." + deleted, body: null),
+                AskAsync(client, "STREAM.UPDATE." + updated, new { name = updated, num_replicas = 3, max_msgs = 10 }),
+                AskAsync(client, "STREAM.CREATE." + created, new { name = created, num_replicas = 3 }));
         }
     }
 

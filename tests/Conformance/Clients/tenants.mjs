@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { Kvm } from "@nats-io/kv";
+import { Objm } from "@nats-io/obj";
 import { connect } from "@nats-io/transport-node";
 import stan from "node-nats-streaming";
 import { close, publish, subscribe } from "./stan.mjs";
@@ -112,6 +113,8 @@ await run({
   bucket: async (port) => {
     const nc = await connect({ port, user: "south", pass: "p" });
     await (await new Kvm(nc).create("config", { replicas })).put("colour", "blue");
+    const files = await new Objm(nc).create("files", { replicas });
+    await files.link("link", await files.putBlob({ name: "file" }, new TextEncoder().encode("content")));
     await nc.close();
   },
 });

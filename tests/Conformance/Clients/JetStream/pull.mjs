@@ -245,6 +245,14 @@ await check({
     await assert.rejects(message.ackAck({ timeout: 20_000 }), /no responders/i);
   },
 
+  async ack_for_a_stream_that_is_gone_or_for_none({ nc, js, jsm }) {
+    const name = await stream({ js, jsm }, 1);
+    const [message] = await fetch(await consumer({ js, jsm }, name), 1);
+    await jsm.streams.delete(name);
+    await assert.rejects(message.ackAck({ timeout: 20_000 }), /no responders/i);
+    await assert.rejects(nc.request("$JS.ACK.x", "+ACK", { timeout: 20_000 }), /no responders/i);
+  },
+
   async ack_and_next({ nc, js, jsm }) {
     const name = await stream({ js, jsm }, 3);
     const reader = await consumer({ js, jsm }, name);
@@ -410,6 +418,12 @@ await check({
     await consumer({ js, jsm }, name);
     // Subject and payload have 17 bytes, the reply subject 52.
     assert.deepEqual(await ask(nc, name, { batch: 3, max_bytes: 100, expires: seconds(1) }, 2), ["1", "409 Message Size Exceeds MaxBytes"]);
+  },
+
+  async full_batch_with_bytes_left_is_completed({ nc, js, jsm }) {
+    const name = await stream({ js, jsm }, 2);
+    await consumer({ js, jsm }, name);
+    assert.deepEqual(await ask(nc, name, { batch: 2, max_bytes: 100_000, expires: seconds(20) }, 3), ["1", "2", "409 Batch Completed"]);
   },
 
   async stream_is_deleted_under_a_request({ nc, js, jsm }) {
