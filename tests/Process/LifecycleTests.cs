@@ -42,6 +42,20 @@ public sealed class LifecycleTests
     }
 
     [Fact]
+    public async Task Space_of_a_deleted_stream_is_freed_without_further_writes_and_the_log_says_how_much()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        await connection.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+
+        // More than the cache holds, so that some are in the stream's own files.
+        await Task.WhenAll(Enumerable.Range(0, 48).Select(_ => connection.RequestAsync("S", new byte[1_000_000])));
+        await connection.AskJetStreamAsync("STREAM.DELETE.S");
+        Assert.Matches(@"Freed \d+ MiB", await server.WaitForLogAsync("MiB of deleted channels"));
+    }
+
+    [Fact]
     public async Task Orderly_stop_keeps_acknowledgements_and_answers_waiting_pull_requests_with_409()
     {
         using var directory = new TemporaryDirectory();

@@ -19,11 +19,13 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
     /// <summary>Time for two comparisons of replicas: leaders ask for one a minute, of the state a minute before.</summary>
     private static readonly TimeSpan TwoMarks = TimeSpan.FromSeconds(135);
 
-    [Fact]
+    [Theory]
+    [InlineData(ReleasedServer.First)]
+    [InlineData(ReleasedServer.Second)]
     [Trait("Stage", "long")]
-    public async Task Servers_take_this_build_one_by_one_and_go_back_and_their_clients_go_on()
+    public async Task Servers_take_this_build_one_by_one_and_go_back_and_their_clients_go_on(string release)
     {
-        var old = await released.GetProgramAsync();
+        var old = await released.GetProgramAsync(release);
         using var directory = new TemporaryDirectory();
         await using var cluster = Prepare(directory.Path, out var settings);
         await using var gateway = PrepareGateway(directory.Path, settings);

@@ -9,6 +9,7 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
 {
     private const int Warming = 20;
     private const int Count = 2000;
+    private const int VariantCount = 200;
 
     /// <summary>A process at rest has a few objects more or less from one moment to the next: timers, heartbeats, calls under way.</summary>
     private const int Noise = 20;
@@ -86,9 +87,10 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
         Assert.Empty(left);
     }
 
-    private async Task MakeAndEndAsync(Things things, int count)
+    private async Task MakeAndEndAsync(Things things, int all)
     {
-        foreach (var (name, makeAndEnd) in Things.All)
+        foreach (var (name, makeAndEnd, count) in Things.All.Select(thing => (thing.Name, thing.MakeAndEnd, all))
+            .Concat(Things.Variants.Select(thing => (thing.Name, thing.MakeAndEnd, Math.Min(all, VariantCount)))))
         {
             var begun = Stopwatch.GetTimestamp();
             await Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = 50 }, async (i, _) => await makeAndEnd(things, i));
@@ -99,6 +101,7 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
     /// <summary>Without <paramref name="streaming"/> the process has no store.</summary>
     private async Task<ServerProcess> StartAsync(string name, string settings, string? streaming)
     {
+        // Closed connections are kept on purpose, up to max_closed_clients; so are the ids of messages, for the duplicate window, and these have none.
         // These servers work for minutes, so they optimize their code at once, unlike those of other tests.
         var launch = new ServerLaunch
         {
@@ -107,7 +110,7 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
             Wrapper = ["env", "-u", "DOTNET_TC_CallCountingDelayMs"],
         };
         var store = streaming is null ? "" : $$"""
-            dir: "{{_directory.File(name)}}", hb_interval: "5s"
+            dir: "{{_directory.File(name)}}", hb_interval: "5s", hb_fail_count: 2
             store_limits { max_channels: 0, max_subs: 0, channels { "brief.*": { max_inactivity: "1s" } } }
             {{streaming}}
             """;

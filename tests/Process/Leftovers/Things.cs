@@ -41,6 +41,15 @@ internal sealed class Things(int port, Tenants tenants, NatsConnection system, N
         ("accounts", static (things, _) => things.MakeAccountAsync()),
     ];
 
+    /// <summary>Things that take long, or differ little from one of <see cref="All"/>: a test makes fewer of these.</summary>
+    public static readonly (string Name, Func<Things, int, Task> MakeAndEnd)[] Variants =
+    [
+        ("sessions that crash", static (things, _) => things.OpenSessionAsync(isClosed: false)),
+        ("subscriptions by wildcard", static (things, _) => things.SubscribeToChannelAsync(durable: null, queue: null, "stays.*")),
+        ("ordered consumers", static (things, _) => things.ReadInOrderAsync()),
+        ("mirrors, updates, backups", static (things, _) => things.MakeMirrorAsync()),
+    ];
+
     /// <summary>Connects, and makes what stays.</summary>
     public static async Task<Things> PrepareAsync(int port, Tenants tenants)
     {
@@ -49,6 +58,7 @@ internal sealed class Things(int port, Tenants tenants, NatsConnection system, N
         await nats.AskJetStreamAsync("STREAM.CREATE." + Stream, $$"""{"name":"{{Stream}}"}""");
         await nats.RequestAsync(Stream, "x"u8);
         await stan.PublishAsync(Channel, "x");
+        await stan.PublishAsync(Channel + ".too", "x");
         return new Things(port, tenants, await tenants.ConnectToSystemAsync(port), nats, stan);
     }
 
@@ -78,20 +88,20 @@ internal sealed class Things(int port, Tenants tenants, NatsConnection system, N
         nats.Unsubscribe(subscription);
     }
 
-    private async Task OpenSessionAsync()
+    private async Task OpenSessionAsync(bool isClosed = true)
     {
         await using var connection = await tenants.ConnectAsync(port);
         var client = await StanClient.ConnectAsync(connection);
         await client.PublishAsync(Channel + ".too", "x");
         var subscription = await client.SubscribeAsync(Channel, static request => request.MaxInFlight = 1);
         await subscription.TakeAndAckAsync(1);
-        await client.CloseAsync();
+        await (isClosed ? client.CloseAsync() : Task.CompletedTask);
     }
 
-    private async Task SubscribeToChannelAsync(string? durable, string? queue)
+    private async Task SubscribeToChannelAsync(string? durable, string? queue, string channel = Channel)
     {
         var subscription = await stan.SubscribeAsync(
-            Channel, request => (request.DurableName, request.QGroup, request.MaxInFlight) = (durable ?? "", queue ?? "", 1));
+            channel, request => (request.DurableName, request.QGroup, request.MaxInFlight) = (durable ?? "", queue ?? "", 1));
         await subscription.TakeAndAckAsync(1);
         await subscription.UnsubscribeAsync();
         subscription.LeaveInbox();
@@ -113,6 +123,33 @@ internal sealed class Things(int port, Tenants tenants, NatsConnection system, N
         await AskAsync("STREAM.CREATE." + name, $$"""{"name":"{{name}}","subjects":["{{name}}.>"],"sources":[{{sources}}]}""");
         await RequestAsync(name + ".a", "x");
         await AskAsync("STREAM.DELETE." + name, "");
+    }
+
+    private async Task MakeMirrorAsync()
+    {
+        var (name, chunks) = (UniqueName.Next("mirror"), nats.Subscribe(UniqueName.Inbox()));
+        await AskAsync("STREAM.CREATE." + name, $$"""{"name":"{{name}}","mirror":{"name":"{{Stream}}"} }""");
+        await AskAsync("STREAM.UPDATE." + name, $$"""{"name":"{{name}}","mirror":{"name":"{{Stream}}"},"max_msgs":5}""");
+        await AskAsync("STREAM.SNAPSHOT." + name, $$"""{"deliver_subject":"{{chunks.Subject}}"}""");
+        while (await chunks.NextAsync() is { Payload.Length: > 0 } chunk)
+        {
+            nats.Publish(chunk.ReplyTo, []);
+        }
+
+        nats.Unsubscribe(chunks);
+        await AskAsync("STREAM.DELETE." + name, "");
+    }
+
+    /// <summary>As watchers and readers of objects do it. The consumer ends when its client is gone.</summary>
+    private async Task ReadInOrderAsync()
+    {
+        var inbox = nats.Subscribe(UniqueName.Inbox());
+        await AskAsync("CONSUMER.CREATE." + Stream, $$"""
+            {"stream_name":"{{Stream}}","config":{"deliver_subject":"{{inbox.Subject}}","ack_policy":"none","mem_storage":true,"flow_control":true,
+             "idle_heartbeat":5000000000} }
+            """);
+        await inbox.NextAsync();
+        nats.Unsubscribe(inbox);
     }
 
     private async Task MakeBucketAsync()
