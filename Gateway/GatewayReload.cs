@@ -86,7 +86,7 @@ public sealed partial class GatewayReload
         _current.Replace(settings);
         if (settings.Options.ClientAdvertise != advertised)
         {
-            _urls.FindOwnAnew();
+            _urls.RefreshOwn();
             _mesh?.Announce();
         }
 
@@ -94,7 +94,7 @@ public sealed partial class GatewayReload
         _system.Follow();
         foreach (var client in _registry.Open.Where(client => others.Contains(client.Account)))
         {
-            client.Subscriptions.ImportAnew();
+            client.Subscriptions.RefreshImports();
         }
 
         CloseExcess(_registry.Open, settings.Options.MaxClients, ProtocolError.MaxConnectionsExceeded);

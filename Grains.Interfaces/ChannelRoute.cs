@@ -46,7 +46,7 @@ public sealed class ChannelRoute
     /// Looks the channel up again: it may have ended, or have come to this process. The old reference is replaced without being cleared first, so a thread that
     /// is about to run the channel still finds one.
     /// </summary>
-    public void FindAnew()
+    public void FindAgain()
     {
         _local = _locals.Find(_channel);
         _creation = null;

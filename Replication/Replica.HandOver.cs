@@ -91,7 +91,7 @@ internal sealed partial class Replica
     }
 
     /// <summary>The successor has not taken over in time, or there is none.</summary>
-    private void StayIfNobodyTookOver(RaftNode node)
+    private void StayIfNoSuccessor(RaftNode node)
     {
         if (_departure == Departure.HasLeft && node.TransferTarget == 0)
         {

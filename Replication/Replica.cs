@@ -366,7 +366,7 @@ internal sealed partial class Replica
             return;
         }
 
-        StayIfNobodyTookOver(driver.Node);
+        StayIfNoSuccessor(driver.Node);
 
         // Before the tick, which may send heartbeats: their answers would wake the leader at once.
         if (driver.TryRest(out var asleep, out var due))

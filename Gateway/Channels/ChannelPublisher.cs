@@ -232,7 +232,7 @@ internal sealed partial class ChannelPublisher(
         {
             var ahead = _underWay.TakeWhile(other => other != batch).Count(static other => other.Result is null);
             var bytes = new BatchBytes(batch.Rebuild(ahead));
-            _route.FindAnew();
+            _route.FindAgain();
             call = _route.Append(bytes);
         }
 

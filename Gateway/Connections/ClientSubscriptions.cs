@@ -90,7 +90,7 @@ internal sealed class ClientSubscriptions(Account account)
     }
 
     /// <summary>Has them hear of other accounts what their own one imports now.</summary>
-    public void ImportAnew()
+    public void RefreshImports()
     {
         lock (_gate)
         {

@@ -4,7 +4,7 @@ namespace Bayou.Gateway.Routes;
 /// Where clients may connect: at this server, and at the others of the cluster. What several servers name stays until the last of
 /// them is gone.
 /// </summary>
-/// <param name="findOwn">Where clients reach this server; asked when it listens, and by <see cref="FindOwnAnew"/>.</param>
+/// <param name="findOwn">Where clients reach this server; asked when it listens, and by <see cref="RefreshOwn"/>.</param>
 internal sealed class ClientUrls(Func<IReadOnlyList<string>> findOwn)
 {
     private readonly Lock _gate = new();
@@ -51,7 +51,7 @@ internal sealed class ClientUrls(Func<IReadOnlyList<string>> findOwn)
     }
 
     /// <summary>This server is reached elsewhere than before.</summary>
-    public void FindOwnAnew()
+    public void RefreshOwn()
     {
         lock (_gate)
         {

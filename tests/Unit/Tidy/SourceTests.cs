@@ -40,6 +40,10 @@ public sealed partial class SourceTests
         from summary in EmptyBeginning().Matches(SourceTree.Read(path))
         select $"{path}: {summary.Value}");
 
+    /// <summary>Comments and tests name who is meant: the client, the leader, a consumer.</summary>
+    [Fact]
+    public void NoCommentOrTestName_IsARiddle() => Assert.Empty(SourceTree.Find(SourceTree.Files(".cs", ".proto"), static line => Riddle().IsMatch(line)));
+
     [Fact]
     public void EveryLogEvent_HasAnIdOfItsOwn()
     {
@@ -55,6 +59,13 @@ public sealed partial class SourceTests
 
     [GeneratedRegex(@"<summary>(\s|///)*(Who|Whoever|What|Of|It|There)\b.*", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex EmptyBeginning();
+
+    [GeneratedRegex(
+        @"(^|\s)//.*(?<![""\w])(?i:nobody|somebody|whoever|anew|how-manieth)\b|"
+            + @"(void|Task) \w*(Nobody|Somebody|Whoever|Anew|_(nobody|somebody|whoever|anew))",
+        RegexOptions.ExplicitCapture,
+        1000)]
+    private static partial Regex Riddle();
 
     [GeneratedRegex(@"\[LoggerMessage\((EventId = )?(?<id>\d+)", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex LogEvent();
