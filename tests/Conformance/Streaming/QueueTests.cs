@@ -36,7 +36,9 @@ public class QueueTests(StreamingServer server) : StreamingTests(server)
         Assert.True(await two.IsQuietAsync());
     }
 
+    /// <summary>The members join one after the other, and the last request has to be answered in time: that needs a machine with little else to do.</summary>
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Thousand_members_that_join_at_once_all_get_in_and_have_their_turn()
     {
         const int count = 1000;

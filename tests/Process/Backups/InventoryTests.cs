@@ -87,6 +87,29 @@ public sealed class InventoryTests
         Assert.Equal(await DescribeDurablesAsync(old), await DescribeDurablesAsync(other));
     }
 
+    [Fact]
+    public async Task Stream_whose_consumers_do_not_fit_the_account_is_not_restored()
+    {
+        using var directory = new TemporaryDirectory();
+        await File.WriteAllTextAsync(directory.File("server.conf"), """
+            jetstream: enabled
+            accounts {
+              WIDE { jetstream: enabled, users: [ { user: wide, password: wide } ] }
+              NARROW { jetstream { max_consumers: 1 }, users: [ { user: narrow, password: narrow } ] }
+            }
+            """, TestContext.Current.CancellationToken);
+        await using var server = await StartAsync(directory, "data");
+        await using var wide = await NatsConnection.ConnectAsync(server.Port, user: "wide");
+        await using var narrow = await NatsConnection.ConnectAsync(server.Port, user: "narrow");
+        await wide.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+        await wide.AskJetStreamAsync("CONSUMER.CREATE.S.one", """{"stream_name":"S","config":{"durable_name":"one"}}""");
+        await wide.AskJetStreamAsync("CONSUMER.CREATE.S.two", """{"stream_name":"S","config":{"durable_name":"two"}}""");
+        var saved = await new Inventory(wide, "wide").SaveStreamsAsync();
+        var refusal = await Assert.ThrowsAnyAsync<Exception>(() => new Inventory(narrow, "narrow").RestoreStreamsAsync(saved));
+        Assert.Contains("maximum consumers", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(0, (await narrow.AskJetStreamAsync("STREAM.NAMES")).GetProperty("total").GetInt32());
+    }
+
     private static Task<ServerProcess> StartAsync(TemporaryDirectory directory, string name) =>
         ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File(name), Flags = ["-c", directory.File("server.conf")] });
 

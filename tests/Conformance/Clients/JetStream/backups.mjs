@@ -67,16 +67,6 @@ await check({
     await refused(jsm.streams.info(name), 10059, "stream not found");
   },
 
-  async consumer_that_does_not_fit_fails_the_restore({ nc, js, jsm }) {
-    const name = await stream({ js, jsm }, 1);
-    for (const durable_name of ["c", "d"]) await jsm.consumers.add(name, { durable_name, ack_policy: AckPolicy.Explicit });
-    const archive = await backup(nc, name);
-    await jsm.streams.delete(name);
-    archive.answer.config.max_consumers = 1;
-    assert.match((await restore(nc, name, archive)).error.description, /maximum consumers/);
-    await refused(jsm.streams.info(name), 10059, "stream not found");
-  },
-
   async backup_of_a_stream_that_is_deleted_meanwhile_fails({ nc, js, jsm }) {
     // More than the server sends without an answer, and nothing that it can compress.
     const name = await stream({ js, jsm });
