@@ -13,6 +13,9 @@ public sealed partial class ChannelLog
     /// <summary>True between the end of an import and its installation.</summary>
     private bool _isInstalling;
 
+    /// <summary>True while an import or repair is planned, which reads and writes staged files already.</summary>
+    private bool _isPlanning;
+
     /// <summary>An import or repair is under way, or an import waits for its installation: another cannot begin.</summary>
     public bool IsImporting
     {
@@ -95,8 +98,7 @@ public sealed partial class ChannelLog
             own = Manifest();
         }
 
-        var staging = new SegmentStaging(Group, _services);
-        return Begin(new SegmentImport(this, manifest, own, staging.PlanImport(manifest, own, Faults)));
+        return Begin(staging => new SegmentImport(this, manifest, own, staging.PlanImport(manifest, own, Faults)));
     }
 
     /// <summary>
@@ -115,8 +117,7 @@ public sealed partial class ChannelLog
             damaged = [.. _segments.Where(segment => segment.Fault is not null).Select(segment => segment.ToInfo())];
         }
 
-        var staging = new SegmentStaging(Group, _services);
-        return Begin(new SegmentImport(this, manifest, replaced: null, staging.PlanRepair(manifest, damaged, HasRunOf)));
+        return Begin(staging => new SegmentImport(this, manifest, replaced: null, staging.PlanRepair(manifest, damaged, HasRunOf)));
     }
 
     /// <summary>
@@ -214,7 +215,7 @@ public sealed partial class ChannelLog
     {
         lock (_gate)
         {
-            if (_import is null)
+            if (_import is null && !_isPlanning && !_isDeleted)
             {
                 var channel = new RecoveredChannel(Manifest(), Faults);
                 new SegmentStaging(Group, _services).Remove(key => !channel.Lacks(key));
@@ -224,13 +225,30 @@ public sealed partial class ChannelLog
 
     internal void RemoveStaged() => new SegmentStaging(Group, _services).Remove(_ => true);
 
-    private SegmentImport Begin(SegmentImport import)
+    /// <summary>Plans without the lock, since that reads whole segments.</summary>
+    private SegmentImport Begin(Func<SegmentStaging, SegmentImport> plan)
     {
         lock (_gate)
         {
-            RequireNoImport();
-            _underWay = null;
-            return _import = import;
+            _isPlanning = true;
+        }
+
+        try
+        {
+            var import = plan(new SegmentStaging(Group, _services));
+            lock (_gate)
+            {
+                RequireNoImport();
+                _underWay = null;
+                return _import = import;
+            }
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                _isPlanning = false;
+            }
         }
     }
 

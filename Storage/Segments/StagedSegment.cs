@@ -14,12 +14,7 @@ internal sealed class StagedSegment
     private SparseIndex? _index;
 
     /// <summary>Stages all of a segment, or of an unsealed one the part from <paramref name="from"/> on, where a frame begins.</summary>
-    public StagedSegment(SegmentServices services, SegmentKey key, SegmentInfo info, long from = 0)
-    {
-        (_services, Key, Info, From) = (services, key, info, from);
-        services.Disk.CreateDirectory(SegmentKey.StagedRoot);
-        services.Disk.CreateDirectory(SegmentKey.StagedFolderOf(key.Group));
-    }
+    public StagedSegment(SegmentServices services, SegmentKey key, SegmentInfo info, long from = 0) => (_services, Key, Info, From) = (services, key, info, from);
 
     public SegmentKey Key { get; }
 
@@ -46,7 +41,7 @@ internal sealed class StagedSegment
     /// <summary>Takes over the beginning of a shorter version of the segment, which must have been found whole so far.</summary>
     public void Adopt(SegmentReader source, long wholeBytes)
     {
-        using var target = _services.Disk.Open(Key.StagedPath, create: true);
+        using var target = OpenToWrite();
         Copy(source, target, 0, wholeBytes);
         Receive(0, wholeBytes);
         _isInherited = true;
@@ -59,7 +54,7 @@ internal sealed class StagedSegment
             throw new ArgumentOutOfRangeException(nameof(offset), offset, $"Segment {Key.First} takes bytes {From}..{Info.Length}.");
         }
 
-        using var file = _services.Disk.Open(Key.StagedPath, create: true);
+        using var file = OpenToWrite();
         file.Write(bytes, offset);
         Receive(offset, offset + bytes.Length);
     }
@@ -115,6 +110,18 @@ internal sealed class StagedSegment
 
         using var file = _services.Disk.Open(Key.StagedPath);
         Copy((_, buffer, offset) => file.Read(buffer, offset), target, From, Info.Length);
+    }
+
+    /// <summary>The folder is made with the file: a checkpoint removes empty ones.</summary>
+    private IDiskFile OpenToWrite()
+    {
+        if (!_services.Disk.Exists(Key.StagedPath))
+        {
+            _services.Disk.CreateDirectory(SegmentKey.StagedRoot);
+            _services.Disk.CreateDirectory(SegmentKey.StagedFolderOf(Key.Group));
+        }
+
+        return _services.Disk.Open(Key.StagedPath, create: true);
     }
 
     private void Reject(long wholeBytes, long offset, string reason)

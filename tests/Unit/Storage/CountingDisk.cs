@@ -9,6 +9,9 @@ internal sealed class CountingDisk(IDisk disk) : IDisk
 
     public int CrashAfter { get; set; } = int.MaxValue;
 
+    /// <summary>Called with the path when a file is looked for: the place for what another thread does at that moment.</summary>
+    public Action<string>? Looking { get; set; }
+
     public long FreeBytes => disk.FreeBytes;
 
     public long CapacityBytes => disk.CapacityBytes;
@@ -25,7 +28,11 @@ internal sealed class CountingDisk(IDisk disk) : IDisk
 
     public IDiskFile OpenUncached(string path) => disk.OpenUncached(path);
 
-    public bool Exists(string path) => disk.Exists(path);
+    public bool Exists(string path)
+    {
+        Looking?.Invoke(path);
+        return disk.Exists(path);
+    }
 
     public long LengthOf(string path) => disk.LengthOf(path);
 

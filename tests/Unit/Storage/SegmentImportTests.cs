@@ -53,6 +53,36 @@ public sealed class SegmentImportTests : IDisposable
         }
     }
 
+    /// <summary>On a real disk, where a file cannot be made without its folder.</summary>
+    [Fact]
+    public void CheckpointWhileAnImportIsPlanned_TakesNothingAwayFromIt()
+    {
+        Append(_their, 1, 10);
+        var folder = Directory.CreateTempSubdirectory("bayou-");
+        var disk = new CountingDisk(new RealDisk(folder.FullName));
+        try
+        {
+            using var store = Open(disk);
+            disk.Looking = path =>
+            {
+                if (path.StartsWith("import/", StringComparison.Ordinal))
+                {
+                    disk.Looking = null;
+                    store.BeginCheckpoint().Complete();
+                }
+            };
+            using var import = store.OpenLog(Orders).BeginImport(_their.Describe());
+            Assert.Null(disk.Looking);
+            Fetch(import);
+            import.Complete();
+            Assert.True(import.IsCompleted);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
+
     [Fact]
     public void Read_ServesEveryByteOfTheManifestAndSaysWhenItIsGone()
     {
