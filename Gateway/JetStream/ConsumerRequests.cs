@@ -111,6 +111,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         if (change is { Outcome: ConsumerOutcome.Exists, Consumer.Settings: { } other } && intent != (ConsumerIntent)request.Action)
         {
             // Another request has created the consumer meanwhile. Try again against its config, because only some settings may change.
+            known = stream.Retention == StreamRetention.WorkQueue ? await ReadConfigsAsync(stream, name: null) : known;
             known[name] = SettingsCodec.ConfigOf(other);
             return await PutAsync(request, stream, known);
         }

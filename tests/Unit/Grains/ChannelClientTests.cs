@@ -59,7 +59,8 @@ public sealed class ChannelClientTests
     {
         var links = new AckTaker();
         var client = new ChannelClient(new CurrentSilo(), links, _time, NullLogger<ChannelClient>.Instance);
-        Assert.True(await client.AcknowledgeAsync(Channel, "worker", [new ConsumerAck(7)], isConfirmed: true).WaitAsync(TimeSpan.FromMinutes(1)));
+        var acknowledging = client.AcknowledgeAsync(Channel, "worker", [new ConsumerAck(7)], isConfirmed: true);
+        Assert.True(await acknowledging.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken));
         Assert.Equal([new ConsumerAck(7)], links.Taken);
     }
 
