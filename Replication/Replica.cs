@@ -292,7 +292,14 @@ internal sealed partial class Replica
         }
     }
 
-    public void OnDurable(JournalCompletion completion) => _driver!.OnDurable(completion);
+    public void OnDurable(JournalCompletion completion)
+    {
+        // The files of a replica that was given up are gone, so nothing can be applied or installed.
+        if (!IsGivenUp)
+        {
+            _driver!.OnDurable(completion);
+        }
+    }
 
     /// <summary>For the driver: this replica leads, or does not. Sleep changes nothing.</summary>
     public void SetLeading(bool isLeading)

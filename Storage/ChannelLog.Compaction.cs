@@ -10,6 +10,9 @@ public sealed partial class ChannelLog
     private readonly List<CompactionOrder> _orders;
     private CompactionOrder? _underWay;
 
+    /// <summary>The files are in quarantine, and their names belong to the next replica.</summary>
+    private bool _isMovedAway;
+
     /// <inheritdoc/>
     public void Compact(ulong logIndex, ulong first, ulong last, ulong floor, SequenceSet dead, bool isErasure)
     {
@@ -132,7 +135,7 @@ public sealed partial class ChannelLog
                 }
 
                 var segments = _segments.GetRange(run.At, run.Count);
-                if (_import is not null || segments.Exists(static segment => segment.Fault is not null))
+                if (_import is not null || _isPlanning || segments.Exists(static segment => segment.Fault is not null))
                 {
                     return false;
                 }
@@ -181,7 +184,7 @@ public sealed partial class ChannelLog
     {
         lock (_gate)
         {
-            if (_import is null && !_segments.Exists(segment => segment.Key == written))
+            if (_import is null && !_isPlanning && !_isMovedAway && !_segments.Exists(segment => segment.Key == written))
             {
                 _services.Condemned.Add(written);
             }

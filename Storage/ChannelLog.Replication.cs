@@ -13,7 +13,7 @@ public sealed partial class ChannelLog
     /// <summary>True between the end of an import and its installation.</summary>
     private bool _isInstalling;
 
-    /// <summary>True while an import or repair is planned, which reads and writes staged files already.</summary>
+    /// <summary>True while an import or repair is planned, which relies on its staged files and on the segments as they are.</summary>
     private bool _isPlanning;
 
     /// <summary>An import or repair is under way, or an import waits for its installation: another cannot begin.</summary>
@@ -96,6 +96,7 @@ public sealed partial class ChannelLog
             RequireNoImport();
             WriteTail();
             own = Manifest();
+            (_isPlanning, _underWay) = (true, null);
         }
 
         return Begin(staging => new SegmentImport(this, manifest, own, staging.PlanImport(manifest, own, Faults)));
@@ -115,6 +116,7 @@ public sealed partial class ChannelLog
             RequireNoImport();
             WriteTail();
             damaged = [.. _segments.Where(segment => segment.Fault is not null).Select(segment => segment.ToInfo())];
+            (_isPlanning, _underWay) = (true, null);
         }
 
         return Begin(staging => new SegmentImport(this, manifest, replaced: null, staging.PlanRepair(manifest, damaged, HasRunOf)));
@@ -228,18 +230,12 @@ public sealed partial class ChannelLog
     /// <summary>Plans without the lock, since that reads whole segments.</summary>
     private SegmentImport Begin(Func<SegmentStaging, SegmentImport> plan)
     {
-        lock (_gate)
-        {
-            _isPlanning = true;
-        }
-
         try
         {
             var import = plan(new SegmentStaging(Group, _services));
             lock (_gate)
             {
                 RequireNoImport();
-                _underWay = null;
                 return _import = import;
             }
         }

@@ -205,7 +205,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
         lock (_gate)
         {
             _services.Tails.Remove(ClearTail());
-            _isDeleted = true;
+            (_isDeleted, _isMovedAway) = (true, true);
             (_import, _isInstalling) = (null, false);
             _first = _last + 1;
             _segments.ForEach(segment => _services.Files.Forget(segment.Key));

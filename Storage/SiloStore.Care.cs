@@ -46,6 +46,7 @@ public sealed partial class SiloStore
             Append(new JournalWrite { Group = group, Quarantine = number });
             WaitFor(JournalCommand.Barrier);
             QuarantineFolder.Move(_disk, group, number);
+            _segments.Files.Forget(group);
             _segments.Condemned.Pardon(group);
         }
     }
@@ -69,7 +70,14 @@ public sealed partial class SiloStore
     /// Reads and writes about <paramref name="byteBudget"/> bytes to give back what deleted messages take, as the channels' logs have decided it. One call at a
     /// time; its pace is the caller's, who is told of work by <see cref="CompactionDue"/> and finds some after a start.
     /// </summary>
-    public CompactionStep Compact(long byteBudget) => _compactor.Step(byteBudget);
+    public CompactionStep Compact(long byteBudget)
+    {
+        // A quarantine must not move the folder away under a step.
+        using (Change())
+        {
+            return _compactor.Step(byteBudget);
+        }
+    }
 
     /// <summary>Brings the files into the state that was read: what was decided before the silo stopped is done now.</summary>
     private void Settle(StoreRecovery recovery)
@@ -83,7 +91,7 @@ public sealed partial class SiloStore
             }
         }
 
-        _segments.Condemned.Remove(_segments.Condemned.ToArray());
+        _segments.Condemned.Remove(_segments.Condemned.ToArray(), _segments.Files);
         foreach (var (group, number) in recovery.Quarantined)
         {
             QuarantineFolder.Move(_disk, group, number);

@@ -443,7 +443,7 @@ public sealed partial class SiloStore : ISiloStore
         var changed = checkpoint.Added.Values.Where(added => !_writer.HasDeleted(added.Group.Group)).OrderBy(added => added.Group.Group).ToArray();
         var condemned = Unnamed(checkpoint, changed);
         _checkpoint = _checkpointFile.Write(_checkpoint, checkpoint.Start, changed, kept, condemned, MayLackGroups);
-        var freed = _segments.Condemned.Remove(condemned);
+        var freed = _segments.Condemned.Remove(condemned, _segments.Files);
         foreach (var (group, log) in _logs.Where(static log => log.Value.Value.IsDeleted))
         {
             Forget(group, log);
@@ -545,7 +545,7 @@ public sealed partial class SiloStore : ISiloStore
 
     /// <summary>
     /// The condemned files that a checkpoint does not name. Those of a group whose record is copied from the last one may be named
-    /// there, and wait for the next: their group is dirty by then.
+    /// there, and wait for the next: their group is dirty by then. So do those that a snapshot behind the checkpoint may name.
     /// </summary>
     private SegmentKey[] Unnamed(Checkpoint checkpoint, IEnumerable<CheckpointGroup> changed)
     {
@@ -554,7 +554,7 @@ public sealed partial class SiloStore : ISiloStore
             .ToHashSet();
         return
         [
-            .. _segments.Condemned.ToArray().Where(key => !named.Contains(key)
+            .. _segments.Condemned.ToArray().Where(key => !named.Contains(key) && !_writer.HasSnapshot(key.Group)
                 && (checkpoint.Dirty.ContainsKey(key.Group) || !_checkpoint.Records.ContainsKey(key.Group))),
         ];
     }

@@ -26,9 +26,10 @@ internal sealed class CheckpointRun(
             {
                 // Look the replica up on its worker, where it changes hands: another thread could find it with neither owner, and leave it out of the
                 // checkpoint.
-                if (await workerOf(group).RunAsync(() => Find(checkpoint, group)) is { } replica)
+                while (await workerOf(group).RunAsync(() => Find(checkpoint, group)) is { } replica
+                    && !await replica.QueryAsync(() => TryCaptureInto(checkpoint, replica)))
                 {
-                    await replica.QueryAsync(() => CaptureInto(checkpoint, replica));
+                    // It was given up meanwhile, and a new replica may have taken its place.
                 }
             }
 
@@ -55,13 +56,13 @@ internal sealed class CheckpointRun(
         return replica;
     }
 
-    private static bool CaptureInto(ICheckpoint checkpoint, Replica replica)
+    private static bool TryCaptureInto(ICheckpoint checkpoint, Replica replica)
     {
         if (!replica.IsGivenUp)
         {
             checkpoint.Add(replica.Capture());
         }
 
-        return true;
+        return !replica.IsGivenUp;
     }
 }

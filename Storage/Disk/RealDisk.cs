@@ -128,7 +128,15 @@ public sealed class RealDisk : IDisk
             return [];
         }
 
-        return [.. Directory.EnumerateFileSystemEntries(full).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
+        try
+        {
+            return [.. Directory.EnumerateFileSystemEntries(full).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
+        }
+        catch (DirectoryNotFoundException)
+        {
+            // A checkpoint has removed it this moment.
+            return [];
+        }
     }
 
     public bool TryReserve(string path, long bytes)

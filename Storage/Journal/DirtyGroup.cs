@@ -3,6 +3,9 @@ namespace Bayou.Storage.Journal;
 /// <summary>Journaled range of a group since a checkpoint began: the lowest index, and the index written last (0 for none).</summary>
 internal record struct DirtyGroup(ulong LowestIndex, ulong LastIndex, bool Deleted)
 {
+    /// <summary>Whether a snapshot from another replica was journaled, which names segment files.</summary>
+    public bool HasSnapshot { get; private set; }
+
     public void Add(JournalWrite write)
     {
         Deleted = (Deleted && !write.GroupCreated) || write.GroupDeleted || write.Quarantine != 0;
@@ -10,6 +13,7 @@ internal record struct DirtyGroup(ulong LowestIndex, ulong LastIndex, bool Delet
         {
             // It takes the place of the whole log.
             (LowestIndex, LastIndex) = (1, snapshot.Index);
+            HasSnapshot |= !write.GroupCreated;
         }
 
         if (write.Entries.Count > 0)

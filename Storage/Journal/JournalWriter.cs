@@ -149,6 +149,15 @@ internal sealed class JournalWriter : IDisposable
         }
     }
 
+    /// <summary>Whether the journal since the last roll has a snapshot of the group, which the next start may go by.</summary>
+    public bool HasSnapshot(GroupId group)
+    {
+        lock (_gate)
+        {
+            return _dirty.TryGetValue(group, out var dirty) && dirty.HasSnapshot;
+        }
+    }
+
     public bool HasDeleted(GroupId group)
     {
         lock (_gate)

@@ -60,7 +60,8 @@ internal sealed class Compactor(SegmentServices services, Func<GroupId, ChannelL
         var (log, current) = (_log!, _current!);
         try
         {
-            var isWritten = current.Advance(byteBudget, out var bytes);
+            var bytes = 0L;
+            var isWritten = log.IsUnderWay(current.Order) && current.Advance(byteBudget, out bytes);
             if (!log.IsUnderWay(current.Order) || (isWritten && !log.TryFinishCompaction(current.Order, current.Written)))
             {
                 End();

@@ -53,7 +53,7 @@ internal sealed class CondemnedFiles(IDisk disk)
     }
 
     /// <summary>Removes files, but for those pardoned meanwhile. Returns the length of those whose channel goes with them.</summary>
-    public long Remove(IReadOnlyList<SegmentKey> keys)
+    public long Remove(IReadOnlyList<SegmentKey> keys, OpenFiles files)
     {
         var ended = keys.Where(static key => key.IsFolder).Select(static key => key.Group).ToHashSet();
         var bytes = 0L;
@@ -74,6 +74,9 @@ internal sealed class CondemnedFiles(IDisk disk)
                 {
                     bytes += ended.Contains(key.Group) ? Math.Max(0, disk.LengthOf(key.Path)) : 0;
                     disk.Delete(key.Path);
+
+                    // A late reader may have opened it again. A new file of this name must not be given that handle.
+                    files.Forget(key);
                 }
             }
         }

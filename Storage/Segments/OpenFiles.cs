@@ -1,3 +1,5 @@
+using Bayou.Records;
+
 namespace Bayou.Storage.Segments;
 
 /// <summary>The open segment files, up to a limit; the least recently used is closed first. A file stays open while it is rented.</summary>
@@ -67,6 +69,15 @@ internal sealed class OpenFiles(IDisk disk, int capacity) : IDisposable
                     node.Value.File.Dispose();
                 }
             }
+        }
+    }
+
+    /// <summary>The same for all files of a group.</summary>
+    public void Forget(GroupId group)
+    {
+        lock (_gate)
+        {
+            _files.Keys.Where(key => key.Group == group).ToList().ForEach(Forget);
         }
     }
 

@@ -14,7 +14,8 @@ internal sealed class StagedSegment
     private SparseIndex? _index;
 
     /// <summary>Stages all of a segment, or of an unsealed one the part from <paramref name="from"/> on, where a frame begins.</summary>
-    public StagedSegment(SegmentServices services, SegmentKey key, SegmentInfo info, long from = 0) => (_services, Key, Info, From) = (services, key, info, from);
+    public StagedSegment(SegmentServices services, SegmentKey key, SegmentInfo info, long from = 0) =>
+        (_services, Key, Info, From) = (services, key, info, from);
 
     public SegmentKey Key { get; }
 
