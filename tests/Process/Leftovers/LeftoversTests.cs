@@ -10,6 +10,7 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
     private const int Warming = 20;
     private const int Count = 2000;
     private const int VariantCount = 200;
+    private const string Wildcards = "bayou { wildcard_subscriptions: true }";
 
     /// <summary>A process at rest has a few objects more or less from one moment to the next: timers, heartbeats, calls under way.</summary>
     private const int Noise = 20;
@@ -43,10 +44,13 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
     public async Task Nothing_is_kept_by_accident()
     {
         var routes = FreePort.Find();
-        await using var alone = await StartAsync("alone", "", "");
-        await using var server = await StartAsync("server", $"cluster {{ listen: \"127.0.0.1:{routes}\" }}", "cluster { node_id: one, bootstrap: true }");
+        await using var alone = await StartAsync("alone", Wildcards, "");
+        await using var server = await StartAsync(
+            "server", $"cluster {{ listen: \"127.0.0.1:{routes}\" }}\n{Wildcards}", "cluster { node_id: one, bootstrap: true }");
         await using var gateway = await StartAsync(
-            "gateway", $"cluster {{ listen: \"127.0.0.1:-1\", routes: [ \"nats-route://127.0.0.1:{routes}\" ] }}\nbayou {{ role: gateway }}", streaming: null);
+            "gateway",
+            $"cluster {{ listen: \"127.0.0.1:-1\", routes: [ \"nats-route://127.0.0.1:{routes}\" ] }}\nbayou {{ role: gateway, wildcard_subscriptions: true }}",
+            streaming: null);
         await Task.WhenAll(MakeAndEndAllAsync(alone), MakeAndEndAllAsync(gateway, server));
     }
 
