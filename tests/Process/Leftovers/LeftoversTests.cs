@@ -72,7 +72,7 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
     /// <summary>Clients connect to the first process.</summary>
     private async Task MakeAndEndAllAsync(params ServerProcess[] processes)
     {
-        await using var things = await Things.PrepareAsync(processes[0].Port, _tenants);
+        await using var things = await Things.PrepareAsync(processes[0].Port, processes.Length, _tenants);
         await MakeAndEndAsync(things, Warming);
         var objects = processes.Select(static process => new LiveObjects(process.ProcessId)).ToList();
         var before = objects.ConvertAll(static live => live.Count());

@@ -36,16 +36,17 @@ internal sealed class Tenants : IDisposable
     public Task<NatsConnection> ConnectToSystemAsync(int port) => NatsConnection.ConnectAsBearerAsync(port, SignUser(_system));
 
     /// <summary>Pushes a new account, has a client come to it, and deletes it.</summary>
-    public async Task MakeAndEndAsync(int port, NatsConnection system)
+    public async Task MakeAndEndAsync(int port, NatsConnection system, int processes)
     {
         using var account = new TestUserKey(PrefixByte.Account);
-        await AskAsync(system, "UPDATE", _operator.SignAccount(WithStreams, account));
+        await AskAsync(system, processes, "UPDATE", _operator.SignAccount(WithStreams, account));
         await using (var client = await NatsConnection.ConnectAsBearerAsync(port, SignUser(account)))
         {
             await client.AskJetStreamAsync("STREAM.NAMES");
         }
 
-        await AskAsync(system, "DELETE", TestOperator.Sign(_operator.Key, _operator.Key.Public, new { accounts = new[] { account.Public }, version = 2 }));
+        var deletion = TestOperator.Sign(_operator.Key, _operator.Key.Public, new { accounts = new[] { account.Public }, version = 2 });
+        await AskAsync(system, processes, "DELETE", deletion);
     }
 
     public void Dispose()
@@ -55,13 +56,21 @@ internal sealed class Tenants : IDisposable
         _user.Dispose();
     }
 
-    private static async Task AskAsync(NatsConnection system, string request, string jwt)
+    /// <summary>Waits for the answer of each process: a process that is too far behind drops requests, and would keep the accounts.</summary>
+    private static async Task AskAsync(NatsConnection system, int processes, string request, string jwt)
     {
-        var answer = (await system.RequestAsync("$SYS.REQ.CLAIMS." + request, Encoding.ASCII.GetBytes(jwt))).Text;
-        if (!answer.Contains("\"data\"", StringComparison.Ordinal))
+        var answers = system.Subscribe(UniqueName.Inbox());
+        system.Publish("$SYS.REQ.CLAIMS." + request, Encoding.ASCII.GetBytes(jwt), answers.Subject);
+        for (var i = 0; i < processes; i++)
         {
-            throw new InvalidOperationException($"{request}: {answer}");
+            var answer = (await answers.NextAsync()).Text;
+            if (!answer.Contains("\"data\"", StringComparison.Ordinal))
+            {
+                throw new InvalidOperationException($"{request}: {answer}");
+            }
         }
+
+        system.Unsubscribe(answers);
     }
 
     private string SignUser(TestUserKey account) => _operator.SignUser(_user, new { bearer_token = true }, account);

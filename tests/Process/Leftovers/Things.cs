@@ -7,7 +7,7 @@ using Bayou.TestKit.Stan;
 namespace Bayou.ProcessTests.Leftovers;
 
 /// <summary>Each thing that clients can make, and how they end it. What is new in Bayou joins <see cref="All"/>.</summary>
-internal sealed class Things(int port, Tenants tenants, NatsConnection system, NatsConnection nats, StanClient stan) : IAsyncDisposable
+internal sealed class Things(int port, int processes, Tenants tenants, NatsConnection system, NatsConnection nats, StanClient stan) : IAsyncDisposable
 {
     /// <summary>A stream and a channel that stay, for what is made on them.</summary>
     private const string Stream = "STAYS";
@@ -51,7 +51,7 @@ internal sealed class Things(int port, Tenants tenants, NatsConnection system, N
     ];
 
     /// <summary>Connects, and makes what stays.</summary>
-    public static async Task<Things> PrepareAsync(int port, Tenants tenants)
+    public static async Task<Things> PrepareAsync(int port, int processes, Tenants tenants)
     {
         var nats = await tenants.ConnectAsync(port);
         var stan = await StanClient.ConnectAsync(nats);
@@ -59,7 +59,7 @@ internal sealed class Things(int port, Tenants tenants, NatsConnection system, N
         await nats.RequestAsync(Stream, "x"u8);
         await stan.PublishAsync(Channel, "x");
         await stan.PublishAsync(Channel + ".too", "x");
-        return new Things(port, tenants, await tenants.ConnectToSystemAsync(port), nats, stan);
+        return new Things(port, processes, tenants, await tenants.ConnectToSystemAsync(port), nats, stan);
     }
 
     public async ValueTask DisposeAsync()
@@ -68,7 +68,7 @@ internal sealed class Things(int port, Tenants tenants, NatsConnection system, N
         await system.DisposeAsync();
     }
 
-    private Task MakeAccountAsync() => tenants.MakeAndEndAsync(port, system);
+    private Task MakeAccountAsync() => tenants.MakeAndEndAsync(port, system, processes);
 
     private async Task ConnectAsync(bool isOrderly)
     {
