@@ -9,7 +9,6 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
 {
     private const int Warming = 20;
     private const int Count = 2000;
-    private const int VariantCount = 200;
     private const string Wildcards = "bayou { wildcard_subscriptions: true }";
 
     /// <summary>A process at rest has a few objects more or less from one moment to the next: timers, heartbeats, calls under way.</summary>
@@ -39,9 +38,15 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
     private readonly TemporaryDirectory _directory = new();
     private readonly Tenants _tenants = new();
 
-    /// <summary>Both at once, since most of the time goes by waiting.</summary>
     [Fact]
-    public async Task Nothing_is_kept_by_accident()
+    public Task Nothing_is_kept_by_accident() => CheckAsync(Things.All);
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public Task Nothing_is_kept_of_rarer_things() => CheckAsync(Things.Variants);
+
+    /// <summary>Both at once, since most of the time goes by waiting.</summary>
+    private async Task CheckAsync((string Name, Func<Things, int, Task> MakeAndEnd)[] kinds)
     {
         var routes = FreePort.Find();
         await using var alone = await StartAsync("alone", Wildcards, "");
@@ -51,7 +56,7 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
             "gateway",
             $"cluster {{ listen: \"127.0.0.1:-1\", routes: [ \"nats-route://127.0.0.1:{routes}\" ] }}\nbayou {{ role: gateway, wildcard_subscriptions: true }}",
             streaming: null);
-        await Task.WhenAll(MakeAndEndAllAsync(alone), MakeAndEndAllAsync(gateway, server));
+        await Task.WhenAll(MakeAndEndAllAsync(kinds, alone), MakeAndEndAllAsync(kinds, gateway, server));
     }
 
     public void Dispose()
@@ -70,13 +75,13 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
         select $"{growth} {type.Key}";
 
     /// <summary>Clients connect to the first process.</summary>
-    private async Task MakeAndEndAllAsync(params ServerProcess[] processes)
+    private async Task MakeAndEndAllAsync((string Name, Func<Things, int, Task> MakeAndEnd)[] kinds, params ServerProcess[] processes)
     {
         await using var things = await Things.PrepareAsync(processes[0].Port, processes.Length, _tenants);
-        await MakeAndEndAsync(things, Warming);
+        await MakeAndEndAsync(things, kinds, Warming);
         var objects = processes.Select(static process => new LiveObjects(process.ProcessId)).ToList();
         var before = objects.ConvertAll(static live => live.Count());
-        await MakeAndEndAsync(things, Count);
+        await MakeAndEndAsync(things, kinds, Count);
 
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         List<string> left;
@@ -91,10 +96,9 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
         Assert.Empty(left);
     }
 
-    private async Task MakeAndEndAsync(Things things, int all)
+    private async Task MakeAndEndAsync(Things things, (string Name, Func<Things, int, Task> MakeAndEnd)[] kinds, int count)
     {
-        foreach (var (name, makeAndEnd, count) in Things.All.Select(thing => (thing.Name, thing.MakeAndEnd, all))
-            .Concat(Things.Variants.Select(thing => (thing.Name, thing.MakeAndEnd, Math.Min(all, VariantCount)))))
+        foreach (var (name, makeAndEnd) in kinds)
         {
             var begun = Stopwatch.GetTimestamp();
             await Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = 50 }, async (i, _) => await makeAndEnd(things, i));

@@ -41,7 +41,7 @@ internal sealed class Things(int port, int processes, Tenants tenants, NatsConne
         ("accounts", static (things, _) => things.MakeAccountAsync()),
     ];
 
-    /// <summary>Things that take long, or differ little from one of <see cref="All"/>: a test makes fewer of these.</summary>
+    /// <summary>Things that take long, or differ little from one of <see cref="All"/>: only the long run makes these.</summary>
     public static readonly (string Name, Func<Things, int, Task> MakeAndEnd)[] Variants =
     [
         ("sessions that crash", static (things, _) => things.OpenSessionAsync(isClosed: false)),

@@ -64,6 +64,7 @@ async function findDifference(scene) {
 }
 
 function areEqual(one, two, ignored) {
+  known.forEach(({ amends }) => amends?.(two ?? {}));
   const compared = (answer) => JSON.parse(JSON.stringify(answer, (name, value) => (ignored.has(name) ? undefined : value)));
   return isDeepStrictEqual(compared(one), compared(two));
 }

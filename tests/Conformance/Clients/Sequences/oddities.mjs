@@ -2,6 +2,7 @@
 //   avoids   the requests that are left out for it
 //   ignores  the fields that are not compared after a request that "begins" it
 //   excuses  the requests whose answers may differ
+//   amends   changes its answer to what it means
 // "before" is the first version that does better, as a number: 210 for 2.10.
 const is = (operation, { subject }) => subject?.startsWith(`$JS.API.${operation}.`) ?? false;
 const has = (header, { headers }) => headers?.[header] !== undefined;
@@ -14,6 +15,10 @@ function changed(request, { consumers }) {
 }
 
 export const oddities = [
+  {
+    reason: "a stream that never had a message lists sequence 0 as deleted",
+    amends: ({ state }) => state?.deleted?.[0] === 0 && delete state.deleted && delete state.num_deleted,
+  },
   {
     reason: "a purge or rollup makes consumers forget what they have given out, and messages of other subjects that they have yet to give out",
     before: 210,
