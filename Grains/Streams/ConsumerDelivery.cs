@@ -20,6 +20,12 @@ internal sealed class ConsumerDelivery : IDisposable
     /// <summary>The largest message where a stream has no limit of its own: nats-server's default.</summary>
     private const int DefaultBurstBytes = 1024 * 1024;
 
+    /// <summary>
+    /// A message that was given up is not acknowledged, so that retention keeps it. Where acks remove nothing, that matters only if the retention changes
+    /// later, and a client that never acknowledges must not fill the memory: so many of the newest are remembered there.
+    /// </summary>
+    private const int MaxGivenUp = 1000;
+
     /// <summary>How often to check whether messages that were given up have been deleted from the channel.</summary>
     private static readonly long TidyPause = TimeSpan.FromSeconds(1).Ticks;
 
@@ -328,12 +334,11 @@ internal sealed class ConsumerDelivery : IDisposable
         foreach (var sequence in _plan.Expire(now))
         {
             GivenUp(sequence, _plan.Failed.CountOf(sequence));
+        }
 
-            // Where messages stay until they are acknowledged, this one stays, too: a client may still acknowledge or delete it.
-            if (!_channel.RemovesAcknowledged)
-            {
-                End(sequence);
-            }
+        while (_plan.Failed.GivenUp.Count > MaxGivenUp && !_channel.RemovesAcknowledged)
+        {
+            End(_plan.Failed.GivenUp.First());
         }
 
         if (!_plan.HasRoom || (_plan.Failed.GivenUp.Count > 0 && now >= _tidiesAt))

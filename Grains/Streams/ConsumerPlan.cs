@@ -27,6 +27,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>Pending messages by their sequence.</summary>
     private readonly Ranking<ulong> _sequences;
     private readonly List<ulong> _givenUp = [];
+    private readonly ulong _inheritedFloor;
     private ConsumerSettings _settings;
     private ChannelPolicy _policy;
     private int _repeatedCount;
@@ -53,6 +54,8 @@ internal sealed class ConsumerPlan : IDeliveryProgress
                 }
             }
         }
+
+        _inheritedFloor = Deliveries - Math.Min(Deliveries, (ulong)_pending.Count);
     }
 
     public ulong LastSent { get; private set; }
@@ -81,9 +84,12 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>When <see cref="Expire"/> has something to do next; null for never.</summary>
     public long? NextDeadline => _due.Bound is < long.MaxValue and var deadline ? deadline : null;
 
-    /// <summary>All deliveries up to the first of these, and all messages up to the second, are acknowledged.</summary>
+    /// <summary>
+    /// All deliveries up to the first of these, and all messages up to the second, are acknowledged. The numbers of an earlier leader's deliveries are not
+    /// known: its pending messages count as its last ones.
+    /// </summary>
     public (ulong Deliveries, ulong Sequence) AckFloor => _numbers.TryPeek(out var number, out _) && _sequences.TryPeek(out _, out var sequence)
-        ? ((ulong)Math.Max(0, number - 1), sequence - 1)
+        ? (number > 0 ? (ulong)number - 1 : _inheritedFloor, sequence - 1)
         : (Deliveries, LastSent);
 
     /// <summary>Whether nothing was delivered yet, or the first delivery waits for its ack.</summary>

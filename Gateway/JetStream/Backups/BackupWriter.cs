@@ -16,6 +16,7 @@ internal sealed class BackupWriter : IDisposable
     private const int TargetBytes = 4 * 1024 * 1024;
 
     private readonly string _stream;
+    private readonly bool _keepsAcknowledged;
     private readonly MemoryStream _files = new();
     private readonly TarWriter _tar;
     private readonly MemoryStream _block = new();
@@ -25,6 +26,7 @@ internal sealed class BackupWriter : IDisposable
     public BackupWriter(StreamInfo stream)
     {
         _stream = stream.Config.Name;
+        _keepsAcknowledged = stream.Config.Retention == RetentionPolicy.Limits;
         _tar = new TarWriter(_files, TarEntryFormat.Pax, leaveOpen: true);
         _hash = MessageBlocks.HashOf(_stream, _blockCount);
         Output.Write(S2Format.Start);
@@ -62,7 +64,7 @@ internal sealed class BackupWriter : IDisposable
         var folder = $"obs/{consumer.Name}/";
         var head = $"""{HeadOf(consumer.Created)}"Name":{JsonSerializer.Serialize(consumer.Name)},""";
         AddDescription(folder, $"{_stream}/{consumer.Name}", head, ApiJson.Write(consumer.Config));
-        Add(folder + "o.dat", ConsumerPosition.Write(consumer.Position));
+        Add(folder + "o.dat", ConsumerPosition.Write(_keepsAcknowledged ? consumer.Position with { FirstGivenUp = 0 } : consumer.Position));
     }
 
     public void Add(ArchivedChannel channel) => Add(ArchivedChannel.File, ApiJson.Write(channel));

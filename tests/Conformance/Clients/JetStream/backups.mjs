@@ -89,6 +89,18 @@ await check({
     assert.deepEqual(range(4, 4), [(await jsm.streams.info(name)).state.first_seq]);
   },
 
+  async message_that_was_given_up_before_interest_began_stays({ nc, js, jsm }) {
+    const name = await stream({ js, jsm }, 3);
+    await jsm.consumers.add(name, { durable_name: "c", ack_policy: AckPolicy.Explicit, max_deliver: 1 });
+    const givenUp = nc.subscribe(`$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.${name}.c`);
+    const [first, second, third] = await take(await (await js.consumers.get(name, "c")).fetch({ max_messages: 3 }));
+    second.nak();
+    await take(givenUp, 1);
+    for (const message of [first, third]) await message.ackAck();
+    const { state } = await jsm.streams.update(name, { retention: "interest" });
+    assert.deepEqual([state.first_seq, state.messages], [2, 1]);
+  },
+
   async message_that_was_given_up_comes_back({ nc, js, jsm }) {
     const name = await stream({ js, jsm }, 3, { retention: "workqueue" });
     await jsm.consumers.add(name, { durable_name: "c", ack_policy: AckPolicy.Explicit, max_deliver: 1, ack_wait: milliseconds(100) });

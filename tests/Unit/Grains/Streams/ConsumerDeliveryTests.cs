@@ -188,6 +188,62 @@ public sealed class ConsumerDeliveryTests
         Assert.Equal([1UL, 3], (await fixture.Inboxes["again"].ReceiveAsync(2)).Select(static arrival => arrival.Sequence));
     }
 
+    [Fact]
+    public async Task MessagesThatWereGivenUp_AreRememberedUpToALimit_WhereAcksRemoveNothing()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var consumer = await fixture.CreateAsync(Puller with { MaxDeliveries = 1, MaxPending = 2000 });
+        await fixture.PublishAsync([.. Enumerable.Repeat("s.1", 1005)]);
+        await consumer.PullAsync(Order("inbox", batch: 1005));
+        await fixture.Inboxes["inbox"].ReceiveAsync(1005);
+        fixture.Time.Advance(Puller.AckWait);
+        var figures = await consumer.InspectAsync();
+        Assert.Equal((0, 1000, 6UL), (figures.AckPendingCount, figures.RedeliveredCount, figures.FirstGivenUp));
+    }
+
+    /// <summary>A backup has this number, and the restored consumer counts on from it.</summary>
+    [Fact]
+    public async Task FloorOfAcks_KeepsItsNumber_AfterALeaderChange()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var consumer = await fixture.CreateAsync(Puller);
+        await fixture.PublishAsync("s.1", "s.2", "s.3");
+        await consumer.PullAsync(Order("inbox", batch: 3));
+        await fixture.Inboxes["inbox"].ReceiveAsync(3);
+        await consumer.AcknowledgeAsync([new ConsumerAck(1), new ConsumerAck(2)], isConfirmed: true);
+        fixture.Lead();
+        Assert.Equal(2UL, (await (await fixture.Consumers.FindAsync(Puller.Name))!.InspectAsync()).AckFloorCount);
+    }
+
+    [Fact]
+    public async Task ConsumerWithAShortThreshold_NoticesSoonThatItsClientIsGone()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var consumer = await fixture.CreateAsync(Puller with { Address = "to.client", InactiveThreshold = TimeSpan.FromMilliseconds(50) });
+        var abandoned = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        consumer.Abandoned = () => abandoned.TrySetResult();
+        Assert.True((await consumer.InspectAsync()).IsBound);
+        fixture.Inboxes["to.client"].Rest = 0;
+        fixture.Time.Advance(TimeSpan.FromMilliseconds(60));
+        await abandoned.Task.WaitAsync(TimeSpan.FromSeconds(10), ConsumerFixture.Cancellation);
+    }
+
+    [Fact]
+    public async Task AckWithoutAnAnswer_TakesItsMessageFromAWorkQueueSoon()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
+        var consumer = await fixture.CreateAsync(Puller);
+        await fixture.PublishAsync("s.1", "s.2");
+        await consumer.PullAsync(Order("inbox", batch: 2));
+        await fixture.Inboxes["inbox"].ReceiveAsync(2);
+
+        // After this no report is under way that could take the ack along.
+        await consumer.AcknowledgeAsync([], isConfirmed: true);
+        await consumer.AcknowledgeAsync([new ConsumerAck(1)], isConfirmed: false);
+        fixture.Time.Advance(TimeSpan.FromMilliseconds(2));
+        await fixture.AssertMessagesAsync(2);
+    }
+
     /// <summary>
     /// The client sees a gap in the sequence numbers and requests the missing messages again. Without a message it would have to wait for heartbeats.
     /// </summary>
