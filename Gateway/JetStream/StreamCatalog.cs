@@ -131,37 +131,38 @@ internal sealed partial class StreamCatalog(
         Interlocked.Exchange(ref _changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }
 
-    /// <summary>A subject that stays keeps its subscription: a message that met both the old and a new one would be stored twice.</summary>
+    /// <summary>A stream that is updated keeps its publisher, which keeps the order of its messages.</summary>
     private void Follow(StreamSettings stream)
     {
         var router = accounts.GetOrAdd(ChannelKey.Parse(stream.Name).Account).Router;
         var known = _streams.GetValueOrDefault(stream.Name);
-        var kept = known?.Router == router && (known.Stream.Created, known.Stream.Channel) == (stream.Created, stream.Channel) ? known : null;
+        if (known is not null && known.Router != router)
+        {
+            // Its account was deleted and made again.
+            Array.ForEach(known.Subscriptions, known.Router.Unsubscribe);
+            known = null;
+        }
+
+        var kept = known is not null && (known.Stream.Created, known.Stream.Channel) == (stream.Created, stream.Channel) ? known : null;
         kept?.Publisher.Change(stream);
         var publisher = kept?.Publisher ?? listen(stream);
-        var subscriptions = stream.Subjects.Distinct(StringComparer.Ordinal).ToDictionary(
-            static subject => subject,
-            subject => kept?.Subscriptions.GetValueOrDefault(subject) ?? router.Subscribe(Encoding.UTF8.GetBytes(subject), publisher, scope: scope),
-            StringComparer.Ordinal);
+        var staying = (kept?.Subscriptions ?? []).ToDictionary(static old => Encoding.UTF8.GetString(old.Subject), StringComparer.Ordinal);
+        InternalSubscription[] subscriptions = [.. stream.Subjects.Distinct(StringComparer.Ordinal).Select(subject =>
+            staying.GetValueOrDefault(subject) ?? new InternalSubscription(Encoding.UTF8.GetBytes(subject), publisher, predicate: null, scope))];
+        router.Replace([.. (known?.Subscriptions ?? []).Except(subscriptions)], [.. subscriptions.Except(staying.Values)]);
         _streams[stream.Name] = new Entry(stream, router, publisher, subscriptions);
-
-        // Only now: between an old subscription and a new one a message would be lost.
-        foreach (var former in known?.Subscriptions.Values.Except(subscriptions.Values) ?? [])
-        {
-            known!.Router.Unsubscribe(former);
-        }
     }
 
     private void Forget(string stream)
     {
         if (_streams.TryRemove(stream, out var entry))
         {
-            Array.ForEach([.. entry.Subscriptions.Values], entry.Router.Unsubscribe);
+            Array.ForEach(entry.Subscriptions, entry.Router.Unsubscribe);
         }
     }
 
     [LoggerMessage(3201, LogLevel.Warning, "Reading the JetStream streams of the cluster failed, retrying")]
     private partial void LogNotFollowed(Exception exception);
 
-    private sealed record Entry(StreamSettings Stream, SubjectRouter Router, StreamPublisher Publisher, Dictionary<string, InternalSubscription> Subscriptions);
+    private sealed record Entry(StreamSettings Stream, SubjectRouter Router, StreamPublisher Publisher, InternalSubscription[] Subscriptions);
 }

@@ -74,6 +74,21 @@ public sealed class SubjectRouter
         return subscription;
     }
 
+    /// <summary>Ends some subscriptions and begins others in one step, so that no message is lost between them, or taken by both.</summary>
+    internal void Replace(IReadOnlyList<InternalSubscription> former, IReadOnlyList<InternalSubscription> added)
+    {
+        Tree.Replace(former, added);
+        foreach (var subscription in added)
+        {
+            Announce(subscription);
+        }
+
+        foreach (var subscription in former)
+        {
+            Withdraw(subscription);
+        }
+    }
+
     /// <summary>Ends a subscription. Publishers that matched before may call its subscriber for a moment longer.</summary>
     public void Unsubscribe(InternalSubscription subscription) => Remove(subscription);
 
@@ -93,11 +108,7 @@ public sealed class SubjectRouter
     internal void Add(Subscription subscription)
     {
         Tree.Insert(subscription);
-        _interest?.Add(Account, subscription);
-        if (subscription is InternalSubscription own)
-        {
-            _uplink?.Add(own);
-        }
+        Announce(subscription);
     }
 
     /// <summary>
@@ -117,15 +128,9 @@ public sealed class SubjectRouter
     /// <summary>Removes what <see cref="Add"/> added; nothing happens where that was done before.</summary>
     internal void Remove(Subscription subscription)
     {
-        if (!Tree.Remove(subscription))
+        if (Tree.Remove(subscription))
         {
-            return;
-        }
-
-        _interest?.Remove(Account, subscription);
-        if (subscription is InternalSubscription own)
-        {
-            _uplink?.Remove(own);
+            Withdraw(subscription);
         }
     }
 
@@ -135,4 +140,22 @@ public sealed class SubjectRouter
     /// <summary>A dispatcher for one thread of control. What clients publish goes where the account's mappings say.</summary>
     internal MessageDispatcher CreateDispatcher(bool isOfClient = false) =>
         new(this, Interlocked.Increment(ref _publisherCount) * 0x9E3779B97F4A7C15, isOfClient);
+
+    private void Announce(Subscription subscription)
+    {
+        _interest?.Add(Account, subscription);
+        if (subscription is InternalSubscription own)
+        {
+            _uplink?.Add(own);
+        }
+    }
+
+    private void Withdraw(Subscription subscription)
+    {
+        _interest?.Remove(Account, subscription);
+        if (subscription is InternalSubscription own)
+        {
+            _uplink?.Remove(own);
+        }
+    }
 }

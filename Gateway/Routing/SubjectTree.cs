@@ -77,6 +77,19 @@ internal sealed class SubjectTree
         }
     }
 
+    /// <summary>Removes some subscriptions and inserts others in one step: a message matches the former or the latter, never both or neither.</summary>
+    public void Replace(IEnumerable<Subscription> former, IEnumerable<Subscription> added)
+    {
+        lock (_gate)
+        {
+            Remove(former);
+            foreach (var subscription in added)
+            {
+                Insert(subscription);
+            }
+        }
+    }
+
     /// <summary>Drops cached matches that contain the subscription, because its weight changed.</summary>
     public void Refresh(Subscription subscription)
     {

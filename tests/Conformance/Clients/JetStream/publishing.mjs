@@ -107,7 +107,7 @@ await check({
     const acks = [];
     for (let update = 1; update <= 20; update++) {
       let isUpdated = false;
-      const updating = jsm.streams.update(name, { description: `${update}` }).finally(() => (isUpdated = true));
+      const updating = jsm.streams.update(name, { subjects: [`${name}.${["*", ">", "a"][update % 3]}`] }).finally(() => (isUpdated = true));
       while (!isUpdated) {
         for (let i = 0; i < 200; i++) acks.push(js.publish(`${name}.a`, "x", { timeout: 60_000 }));
         await nc.flush();
