@@ -83,18 +83,17 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
             return error;
         }
 
-        var known = request.Config.GivenName is { } name ? await ReadConfigsAsync(stream, name) : [];
-
-        // Other consumers matter only in a work queue. For the usual new one the leader finds out whether its filter is taken.
-        var isUsual = known.Count == 0 && stream.MaxConsumers <= 0
-            && request.Config is { Filters.Count: > 0, AckPolicy: AckPolicy.Explicit, DeliverPolicy: DeliverPolicy.All };
-        return await PutAsync(request, stream, stream.Retention != StreamRetention.WorkQueue || isUsual ? known : await ReadConfigsAsync(stream, name: null));
+        var known = request.Config.GivenName is { } name ? await streams.ReadConsumersAsync(stream, name) : [];
+        var dependsOnOthers = stream.Retention == StreamRetention.WorkQueue && !FitsWorkQueue(request.Config, known.Values.FirstOrDefault());
+        return await PutAsync(request, stream, dependsOnOthers ? await streams.ReadConsumersAsync(stream, name: null) : known);
     }
 
-    /// <summary>The configuration of the consumer of a name, or of all.</summary>
-    private async Task<Dictionary<string, ConsumerConfig>> ReadConfigsAsync(StreamSettings stream, string? name) =>
-        (await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectConsumersAsync(name)) ?? [])
-            .ToDictionary(static consumer => consumer.Settings.Name, static consumer => SettingsCodec.ConfigOf(consumer.Settings), StringComparer.Ordinal);
+    /// <summary>
+    /// Whether a work queue's other consumers need not be read, of which there may be thousands: the consumer keeps its filters, or it is new and can only be
+    /// refused by the leader, for their number or their filters.
+    /// </summary>
+    private static bool FitsWorkQueue(ConsumerConfig config, ConsumerConfig? current) =>
+        current?.Filters.SequenceEqual(config.Filters) ?? config is { Filters.Count: > 0, AckPolicy: AckPolicy.Explicit, DeliverPolicy: DeliverPolicy.All };
 
     private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream, Dictionary<string, ConsumerConfig> known)
     {
@@ -111,7 +110,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         if (change is { Outcome: ConsumerOutcome.Exists, Consumer.Settings: { } other } && intent != (ConsumerIntent)request.Action)
         {
             // Another request has created the consumer meanwhile. Try again against its config, because only some settings may change.
-            known = stream.Retention == StreamRetention.WorkQueue ? await ReadConfigsAsync(stream, name: null) : known;
+            known = stream.Retention == StreamRetention.WorkQueue ? await streams.ReadConsumersAsync(stream, name: null) : known;
             known[name] = SettingsCodec.ConfigOf(other);
             return await PutAsync(request, stream, known);
         }

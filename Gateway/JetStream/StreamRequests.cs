@@ -171,9 +171,7 @@ internal sealed class StreamRequests(
 
         var current = SettingsCodec.ConfigOf(stream);
         current = stream.IsCapturing ? current : current with { DenyDelete = false, DenyPurge = false };
-        var consumers = (await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectConsumersAsync(null)) ?? [])
-            .ToDictionary(static consumer => consumer.Settings.Name, static consumer => SettingsCodec.ConfigOf(consumer.Settings), StringComparer.Ordinal);
-        var problem = StreamRules.Update(current, requested, Limits, consumers, out var config);
+        var problem = StreamRules.Update(current, requested, Limits, await ReadConsumersAsync(stream, name: null), out var config);
         if ((problem ?? await CheckStorageAsync(config) ?? await CheckOthersAsync(config)) is { } error)
         {
             return error;
@@ -206,6 +204,11 @@ internal sealed class StreamRequests(
         advisories.Tell(AdvisoryAction.Delete, stream.Name);
         return new Done();
     }
+
+    /// <summary>The configuration of a stream's consumer of a name, or of all.</summary>
+    public async Task<Dictionary<string, ConsumerConfig>> ReadConsumersAsync(StreamSettings stream, string? name) =>
+        (await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectConsumersAsync(name)) ?? [])
+            .ToDictionary(static consumer => consumer.Settings.Name, static consumer => SettingsCodec.ConfigOf(consumer.Settings), StringComparer.Ordinal);
 
     /// <summary>Why a change was not made; null if it was, and this gateway knows of it.</summary>
     public async Task<ApiError?> FinishAsync(StreamChange change)

@@ -329,12 +329,13 @@ public sealed partial class ChannelReplica
         {
             interest.OnProgress(progress);
         }
-        else if (command.CreateSubscription is { Consumer: { IsVolatile: false } } created && _machine.Find(created.Number) is { } consumer)
+        else if ((command.CreateSubscription?.Number ?? command.ChangeConsumer?.Subscription ?? command.RemoveSubscription?.Subscription) is > 0 and var number)
         {
-            interest.OnConsumerAdded(consumer);
+            interest.OnConsumerChanged(number);
         }
         else
         {
+            // A volatile consumer, whose number is not in its entry.
             interest.OnConsumersChanged();
         }
 

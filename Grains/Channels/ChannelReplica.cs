@@ -496,10 +496,12 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChan
                 OnEnded(isUnused: !command.End.WithMessages);
                 break;
             case ChannelCommand.CommandOneofCase.CreateSubscription:
-            case ChannelCommand.CommandOneofCase.AddMember:
-            case ChannelCommand.CommandOneofCase.RemoveMember:
             case ChannelCommand.CommandOneofCase.RemoveSubscription:
                 OnConsumerCommand(command);
+                NoteUse();
+                break;
+            case ChannelCommand.CommandOneofCase.AddMember:
+            case ChannelCommand.CommandOneofCase.RemoveMember:
                 NoteUse();
                 break;
         }

@@ -65,6 +65,10 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
                 (await FindAsync(name))?.Resume();
             }
         }
+        catch (ReplicaUnavailableException)
+        {
+            // The reign is over already, and the next leader resumes them.
+        }
         catch (Exception exception)
         {
             LogNotResumed(exception, channel.Name.Value);
@@ -226,26 +230,9 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         return Task.WhenAll(Running.Select(static delivery => delivery.LeaveAsync()));
     }
 
-    /// <summary>Whether there can be a message that both want.</summary>
-    private static bool Overlap(IReadOnlyList<string> some, string[] others)
-    {
-        for (var i = 0; i < some.Count; i++)
-        {
-            foreach (var other in others)
-            {
-                if (Interfaces.ChannelPattern.Overlap(some[i], other))
-                {
-                    return true;
-                }
-            }
-        }
-
-        return some.Count == 0 || others.Length == 0;
-    }
-
-    /// <summary>Whether another consumer of a work queue wants some of these messages. A work queue may have thousands, so none is decoded for it.</summary>
-    private async Task<bool> IsTakenAsync(string[] filters) => _volatile.Values.Any(other => Overlap(other.Settings.Filters, filters))
-        || await channel.QueryAsync(machine => machine.Consumers.Any(other => Overlap(other.Consumer!.Filters, filters)));
+    /// <summary>Whether another consumer of a work queue wants some of these messages.</summary>
+    private Task<bool> IsTakenAsync(string[] filters) =>
+        channel.QueryStreamAsync(stream => stream.Interest?.IsTaken(SubjectFilter.Of(filters) ?? SubjectFilter.All) == true);
 
     private async Task<List<ConsumerSettings>> ListAsync()
     {

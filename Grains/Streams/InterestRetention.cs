@@ -10,8 +10,8 @@ namespace Bayou.Grains.Streams;
 
 /// <summary>
 /// As the leader of a stream that keeps messages only for as long as consumers want them: finds those that are done with. A message is looked at when a
-/// consumer has come past it, and every message when consumers change or another silo begins to lead. One that no consumer has wanted yet stays: it may
-/// be older than this retention, or come from a backup, and waits for its first consumer. On the channel's worker.
+/// consumer of its subject has come past it, changes or leaves, and every message when another silo begins to lead. A message that no consumer has wanted
+/// yet stays: it may be older than this retention, or come from a backup, and waits for its first consumer. On the channel's worker.
 /// </summary>
 internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail stream, IBatchReader reader) : IDisposable
 {
@@ -20,13 +20,16 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
     private readonly RecordReader _reader = new(reader);
     private readonly RangeSet _due = new();
-    private readonly List<Func<ulong, bool>> _found = [];
+    private readonly List<Need> _found = [];
+
+    /// <summary>The entries of <see cref="_needs"/> by the numbers of their consumers.</summary>
+    private readonly Dictionary<ulong, Need> _consumers = [];
 
     /// <summary>Filters of consumers that are gone by now, or have others, and the last message that there was then.</summary>
     private readonly List<(SubjectFilter Filter, ulong Last)> _abandoned = [];
 
-    /// <summary>One test for each consumer or copying stream, filed by the subjects that it wants: whether it still needs the message of a sequence.</summary>
-    private FilterTree<Func<ulong, bool>>? _needs;
+    /// <summary>Each consumer and copying stream, filed by the subjects that it wants.</summary>
+    private FilterTree<Need>? _needs;
     private StreamCopier[] _copiers = [];
     private readonly Dictionary<string, ulong> _copied = new(StringComparer.Ordinal);
     private bool _isUnreadable;
@@ -44,8 +47,13 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
     }
 
+    private FilterTree<Need> Needs => _needs ??= CollectNeeds();
+
     /// <summary>Whether a consumer or a copying stream wants messages of a subject.</summary>
     public bool IsWanted(ReadOnlySpan<byte> subject) => FindNeeds(subject).Count > 0;
+
+    /// <summary>Whether a consumer wants some of the messages that a filter matches.</summary>
+    public bool IsTaken(SubjectFilter filter) => Needs.FindOverlapping(filter).Any(static need => need.IsOfConsumer);
 
     /// <summary>
     /// A consumer is about to go, or to change its filter. Messages that only this consumer wanted are removed, unless it is volatile: how far a volatile
@@ -53,29 +61,34 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     /// </summary>
     public void OnLeaving(ulong consumer)
     {
-        if (stream.Settings.Retention == StreamRetention.Interest && machine.Find(consumer) is { Consumer: not { IsVolatile: true } } leaving)
+        if (machine.Find(consumer) is { } leaving && FilterOf(leaving) is var filter && LookAt(filter, machine.LastSequence)
+            && stream.Settings.Retention == StreamRetention.Interest && leaving.Consumer is not { IsVolatile: true })
         {
-            _abandoned.Add((FilterOf(leaving), machine.LastSequence));
+            _abandoned.Add((filter, machine.LastSequence));
         }
     }
 
-    /// <summary>Consumers came, went, or want other messages.</summary>
+    /// <summary>Any of the consumers may have come or gone, or want other messages.</summary>
     public void OnConsumersChanged()
     {
         (_needs, _isUnreadable) = (null, false);
         _due.Add(new SequenceRange(machine.FirstSequence, machine.LastSequence));
     }
 
-    /// <summary>A consumer was created. It can be done only with messages from before its start, so the other consumers and messages need no look.</summary>
-    public void OnConsumerAdded(SubscriptionState consumer)
+    /// <summary>One consumer came, went or wants other messages. It can be done only with messages up to its position, so no others need a look.</summary>
+    public void OnConsumerChanged(ulong number)
     {
         _isUnreadable = false;
-        if (_needs is not null)
+        if (_consumers.Remove(number, out var former))
         {
-            AddNeed(_needs, consumer);
+            _needs?.Remove(former.Filter, former);
         }
 
-        _due.Add(new SequenceRange(machine.FirstSequence, Math.Min(consumer.LastSent, machine.LastSequence)));
+        if (machine.Find(number) is { } consumer)
+        {
+            AddNeed(_needs, consumer);
+            LookAt(FilterOf(consumer), consumer.LastSent);
+        }
     }
 
     /// <summary>A consumer has come further.</summary>
@@ -146,7 +159,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
         var subject = stream.SubjectOf(record);
         var needs = FindNeeds(subject);
-        return !needs.Exists(isNeeded => isNeeded(sequence)) && (needs.Count > 0 || IsAbandoned(subject, sequence)) && stream.Remove(subject, sequence);
+        return !needs.Exists(need => need.Includes(sequence)) && (needs.Count > 0 || IsAbandoned(subject, sequence)) && stream.Remove(subject, sequence);
     }
 
     private bool IsAbandoned(ReadOnlySpan<byte> subject, ulong sequence)
@@ -162,16 +175,32 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         return false;
     }
 
-    private List<Func<ulong, bool>> FindNeeds(ReadOnlySpan<byte> subject)
+    /// <summary>Has the messages of a filter looked at, up to a sequence; false if it has none.</summary>
+    private bool LookAt(SubjectFilter filter, ulong limit)
+    {
+        var (first, last) = (ulong.MaxValue, 0UL);
+        limit = Math.Min(limit, machine.LastSequence);
+        var subjects = stream.Subjects.Subjects(filter);
+        while (limit >= machine.FirstSequence && subjects.MoveNext())
+        {
+            (first, last) = (Math.Min(first, subjects.OldestSequence), Math.Max(last, Math.Min(subjects.NewestSequence, limit)));
+        }
+
+        _due.Add(new SequenceRange(first, last));
+        return first <= last;
+    }
+
+    private List<Need> FindNeeds(ReadOnlySpan<byte> subject)
     {
         _found.Clear();
-        (_needs ??= CollectNeeds()).Find(subject, _found);
+        Needs.Find(subject, _found);
         return _found;
     }
 
-    private FilterTree<Func<ulong, bool>> CollectNeeds()
+    private FilterTree<Need> CollectNeeds()
     {
-        var needs = new FilterTree<Func<ulong, bool>>();
+        var needs = new FilterTree<Need>();
+        _consumers.Clear();
         foreach (var consumer in machine.Consumers.Concat(machine.Subscriptions))
         {
             AddNeed(needs, consumer);
@@ -179,18 +208,26 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
         foreach (var copier in _copiers)
         {
-            needs.Add(SubjectFilter.Of(copier.Filters) ?? SubjectFilter.All, sequence => _copied.GetValueOrDefault(copier.Name) < sequence);
+            var filter = SubjectFilter.Of(copier.Filters) ?? SubjectFilter.All;
+            needs.Add(filter, new Need(filter, IsOfConsumer: false, sequence => _copied.GetValueOrDefault(copier.Name) < sequence));
         }
 
         return needs;
     }
 
-    private static void AddNeed(FilterTree<Func<ulong, bool>> needs, SubscriptionState consumer)
+    private void AddNeed(FilterTree<Need>? needs, SubscriptionState consumer)
     {
         var isVolatile = consumer.Consumer is { IsVolatile: true };
-        needs.Add(FilterOf(consumer), sequence => isVolatile || consumer.LastSent < sequence || consumer.Pending.Contains(sequence));
+        var need = _consumers[consumer.Number] = new Need(
+            FilterOf(consumer), consumer.Consumer is not null, sequence => isVolatile || consumer.LastSent < sequence || consumer.Pending.Contains(sequence));
+        needs?.Add(need.Filter, need);
     }
 
     /// <summary>Subscribers of NATS Streaming, which may share the stream, get every message.</summary>
     private static SubjectFilter FilterOf(SubscriptionState consumer) => SubjectFilter.Of(consumer.Consumer?.Filters ?? []) ?? SubjectFilter.All;
+
+    /// <param name="Filter">The subjects that a reader of the stream wants.</param>
+    /// <param name="IsOfConsumer">False for a copying stream, and for a subscription of NATS Streaming.</param>
+    /// <param name="Includes">Whether it still needs the message of a sequence.</param>
+    private sealed record Need(SubjectFilter Filter, bool IsOfConsumer, Func<ulong, bool> Includes);
 }

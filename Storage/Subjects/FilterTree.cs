@@ -54,6 +54,27 @@ public sealed class FilterTree<T>
         Find(_root, text[..Encoding.UTF8.GetChars(subject, text)], found);
     }
 
+    /// <summary>All whose filters match a subject that this filter matches, too; once for each pair of patterns that do.</summary>
+    public IEnumerable<T> FindOverlapping(SubjectFilter filter) =>
+        filter.Patterns.SelectMany(pattern => FindOverlapping(_root, Encoding.UTF8.GetString(pattern).Split(Separator), place: 0));
+
+    private static IEnumerable<T> FindOverlapping(Node node, string[] tokens, int place)
+    {
+        if (place == tokens.Length)
+        {
+            return node.Items;
+        }
+
+        var children = node.Children ?? [];
+        if (tokens[place] == ">")
+        {
+            return children.Values.SelectMany(child => child.Items.Concat(FindOverlapping(child, tokens, place)));
+        }
+
+        var names = tokens[place] == "*" ? children.Keys : (IEnumerable<string>)[tokens[place], "*", ">"];
+        return names.Where(children.ContainsKey).SelectMany(name => name == ">" ? children[name].Items : FindOverlapping(children[name], tokens, place + 1));
+    }
+
     private static void Remove(Node node, ReadOnlySpan<string> tokens, T item)
     {
         if (tokens.IsEmpty)

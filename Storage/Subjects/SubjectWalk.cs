@@ -23,6 +23,9 @@ public struct SubjectWalk
     /// <summary>How many messages the subject has.</summary>
     public readonly long Count => Messages.Count;
 
+    /// <summary>The oldest message of the subject.</summary>
+    public readonly ulong OldestSequence => Messages.GetOldest(out _);
+
     /// <summary>The newest message of the subject.</summary>
     public readonly ulong NewestSequence => Messages.Newest;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Grains.Interfaces;
 using Bayou.Storage.Subjects;
 using Xunit;
 
@@ -27,6 +28,16 @@ public sealed class FilterTreeTests
 
         var expected = Patterns.Where(pattern => SubjectFilter.Of([pattern])!.Matches(Encoding.UTF8.GetBytes(subject)));
         Assert.Equal(expected.Order(StringComparer.Ordinal), Find(tree, subject).Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
+    public void Filter_FindsThoseThatOverlapWithIt()
+    {
+        var tree = new FilterTree<string>();
+        Array.ForEach(Patterns, pattern => tree.Add(SubjectFilter.Of([pattern])!, pattern));
+        Assert.All(Patterns.Concat(["c", "b.>", "*.c.>", "*.*.*", "b.c.d.e"]), asked => Assert.Equal(
+            Patterns.Where(pattern => ChannelPattern.Overlap(pattern, asked)).Order(StringComparer.Ordinal),
+            tree.FindOverlapping(SubjectFilter.Of([asked])!).Order(StringComparer.Ordinal)));
     }
 
     [Fact]

@@ -48,6 +48,8 @@ internal sealed class ConsumerFixture : IAsyncDisposable
 
     public ChannelConsumers Consumers => _consumers!;
 
+    public ReplicaHost Host => _host;
+
     public SubscriptionLink Links => _host.Subscriptions;
 
     /// <summary>Creates a stream of everything below <c>s.</c>.</summary>

@@ -1,6 +1,7 @@
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
+using Bayou.Storage.Subjects;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Streams;
@@ -186,6 +187,40 @@ public sealed class InterestRetentionTests : IDisposable
         Assert.Empty(_stream.Messages);
     }
 
+    /// <summary>Counted in bytes that are allocated, which grow with each consumer and each message that is looked at.</summary>
+    [Theory]
+    [InlineData(StreamRetention.Interest)]
+    [InlineData(StreamRetention.WorkQueue)]
+    public void ConsumerThatComesAndGoes_IsNoMoreWorkBesideTenTimesAsMany(StreamRetention retention)
+    {
+        Lead(retention);
+        var next = 1UL;
+        var beside = Array.ConvertAll<ulong, long>([1000, 10_000], count =>
+        {
+            var subjects = new List<string>();
+            for (; next <= count; next++)
+            {
+                subjects.Add($"jobs.{next}");
+                AddConsumer(next, subjects[^1]);
+            }
+
+            _stream.Publish([.. subjects]);
+            RemoveDone();
+            return Enumerable.Range(0, 3).Min(_ => ComeAndGo(next++));
+        });
+        Assert.InRange(beside[1], 1, beside[0] * 1.2);
+
+        long ComeAndGo(ulong number)
+        {
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            Assert.False(_interest.IsTaken(SubjectFilter.Of(["jobs.new"])!));
+            AddConsumer(number, "jobs.new");
+            Assert.True(_interest.IsTaken(SubjectFilter.Of(["*.new"])!));
+            Change(number, new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = number } });
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
     private static StreamSettings Settings(StreamRetention retention) => new() { Name = "JOBS", Retention = retention };
 
     private static ChannelCommand Progress(ulong consumer, ulong lastSent, ulong first, ulong last) => new()
@@ -210,7 +245,7 @@ public sealed class InterestRetentionTests : IDisposable
         {
             CreateSubscription = new SubscriptionRecord { Number = number, DurableName = $"c{number}", Consumer = new ConsumerRecord { Filters = { filter } } },
         });
-        _interest.OnConsumerAdded(_stream.Machine.Find(number)!);
+        _interest.OnConsumerChanged(number);
     }
 
     /// <summary>Applies an entry about a consumer, as its channel does.</summary>
@@ -218,7 +253,7 @@ public sealed class InterestRetentionTests : IDisposable
     {
         _interest.OnLeaving(consumer);
         _stream.Apply(command);
-        _interest.OnConsumersChanged();
+        _interest.OnConsumerChanged(consumer);
         RemoveDone();
     }
 
