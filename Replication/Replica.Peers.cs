@@ -32,7 +32,13 @@ internal sealed partial class Replica
 
     public void OnChunk(Chunk chunk) => _driver?.OnChunk(chunk);
 
-    public void OnPrepared(ImportPrepared outcome) => (IsGivenUp ? null : _driver)?.OnPrepared(outcome);
+    public void OnPrepared(ImportPrepared outcome)
+    {
+        if (!IsGivenUp)
+        {
+            _driver?.OnPrepared(outcome);
+        }
+    }
 
     public void OnManifestRequest(ManifestRequest request)
     {

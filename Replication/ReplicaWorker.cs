@@ -44,6 +44,9 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     /// <summary>Memberships that the groups of this worker share.</summary>
     public MembershipPool Memberships { get; } = new();
 
+    /// <summary>Times at which replicas are to be woken, for tests.</summary>
+    internal int WakeCount => _sleepers.Count;
+
     /// <summary>Queues a task and schedules the worker to run it soon. Any thread.</summary>
     public void Post(WorkerTask task)
     {
@@ -139,6 +142,11 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     {
         replica.Retire();
         _awake.Remove(replica);
+        while (_sleepers.Remove(replica, out _, out _))
+        {
+            // Its next message may expire in a year, and it would stay in memory until then.
+        }
+
         if (Find(replica.Group) == replica)
         {
             _replicas.Remove(replica.Group);

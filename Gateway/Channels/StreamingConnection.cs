@@ -22,6 +22,9 @@ internal sealed class StreamingConnection : IOpenRequests
     /// </summary>
     private const int MaxClients = 16 * 1024;
 
+    /// <summary>Closed sessions that are remembered, so that a repeated close does not end the session of the next client with that id.</summary>
+    private const int MaxClosedSessions = 64;
+
     /// <summary>A client that has sent nothing for so long, and has no answer, waits for it.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(20);
 
@@ -33,6 +36,7 @@ internal sealed class StreamingConnection : IOpenRequests
     private readonly Dictionary<ClientId, SessionEpoch> _sessions = [];
     private readonly Queue<DeferredPublish> _deferred = new();
     private readonly List<(long Target, TaskCompletionSource Reached)> _waiting = [];
+    private Queue<(ClientId Client, SessionEpoch Epoch)>? _closedSessions;
     private ChannelSubscriptions? _subscriptions;
     private PublishSource? _lastPublish;
     private AckCollector? _lastAcks;
@@ -344,7 +348,23 @@ internal sealed class StreamingConnection : IOpenRequests
     }
 
     /// <summary>Its client has closed a session, with which its subscriptions end.</summary>
-    public void OnSessionClosed(ClientId client) => Volatile.Read(ref _subscriptions)?.Remove(client);
+    public void OnSessionClosed(ClientId client)
+    {
+        Volatile.Read(ref _subscriptions)?.Remove(client);
+        lock (_gate)
+        {
+            if (_sessions.TryGetValue(client, out var epoch))
+            {
+                (_closedSessions ??= new()).Enqueue((client, epoch));
+            }
+
+            if (_closedSessions?.Count > MaxClosedSessions && _closedSessions.Dequeue() is var oldest
+                && _sessions.GetValueOrDefault(oldest.Client) == oldest.Epoch)
+            {
+                _sessions.Remove(oldest.Client);
+            }
+        }
+    }
 
     /// <inheritdoc cref="ChannelSubscriptions.To"/>
     public SubscriptionId[] SubscriptionsTo(ChannelName channel) => Volatile.Read(ref _subscriptions)?.To(channel) ?? [];

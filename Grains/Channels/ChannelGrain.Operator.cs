@@ -61,7 +61,13 @@ public sealed partial class ChannelGrain
         // Clients cannot subscribe while this request runs, but they can still publish.
         var next = await channel.QueryAsync(static machine => machine.NextNumber);
         await channel.ProposeAsync(new ChannelCommand { End = new End { NextNumber = next, WithMessages = true } });
-        return await channel.QueryAsync(static machine => machine.IsEnded) ? change : change with { Outcome = ChannelChangeOutcome.InUse };
+        if (!await channel.QueryAsync(static machine => machine.IsEnded))
+        {
+            return change with { Outcome = ChannelChangeOutcome.InUse };
+        }
+
+        DeactivateOnIdle();
+        return change;
     });
 
     public Task<ChannelChange> DeleteDurableAsync(ulong group, DurableKey durable, bool withReceivers, bool dryRun) => OperateAsync(group, async channel =>

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Threading.Channels;
 using Bayou.Gateway.Tls;
 using Bayou.Links;
@@ -207,6 +208,22 @@ public sealed class LinkTests : IClassFixture<TestCertificates>, IAsyncDisposabl
         Assert.Equal([1], (await _received.Reader.ReadAsync(Cancellation)).Frame);
         var line = Assert.Single(_log.Collector.GetSnapshot());
         Assert.Equal((2306, LogLevel.Error), (line.Id.Id, line.Level));
+    }
+
+    [Fact]
+    public async Task BufferThatGrewInABusyMoment_IsNotKept()
+    {
+        var frames = new OutboundFrames(maxBytes: 16 << 20);
+        var sizes = new List<int>();
+        foreach (var length in (int[])[4 << 20, 1, 1, 1])
+        {
+            Assert.True(frames.TryAdd(new byte[length]));
+            frames.Flush();
+            Assert.True(MemoryMarshal.TryGetArray(await frames.TakeAsync(Cancellation), out var taken));
+            sizes.Add(taken.Array!.Length);
+        }
+
+        Assert.All(sizes[1..], static size => Assert.InRange(size, 1, 1 << 20));
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using Bayou.Links;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
+using Bayou.Unit.Grains.Streams;
 using Xunit;
 
 namespace Bayou.Unit.Replication;
@@ -27,6 +28,24 @@ public sealed class ReplicaWorkerTests : IReplicaScheduler
         _worker.Enqueue(new WorkerAction(_ => ran++));
         _worker.Run();
         Assert.Equal((1, 0), (ran, _scheduledCount));
+    }
+
+    [Fact]
+    public async Task ReplicaThatIsRemoved_IsNotKeptUntilItsNextExpiry()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var replica = fixture.Channel.Replica;
+        var counts = new TaskCompletionSource<(int Before, int After)>(TaskCreationOptions.RunContinuationsAsynchronously);
+        replica.Post(new WorkerAction(worker =>
+        {
+            var before = worker.WakeCount;
+            worker.WakeLater(replica, long.MaxValue - 1);
+            worker.WakeLater(replica, long.MaxValue - 2);
+            worker.Remove(replica);
+            counts.SetResult((before, worker.WakeCount));
+        }));
+        var (before, after) = await counts.Task;
+        Assert.InRange(after, 0, before);
     }
 
     [Fact]

@@ -20,6 +20,25 @@ public sealed class StreamingConnectionTests
     }
 
     [Fact]
+    public void ConnectionThatStays_RemembersItsOpenSessions_AndTheLastClosedOnes()
+    {
+        var connection = new StreamingConnection();
+        var returning = new ClientId("returning");
+        connection.OnSessionOpened(returning, new SessionEpoch(1));
+        connection.OnSessionClosed(returning);
+        connection.OnSessionOpened(returning, new SessionEpoch(2));
+        ClientId[] clients = [.. Enumerable.Range(0, 2000).Select(static number => new ClientId($"client{number}"))];
+        foreach (var client in clients)
+        {
+            connection.OnSessionOpened(client, new SessionEpoch(3));
+            connection.OnSessionClosed(client);
+        }
+
+        Assert.Equal(clients[^64..], clients.Where(client => connection.SessionOf(client) is not null));
+        Assert.Equal(new SessionEpoch(2), connection.SessionOf(returning));
+    }
+
+    [Fact]
     public void OwnConnection_IsTheSameForWhateverItSends()
     {
         var connection = new StreamingConnection();
