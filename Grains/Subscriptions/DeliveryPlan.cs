@@ -158,11 +158,19 @@ public sealed class DeliveryPlan : IDeliveryProgress
             return freed;
         }
 
+        // Most ranges are one member's, and the roster hears of that once.
+        PlannedMember? last = null;
         for (var sequence = range.First; sequence <= range.Last; sequence++)
         {
-            freed += Forget(sequence) ? 1 : 0;
+            freed += TryRemove(sequence, out var owner) ? 1 : 0;
+            if (owner != last)
+            {
+                Revise(last);
+                last = owner;
+            }
         }
 
+        Revise(last);
         return freed;
     }
 
@@ -177,9 +185,17 @@ public sealed class DeliveryPlan : IDeliveryProgress
 
         while (LastSent < last && !Failed.HoldsBack && SelectForNew() is { } member)
         {
-            LastSent++;
-            _pending.Add(LastSent, new InFlight { RedeliveryCount = LastSent <= MaybeSent ? 1U : 0 });
-            Give(LastSent, member);
+            // The only member gets all that it has room for before the roster hears of it.
+            do
+            {
+                member.LastSent = ++LastSent;
+                member.PendingCount++;
+                member.Outgoing.Enqueue(LastSent);
+                _pending.Add(LastSent, new InFlight { Owner = member, RedeliveryCount = LastSent <= MaybeSent ? 1U : 0 });
+            }
+            while (LastSent < last && Members.Count == 1 && member.CanTakeNew);
+
+            _roster.Revise(member);
         }
     }
 
@@ -458,23 +474,39 @@ public sealed class DeliveryPlan : IDeliveryProgress
 
     private bool Forget(ulong sequence)
     {
-        if (!_pending.Remove(sequence, out var entry))
-        {
-            return false;
-        }
+        var wasPending = TryRemove(sequence, out var owner);
+        Revise(owner);
+        return wasPending;
+    }
 
-        Failed.Forget(sequence);
-        if (entry.Owner is { } owner)
+    /// <summary>Removes a pending message. The caller tells the roster of its owner.</summary>
+    private bool TryRemove(ulong sequence, out PlannedMember? owner)
+    {
+        var wasPending = _pending.Remove(sequence, out var entry);
+        owner = entry.Owner;
+        if (owner is not null)
         {
             owner.PendingCount--;
-            _roster.Revise(owner);
         }
         else
         {
             _orphans.Remove(sequence);
         }
 
-        return true;
+        if (wasPending)
+        {
+            Failed.Forget(sequence);
+        }
+
+        return wasPending;
+    }
+
+    private void Revise(PlannedMember? member)
+    {
+        if (member is not null)
+        {
+            _roster.Revise(member);
+        }
     }
 
     /// <summary>A subscription of its own gets new messages although its client does not answer heartbeats.</summary>

@@ -37,7 +37,6 @@ internal sealed class SubscriptionDelivery
     private readonly LeaseCheck _lease;
     private readonly DeadLetters? _deadLetters;
     private readonly ITimer _deadlineTimer;
-    private readonly IDisposable _listening;
     private readonly long _origin;
     private readonly DeliveryPlan _plan;
     private readonly Lock _acks = new();
@@ -51,6 +50,8 @@ internal sealed class SubscriptionDelivery
     /// <summary>Callbacks that wait until messages have been sent.</summary>
     private readonly Queue<(ulong Sequence, Action Next)> _followers = new();
 
+    /// <summary>Null without members: a closed durable costs a publish nothing.</summary>
+    private IDisposable? _listening;
     private long? _nextDue;
     private int _wakeQueued;
     private bool _isEndingGivenUp;
@@ -86,7 +87,6 @@ internal sealed class SubscriptionDelivery
         _progress = new ProgressReporter(id.Number, channel, _plan, state.LastSent, turns, time, Pump, onFailed);
         _lease = new LeaseCheck(channel, OnLeaseChecked, onFailed);
         _deadlineTimer = time.CreateTimer(_ => turns.Post(Pump), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        _listening = channel.Listen(Wake);
         TakeMembers(state.Members);
     }
 
@@ -285,7 +285,6 @@ internal sealed class SubscriptionDelivery
     {
         _isStopped = true;
         LetFollow();
-        _listening.Dispose();
         _deadlineTimer.Dispose();
         _delay?.Dispose();
         TakeMembers([]);
@@ -293,6 +292,16 @@ internal sealed class SubscriptionDelivery
 
     private void TakeMembers(IReadOnlyList<MemberState> members)
     {
+        if (members.Count > 0)
+        {
+            _listening ??= _channel.Listen(Wake);
+        }
+        else
+        {
+            _listening?.Dispose();
+            _listening = null;
+        }
+
         foreach (var member in members)
         {
             if (!_pushes.ContainsKey(member.Id))

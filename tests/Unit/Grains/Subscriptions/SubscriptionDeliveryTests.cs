@@ -43,6 +43,42 @@ public sealed class SubscriptionDeliveryTests
         await delivery.StopAsync();
     }
 
+    [Fact]
+    public async Task Message_IsNoWorkForAClosedDurable_UntilItResumes()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var (turns, port) = (new CountingTurns(), new Port());
+        var closed = new SubscriptionSnapshot("d", QueueGroup: "", new ClientId("client"), LastSent: 0, ReservedTo: 0, [], new Dictionary<ulong, uint>(), []);
+        var delivery = await turns.RunAsync(() => Task.FromResult(new SubscriptionDelivery(
+            new SubscriptionId(fixture.Channel.Group, 1), fixture.Channel, closed, new DeliveryWays(port, fixture.Links), deadLetters: null, turns,
+            fixture.Time, static exception => Assert.Fail($"{exception}"))));
+        await fixture.PublishAsync("s.1");
+        Assert.Equal(0, turns.Posted);
+
+        await delivery.RefreshAsync(closed with { Members = [Plans.NewMember(1).State] });
+        delivery.Resume();
+        Assert.Equal(1UL, (await port.Arrivals.Reader.ReadAsync(ConsumerFixture.Cancellation)).Sequence);
+        await fixture.PublishAsync("s.1");
+        Assert.Equal(2UL, (await port.Arrivals.Reader.ReadAsync(ConsumerFixture.Cancellation)).Sequence);
+        await delivery.StopAsync();
+    }
+
+    private sealed class CountingTurns : ITurns
+    {
+        private readonly SerialTurns _turns = new(PoolScheduler.Instance, static exception => Assert.Fail($"{exception}"));
+        private int _posted;
+
+        public int Posted => Volatile.Read(ref _posted);
+
+        public void Post(Action turn)
+        {
+            Interlocked.Increment(ref _posted);
+            _turns.Post(turn);
+        }
+
+        public Task<T> RunAsync<T>(Func<Task<T>> turn) => _turns.RunAsync(turn);
+    }
+
     private sealed class CountingTime : FakeTimeProvider
     {
         private int _changes;
