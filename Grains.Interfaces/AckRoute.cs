@@ -37,9 +37,19 @@ public sealed class AckRoute
 
     private async Task AskAsync(AckBatch acks)
     {
-        if (_locals is null || !await _locals.TryAcknowledgeAsync(_subscription, acks))
+        try
         {
-            await _askGrain(acks);
+            if (_locals is null || !await _locals.TryAcknowledgeAsync(_subscription, acks))
+            {
+                await _askGrain(acks);
+            }
+        }
+        catch (Exception exception) when (_locals is not null && LeaderCalls.IsPassing(exception))
+        {
+            if (!await _locals.TryForwardAsync(_subscription, acks))
+            {
+                throw;
+            }
         }
     }
 }

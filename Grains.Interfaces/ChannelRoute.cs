@@ -57,5 +57,24 @@ public sealed class ChannelRoute
     /// decided on in the order in which it published to them.
     /// </summary>
     private async Task<PublishResult> CreateAndAppendAsync(BatchBytes batch) =>
-        await (_creation ??= _locals.CreateAsync(_channel)) ?? await _grains.GetChannel(_channel.Value).PublishAsync(batch);
+        await (_creation ??= _locals.CreateAsync(_channel)) ?? await AskGrainAsync(batch);
+
+    /// <summary>While this silo or the leader's is being replaced, the batch goes over a link.</summary>
+    private async Task<PublishResult> AskGrainAsync(BatchBytes batch)
+    {
+        try
+        {
+            var result = await _grains.GetChannel(_channel.Value).PublishAsync(batch);
+            return result.Retry == PublishRetry.Elsewhere ? await _locals.TryForwardAsync(_channel, batch) ?? result : result;
+        }
+        catch (Exception exception) when (LeaderCalls.IsPassing(exception))
+        {
+            if (await _locals.TryForwardAsync(_channel, batch) is not { } forwarded)
+            {
+                throw;
+            }
+
+            return forwarded;
+        }
+    }
 }

@@ -34,4 +34,10 @@ public interface ILocalChannels
 
     /// <summary>Takes acks to a consumer without a grain; false if they may not have reached it.</summary>
     Task<bool> TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) => Task.FromResult(false);
+
+    /// <summary>Takes a batch to a channel that has no replica here, when its grain cannot; null if no server that has a replica leads it.</summary>
+    Task<PublishResult?> TryForwardAsync(ChannelName channel, BatchBytes batch) => Task.FromResult<PublishResult?>(null);
+
+    /// <summary>The same for acks to a subscription; false if they may not have reached it.</summary>
+    Task<bool> TryForwardAsync(SubscriptionId subscription, AckBatch acks) => Task.FromResult(false);
 }

@@ -111,6 +111,12 @@ internal sealed class ChannelRegistry(
         }
     }
 
+    /// <summary>The living silos that may lead a channel of which this silo has no replica; none if it has one, which knows the leader.</summary>
+    public IEnumerable<SiloNumber> RemoteCandidates(GroupId group) => Find(group) is null && PlacementOf(group) is { } placement
+        ? placement.Replicas.Concat(placement.Leaving).Select(static replica => new ReplicaId(replica).Silo)
+            .Where(silo => silo != services.Peers.Current.Own && services.Liveness.IsAlive(silo))
+        : [];
+
     /// <summary>
     /// Waits until this silo has heard of a channel, the one of <paramref name="group"/> or a later one of its name, and has opened its replica
     /// if it is to have one.

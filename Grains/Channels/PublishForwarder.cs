@@ -5,6 +5,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Streams;
 using Bayou.Links;
+using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Google.Protobuf;
@@ -35,11 +36,24 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
         }
 
         (var request, answer) = _underWay.Add(() => channel.RemoteLeader != leader);
-
-        // A copy: the gateway uses its buffer again when time was up, and the worker may come to it later.
-        var content = new Publish { Group = channel.Group.Value, Request = request, Batch = ByteString.CopyFrom(batch.Bytes.Span) };
-        channel.Replica.Post(new WorkerAction(worker => worker.Outbox.Add(leader, PeerLane.Append, ChannelWord.Publish, content)));
+        channel.Replica.Post(Sending(channel.Group, leader, request, batch));
         return true;
+    }
+
+    /// <summary>Offers a batch to one silo after the other, where this silo has no replica that knows the leader; null if none leads. Any thread.</summary>
+    public async Task<PublishResult?> TryForwardAsync(ChannelRegistry channels, GroupId group, ReplicaWorker worker, BatchBytes batch)
+    {
+        foreach (var silo in channels.RemoteCandidates(group))
+        {
+            var (request, answer) = _underWay.Add(() => !channels.RemoteCandidates(group).Contains(silo));
+            worker.Post(Sending(group, silo, request, batch));
+            if (await answer is { Retry: not PublishRetry.Elsewhere } result)
+            {
+                return result;
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Handles the result of a batch. Any thread.</summary>
@@ -68,6 +82,13 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
         {
             Verdicts = VerdictCodec.Decode(answer.Verdicts.Span),
         };
+
+    private static WorkerAction Sending(GroupId group, SiloNumber target, ulong request, BatchBytes batch)
+    {
+        // A copy: the gateway uses its buffer again when time was up, and the worker may come to it later.
+        var content = new Publish { Group = group.Value, Request = request, Batch = ByteString.CopyFrom(batch.Bytes.Span) };
+        return new WorkerAction(worker => worker.Outbox.Add(target, PeerLane.Append, ChannelWord.Publish, content));
+    }
 
     private static async Task AnswerAsync(ChannelReplica channel, SiloNumber from, Publish publish)
     {

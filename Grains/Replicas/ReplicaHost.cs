@@ -87,7 +87,7 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
         _channels =
             new ChannelRegistry(streaming, _services, _unclaimed, WorkerOf, new MetadataReports(() => Metadata, logger), new ChannelNotices(logger),
                 OnChannelLed, (channel, replicas) => Rooms?.Find(channel, replicas));
-        Subscriptions = new SubscriptionLink(_services, FindChannel, WorkerOf);
+        Subscriptions = new SubscriptionLink(_services, _channels, WorkerOf);
         _router = new CommandRouter(_services, ReplicaOf, WorkerOf, Patience);
         _balance = new LeaderBalancer(_services, _workers, OnSpace);
         _monitor = new SiloMonitor(_services, _workers, _balance, OnLate);
@@ -182,7 +182,15 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
     Task<bool> ILocalChannels.TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Subscriptions.TryAcknowledgeAsync(subscription, acks);
 
     Task<bool> ILocalChannels.TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) =>
-        Subscriptions.TryAcknowledgeAsync(FindChannel(channel), consumer, acks, isConfirmed);
+        _channels.PlacementOf(channel) is { } placement
+            ? Subscriptions.TryAcknowledgeAsync(placement.Group, consumer, acks, isConfirmed)
+            : Task.FromResult(false);
+
+    async Task<PublishResult?> ILocalChannels.TryForwardAsync(ChannelName channel, BatchBytes batch) => _channels.PlacementOf(channel) is { Group: var group }
+        ? await _channels.Forwarder.TryForwardAsync(_channels, group, WorkerOf(group), batch)
+        : null;
+
+    Task<bool> ILocalChannels.TryForwardAsync(SubscriptionId subscription, AckBatch acks) => Subscriptions.TryForwardAsync(subscription, acks);
 
     /// <summary>Starts the journal and the clock, and begins to look for the cluster or to go on in it.</summary>
     public void Start()

@@ -16,7 +16,7 @@ namespace Bayou.Grains.Subscriptions;
 /// where a subscriber's gateway is, and if there is a replica beside it, has messages sent from there, so that many subscribers do not weigh on the leader
 /// alone.
 /// </summary>
-internal sealed class SubscriptionLink(ReplicaServices services, Func<GroupId, ChannelReplica?> findChannel, Func<GroupId, ReplicaWorker> workerOf)
+internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry channels, Func<GroupId, ReplicaWorker> workerOf)
 {
     private static readonly TimeSpan AckPatience = TimeSpan.FromSeconds(2);
 
@@ -38,7 +38,7 @@ internal sealed class SubscriptionLink(ReplicaServices services, Func<GroupId, C
     /// <summary>Takes acks to where their subscription is served; false if that is not known here, or has changed. Any thread.</summary>
     public Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks)
     {
-        if (findChannel(subscription.Group) is not { } channel || Server is not { } server)
+        if (channels.Find(subscription.Group) is not { } channel || Server is not { } server)
         {
             return Task.FromResult(false);
         }
@@ -51,23 +51,25 @@ internal sealed class SubscriptionLink(ReplicaServices services, Func<GroupId, C
         return AskLeader(channel, channel.RemoteLeader, new SubscriptionWord { Acks = Encode(subscription, acks) });
     }
 
+    /// <summary>The same where this silo has no replica of the channel.</summary>
+    public Task<bool> TryForwardAsync(SubscriptionId subscription, AckBatch acks) =>
+        AskCandidatesAsync(subscription.Group, new SubscriptionWord { Acks = Encode(subscription, acks) }, level: 0);
+
     /// <summary>Takes acks to a consumer; false if they may not have reached it. Any thread.</summary>
-    public Task<bool> TryAcknowledgeAsync(ChannelReplica? channel, string consumer, ConsumerAck[] acks, bool isConfirmed)
+    public Task<bool> TryAcknowledgeAsync(GroupId group, string consumer, ConsumerAck[] acks, bool isConfirmed)
     {
-        if (channel is null || Server is not { } server)
+        var channel = channels.Find(group);
+        if (channel is { IsLeading: true })
         {
-            return Task.FromResult(false);
+            return Server?.TryAcknowledgeAsync(group, consumer, acks, isConfirmed) ?? Task.FromResult(false);
         }
 
-        if (channel.IsLeading)
+        var word = new SubscriptionWord
         {
-            return server.TryAcknowledgeAsync(channel.Group, consumer, acks, isConfirmed);
-        }
-
-        var leader = channel.RemoteLeader;
-        var content = new StreamAcks { Group = channel.Group.Value, Consumer = consumer, IsConfirmed = isConfirmed, Acks = { acks.Select(ToWire) } };
-        return services.Level.KnownBy(leader) >= FormatLevels.LinkedAcks
-            ? AskLeader(channel, leader, new SubscriptionWord { StreamAcks = content })
+            StreamAcks = new StreamAcks { Group = group.Value, Consumer = consumer, IsConfirmed = isConfirmed, Acks = { acks.Select(ToWire) } },
+        };
+        return channel is null ? AskCandidatesAsync(group, word, FormatLevels.LinkedAcks)
+            : channel.RemoteLeader is var leader && services.Level.KnownBy(leader) >= FormatLevels.LinkedAcks ? AskLeader(channel, leader, word)
             : Task.FromResult(false);
     }
 
@@ -99,7 +101,7 @@ internal sealed class SubscriptionLink(ReplicaServices services, Func<GroupId, C
     /// <inheritdoc cref="Interfaces.ILocalChannels.TryFollow"/>
     public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next)
     {
-        if (findChannel(subscription.Group) is not { IsLeading: true } channel || Server?.Find(subscription) is not { } delivery)
+        if (channels.Find(subscription.Group) is not { IsLeading: true } channel || Server?.Find(subscription) is not { } delivery)
         {
             return false;
         }
@@ -175,6 +177,22 @@ internal sealed class SubscriptionLink(ReplicaServices services, Func<GroupId, C
         (word.Request, var answer) = _acks.Add(() => channel.RemoteLeader != leader);
         Say(leader, channel.Group, word);
         return answer;
+    }
+
+    /// <summary>Offers acks to one silo after the other, of those that know a format level.</summary>
+    private async Task<bool> AskCandidatesAsync(GroupId group, SubscriptionWord word, int level)
+    {
+        foreach (var silo in channels.RemoteCandidates(group).Where(silo => services.Level.KnownBy(silo) >= level))
+        {
+            var (request, answer) = _acks.Add(() => !Reaches(silo));
+            Say(silo, group, new SubscriptionWord(word) { Request = request });
+            if (await answer)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private async Task AnswerAsync(SiloNumber from, ulong request, StreamAcks acks)

@@ -39,6 +39,12 @@ internal sealed partial class HostChannelService
             ? ServiceReply.Served
             : ServiceReply.Elsewhere(null);
 
+    /// <summary>Takes a batch as a gateway without a replica does while its silo is being replaced.</summary>
+    public async Task<ServiceReply> PublishByLinkAsync(string channel, byte[] batch) =>
+        await ((ILocalChannels)_host).TryForwardAsync(new ChannelName(channel), new BatchBytes(batch)) is { Error: null }
+            ? ServiceReply.Served
+            : ServiceReply.Elsewhere(null);
+
     public Task<ServiceReply> InspectAsync(string channel, string consumer) => AskAsync(channel, async replica =>
         ServiceReply.Served with { Consumer = await (await FindAsync(replica, consumer)).InspectAsync() });
 

@@ -64,6 +64,17 @@ public sealed class ChannelClientTests
         Assert.Equal([new ConsumerAck(7)], links.Taken);
     }
 
+    [Fact]
+    public async Task BatchesAndAcksForAChannelWithoutAReplicaHere_GoOverTheLinksWhileThereIsNoSilo()
+    {
+        var links = new AckTaker();
+        var client = new ChannelClient(new CurrentSilo(), links, _time, NullLogger<ChannelClient>.Instance);
+        Assert.Equal(Taken, await client.AppendAsync(Channel, new BatchBytes(new byte[1])));
+        var sending = client.RouteTo(new SubscriptionId(new(2), 1), channel: null).SendAsync(new AckBatch(1, [new SequenceRange(7, 7)]));
+        await sending.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+        Assert.Equal([new ConsumerAck(7)], links.Taken);
+    }
+
     private async Task<(PublishResult Result, TimeSpan Patience)> AppendAgainAsync(PublishResult first, Func<PublishResult> again)
     {
         // Without the tests' context all that is due runs within Advance.
@@ -82,13 +93,21 @@ public sealed class ChannelClientTests
     {
         public List<ConsumerAck> Taken { get; } = [];
 
-        public ILocalChannel? Find(ChannelName channel) => throw new NotSupportedException();
+        public ILocalChannel? Find(ChannelName channel) => null;
 
-        public Task<PublishResult?> CreateAsync(ChannelName channel) => throw new NotSupportedException();
+        public Task<PublishResult?> CreateAsync(ChannelName channel) => Task.FromResult<PublishResult?>(null);
 
         public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next) => throw new NotSupportedException();
 
-        public Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => throw new NotSupportedException();
+        public Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Task.FromResult(false);
+
+        public Task<PublishResult?> TryForwardAsync(ChannelName channel, BatchBytes batch) => Task.FromResult<PublishResult?>(ChannelClientTests.Taken);
+
+        public Task<bool> TryForwardAsync(SubscriptionId subscription, AckBatch acks)
+        {
+            Taken.AddRange(acks.Ranges.Select(static range => new ConsumerAck(range.First)));
+            return Task.FromResult(true);
+        }
 
         public Task<bool> TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed)
         {

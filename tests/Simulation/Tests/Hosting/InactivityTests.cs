@@ -150,6 +150,22 @@ public sealed class InactivityTests
         }
     }
 
+    [Fact]
+    public void ChannelWhoseClientOnlyAcknowledges_EndsAPeriodAfterTheLastAck()
+    {
+        using var cluster = Start(seed: 1);
+        cluster.Publish("one");
+        cluster.Ask(static silo => silo.PutConsumerAsync(QuietCluster.Channel, Consumer));
+        for (var i = 0; i < 3; i++)
+        {
+            cluster.Run(Period * 0.8);
+            Assert.NotNull(cluster.Leader);
+            cluster.Ask(static silo => silo.AcknowledgeAsync(QuietCluster.Channel, Consumer.Name, [new(1, AckMeaning.Progress)], isConfirmed: false));
+        }
+
+        Assert.True(cluster.RunUntil(() => cluster.Leader is null, Period + Moment));
+    }
+
     /// <summary>
     /// Publishes are about as far apart as the period is long, while machines are killed. An acknowledged message may be gone only if the channel can have
     /// been unused for the whole period since. The network is slow, so that an end takes long.

@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Bayou.Simulation.Tests.Hosting;
 
-/// <summary>Acks of JetStream clients at a server that has no Orleans silo for the moment.</summary>
+/// <summary>Acks and publishes of JetStream clients at a server that has no Orleans silo for the moment.</summary>
 public sealed class LinkedAckTests
 {
     private const string Channel = "*JOBS";
@@ -14,11 +14,13 @@ public sealed class LinkedAckTests
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(5);
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    public void Acks_ReachTheLogFromEachServer(int seed)
+    [InlineData(1, 3)]
+    [InlineData(2, 3)]
+    [InlineData(3, 2)]
+    [InlineData(4, 1)]
+    public void Acks_ReachTheLogFromEachServer(int seed, int replicas)
     {
-        using var cluster = Start(seed, FormatLevels.LinkedAcks);
+        using var cluster = Start(seed, FormatLevels.LinkedAcks, replicas);
         Assert.Equal([true, true, true], AcknowledgeAtEach(cluster));
         cluster.Restart(isOrderly: false);
         Assert.Equal(3ul, cluster.Ask(static silo => silo.InspectAsync(Channel, Consumer)).Consumer!.AckFloor);
@@ -32,10 +34,30 @@ public sealed class LinkedAckTests
         Assert.Single(AcknowledgeAtEach(cluster), static isTaken => isTaken);
     }
 
-    private static QuietCluster Start(int seed, int level)
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(2, 2)]
+    [InlineData(3, 2)]
+    public void BatchAtAServerWithoutAReplica_IsStoredOnce_HoweverOftenItIsSent(int seed, int replicas)
+    {
+        using var cluster = Start(seed, FormatLevels.LinkedAcks, replicas);
+        var (batch, served) = (cluster.Build("d"), 0);
+        var outsider = cluster.Machines.First(machine => cluster.Read(machine, Channel) is null);
+        for (var sent = 1; sent <= 2; sent++)
+        {
+            outsider.Serve(silo => silo.PublishByLinkAsync(Channel, [.. batch]), reply => served += reply.IsServed ? 1 : 0);
+            cluster.Run(TimeSpan.FromSeconds(1));
+            Assert.Equal(sent, served);
+        }
+
+        var stored = cluster.Machines.Select(machine => cluster.Read(machine, Channel)?.ConvertAll(static message => message.Text)).OfType<List<string>>();
+        Assert.Equal(Enumerable.Repeat<List<string>>(["a", "b", "c", "d"], replicas), stored);
+    }
+
+    private static QuietCluster Start(int seed, int level, int replicas = 3)
     {
         var cluster = new QuietCluster(seed, static workload => workload, knownLevelOf: _ => level);
-        cluster.Ask(static silo => silo.CreateStreamAsync(new StreamSettings { Name = "JOBS", Subjects = ["jobs"], Replicas = 3 }));
+        cluster.Ask(silo => silo.CreateStreamAsync(new StreamSettings { Name = "JOBS", Subjects = ["jobs"], Replicas = replicas }));
         Array.ForEach(["a", "b", "c"], text => cluster.Publish(text, Channel));
         cluster.Ask(static silo => silo.PutConsumerAsync(Channel, new ConsumerSettings { Name = Consumer, Protocol = 1, Stream = "JOBS" }));
         var received = 0;

@@ -181,7 +181,8 @@ internal sealed class QuietCluster : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    private byte[] Build(string text)
+    /// <summary>The next batch of the gateway.</summary>
+    public byte[] Build(string text)
     {
         var builder = new RecordBatchBuilder();
         builder.Add([], [], [], [], Encoding.UTF8.GetBytes(text));
