@@ -53,9 +53,13 @@ internal sealed class SubscriptionCheck(CheckContext context, TimeSpan arriveWit
 
         // Members of a group have separate connections: a first delivery to one of them may arrive after the flagged one to another.
         var isFirstOfMember = subscription.DeliveredTo(item.Member).Add(item.Sequence);
-        if (!item.IsRedelivered && (!subscription.Unflagged.Add(item.Sequence) || !(isFirstOfMember || mayOvertake)))
+        if (!item.IsRedelivered && !subscription.Unflagged.Add(item.Sequence))
         {
             Found(Anomaly.RedeliveryUnflagged, subscription, $"was given {item.Sequence} again without a flag");
+        }
+        else if (!item.IsRedelivered && !isFirstOfMember && !mayOvertake)
+        {
+            Found(Anomaly.RedeliveryUnflagged, subscription, $"was given {item.Sequence} without a flag after its redelivery");
         }
 
         if (isFirst)

@@ -29,6 +29,8 @@ public sealed class AccountStreamingTests(AccountStreamingTests.Server server, N
         Assert.Equal("SOUTH/config", Assert.Single(buckets.GetProperty("buckets").EnumerateArray()).GetProperty("name").GetString());
         var keys = await http.GetFromJsonAsync<JsonElement>("/bayou/buckets/keys?bucket=SOUTH/config", TestContext.Current.CancellationToken);
         Assert.Equal("blue", Assert.Single(keys.GetProperty("keys").EnumerateArray()).GetProperty("value").GetProperty("text").GetString());
+        var stores = await http.GetFromJsonAsync<JsonElement>("/bayou/object_stores", TestContext.Current.CancellationToken);
+        Assert.Equal("SOUTH/files", Assert.Single(stores.GetProperty("buckets").EnumerateArray()).GetProperty("name").GetString());
         Assert.Equal("content", await http.GetStringAsync("/bayou/object_stores/content?store=SOUTH/files&name=link", TestContext.Current.CancellationToken));
     }
 

@@ -119,6 +119,9 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
         {
             await ChangeAsync(change);
             await server.WaitForLogAsync(reason);
+            var core = connection.Subscribe(UniqueName.Inbox());
+            connection.Publish(core.Subject, "x"u8);
+            await core.NextAsync();
             await ChangeAsync(remedy);
         }
 

@@ -15,7 +15,7 @@ const [first, last = first] = seeds.split("-").map(Number);
 const shown = first === last ? steps : 15;
 const connections = await Promise.all(ports.map((port) => Server.connect([port])));
 const [major, minor] = connections[1].info.version.split(".").map(Number);
-const known = oddities.filter(({ before = Infinity }) => major * 100 + minor < before);
+const known = oddities.filter(({ since = 0, before = Infinity }) => since <= major * 100 + minor && major * 100 + minor < before);
 
 let next = first;
 let differences = 0;

@@ -3,7 +3,7 @@
 //   ignores  the fields that are not compared after a request that "begins" it
 //   excuses  the requests whose answers may differ
 //   amends   changes its answer to what it means
-// "before" is the first version that does better, as a number: 210 for 2.10.
+// "before" is the first version that does better, as a number: 210 for 2.10. "since" is the first that differs from the version that Bayou announces.
 const is = (operation, { subject }) => subject?.startsWith(`$JS.API.${operation}.`) ?? false;
 const has = (header, { headers }) => headers?.[header] !== undefined;
 const read = ({ body }) => JSON.parse(body);
@@ -26,7 +26,6 @@ export const oddities = [
   },
   {
     reason: "a purge that keeps some messages counts deleted ones among them, and one up to a deleted message brings that back",
-    before: 210,
     avoids: (request, { hasGaps }) => hasGaps && is("STREAM.PURGE", request) && (read(request).keep || read(request).seq) && !read(request).filter,
   },
   {
@@ -46,6 +45,20 @@ export const oddities = [
     reason: "pending messages are counted too low after a purge",
     begins: (request) => is("STREAM.PURGE", request),
     ignores: ["pending", "num_pending"],
+  },
+  {
+    reason: "after a purge or rollup the floor of acks may count deliveries that still wait for their ack",
+    begins: (request) => is("STREAM.PURGE", request) || has("Nats-Rollup", request),
+    ignores: ["ack_floor"],
+  },
+  {
+    reason: "a purge of a subject, or a rollup, makes consumers forget messages of other subjects that wait for an ack",
+    avoids: (request, { deliveries }) => deliveries.length > 0 && (has("Nats-Rollup", request) || (is("STREAM.PURGE", request) && read(request).filter)),
+  },
+  {
+    reason: "expectations are compared before the id, so a publish that is repeated with both is refused instead of called a duplicate",
+    since: 211,
+    avoids: (request) => has("Nats-Msg-Id", request) && Object.keys(request.headers).some((name) => name.startsWith("Nats-Expected-Last")),
   },
   {
     reason: "a rollup takes the oldest message of a full stream as well, though it makes room itself",
@@ -68,7 +81,7 @@ export const oddities = [
   },
   {
     reason: "once messages are gone, the last and the next one of a subject may not be found",
-    before: 210,
+    before: 211,
     avoids: (request, { hasLess }) => hasLess && has("Nats-Expected-Last-Subject-Sequence", request),
     excuses: ({ body }, { hasLess }) => hasLess && /last_by_subj|next_by_subj/.test(body),
   },

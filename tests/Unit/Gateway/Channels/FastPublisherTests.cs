@@ -80,6 +80,24 @@ public sealed class FastPublisherTests : IAsyncDisposable
         Assert.Equal(["Publishes to channel *S are refused: the disk is full (1 in all since the last such line)"], _gateway.Log.Lines);
     }
 
+    /// <summary>Like a route, the server's own publisher has no client that could be read more slowly.</summary>
+    [Fact]
+    public void PublisherThatCannotBeHeldBack_IsRefusedOnceTooMuchWaits_AndLogAndMetricSaySo()
+    {
+        const int Count = 1100;
+        var publisher = _gateway.Router.CreatePublisher();
+        var payload = new byte[PayloadBytes];
+        for (var i = 0; i < Count; i++)
+        {
+            publisher.Publish("s"u8, replyTo: [], payload);
+        }
+
+        // 1,024 batches wait, one is open, and up to 16 are on their way.
+        Assert.InRange(_gateway.Backlog.RefusedCount, Count - 1025 - 16, Count - 1025);
+        Assert.Equal(
+            ["Publishes to channel *S are refused: more waits to be stored than the server keeps (1 in all since the last such line)"], _gateway.Log.Lines);
+    }
+
     public ValueTask DisposeAsync() => _gateway.DisposeAsync();
 
     private static string Publishes(int count, bool isStan = false)

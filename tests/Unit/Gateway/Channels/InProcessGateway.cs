@@ -74,6 +74,8 @@ internal sealed class InProcessGateway : IAsyncDisposable
 
     public ConnectionRegistry Registry => _services.GetRequiredService<ConnectionRegistry>();
 
+    public SubjectRouter Router => _services.GetRequiredService<SubjectRouter>();
+
     public InProcessClient Connect() => _services.GetRequiredService<InProcessClients>().Connect();
 
     /// <summary>Connects a client, which is logged in.</summary>
