@@ -99,4 +99,7 @@ internal static partial class ServerLog
 
     [LoggerMessage(5010, LogLevel.Information, "Shutting down")]
     public static partial void ShuttingDown(ILogger logger);
+
+    [LoggerMessage(5041, LogLevel.Warning, "A part of the server did not stop in order; acknowledged messages are safe")]
+    public static partial void StopFailed(ILogger logger, Exception exception);
 }

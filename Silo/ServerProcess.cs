@@ -99,7 +99,7 @@ internal static class ServerProcess
             return await LeaveAsync(server, Failed);
         }
 
-        if (!await IsStoppedAsync(server))
+        if (!await IsStoppedAsync(server, logger))
         {
             if (server.Services.GetService<ReplicaHost>() is { } replicas)
             {
@@ -133,8 +133,8 @@ internal static class ServerProcess
         return Failed;
     }
 
-    /// <summary>Waits until the server is told to stop and has done so; false if that takes too long.</summary>
-    private static async Task<bool> IsStoppedAsync(WebApplication server)
+    /// <summary>Waits until the server is told to stop and has done so; false if that takes too long, or a part of it fails.</summary>
+    private static async Task<bool> IsStoppedAsync(WebApplication server, ILogger logger)
     {
         var told = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var registration = server.Lifetime.ApplicationStopping.Register(told.SetResult);
@@ -145,8 +145,16 @@ internal static class ServerProcess
             return false;
         }
 
-        await stopped;
-        return true;
+        try
+        {
+            await stopped;
+            return true;
+        }
+        catch (Exception exception)
+        {
+            ServerLog.StopFailed(logger, exception);
+            return false;
+        }
     }
 
     /// <summary>

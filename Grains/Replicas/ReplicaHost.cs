@@ -61,7 +61,7 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
 
     /// <summary>Something was erased that old files still hold.</summary>
     private bool _hasErased;
-    private bool _isDisposed;
+    private volatile bool _isDisposed;
 
     /// <summary>Takes over what <paramref name="store"/> recovered. <paramref name="fail"/> stops the process.</summary>
     public ReplicaHost(
@@ -515,6 +515,10 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
             {
                 LogErased();
             }
+        }
+        catch (ObjectDisposedException) when (_isDisposed)
+        {
+            // The server has stopped meanwhile, with a checkpoint of its own.
         }
         catch (Exception exception)
         {

@@ -102,8 +102,12 @@ internal static class ClusterServices
         services.AddSingleton<IRouteInfoExtension>(provider => ActivatorUtilities.CreateInstance<PeerAnnouncer>(provider, options, Leave(provider)));
         if (options.Peers!.ByRoutes)
         {
-            // The routes are asked for late, since they need what announces this server.
-            services.AddSingleton(static provider => new RouteCensus(() => provider.GetRequiredService<RouteMesh>().Survey()));
+            services.AddSingleton(static provider =>
+            {
+                // Looked up late, since the routes need what announces this server. Then kept: the replicas still count while the container is disposed of.
+                var routes = new Lazy<RouteMesh>(provider.GetRequiredService<RouteMesh>);
+                return new RouteCensus(() => routes.Value.Survey());
+            });
         }
 
         if (options.Gateway is { Uplink: { IsUsed: true } uplink, Cluster: { } cluster })

@@ -20,6 +20,9 @@ internal sealed class ReplicaService(ReplicaHost replicas, IServiceProvider serv
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         replicas.Outdated += OnOutdated;
+
+        // The first count looks the routes up, which is no longer possible if the server is stopped at once.
+        _ = services.GetService<RouteCensus>()?.Count();
         if (services.GetService<PeerLinks>() is { } links)
         {
             replicas.Vacated += OnVacated;
