@@ -20,8 +20,8 @@ internal static class ConsumerRules
     private static readonly TimeSpan ShortestExpiry = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
-    /// A consumer that is to be new, or to change, beside all <paramref name="consumers"/> of its stream by name. Without an error <paramref name="stored"/> is
-    /// what to store.
+    /// A consumer that is to be new, or to change. <paramref name="consumers"/> has the consumer of that name, and the others only in some work queues: a
+    /// rule about all of them belongs to the leader. Without an error <paramref name="stored"/> is what to store.
     /// </summary>
     public static ApiError? Settle(
         ConsumerCreateRequest request,

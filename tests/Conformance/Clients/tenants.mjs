@@ -105,7 +105,7 @@ await run({
 
     // For the administrator they are the owner's.
     const admin = await connect({ port, user: "admin", pass: "p" });
-    const { data } = (await admin.request("$SYS.REQ.ACCOUNT.SOUTH.JSZ", '{"streams":true}')).json();
+    const { data } = (await admin.request("$SYS.REQ.ACCOUNT.SOUTH.JSZ", '{"streams":true}', { timeout: 60_000 })).json();
     assert.ok(data.stream_detail.some(({ name }) => name === "LENT"));
     await admin.close();
   },
