@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Unit.Gateway.Connections;
@@ -81,6 +82,33 @@ public sealed class SubjectTreeTests
         Assert.Equal(2, dispatcher.Match("a.b"u8).Plain.Length);
     }
 
+    /// <summary>A stream whose subject changes to an overlapping one would store a message twice, or lose it.</summary>
+    [Fact]
+    public async Task SubscriptionsThatReplaceEachOther_NeverMatchBothOrNeither()
+    {
+        var router = new SubjectRouter();
+        var subscriber = new Deaf();
+        var current = router.Subscribe("a.*"u8, subscriber);
+        var replacing = Task.Run(
+            () =>
+            {
+                for (var i = 0; i < 100_000; i++)
+                {
+                    var next = new InternalSubscription([.. i % 2 == 0 ? "a.>"u8 : "a.*"u8], subscriber, predicate: null, InterestScope.ThisServer);
+                    router.Replace([current], [next]);
+                    current = next;
+                }
+            },
+            TestContext.Current.CancellationToken);
+        do
+        {
+            Assert.Single(router.Tree.Match("a.b"u8).Internals);
+        }
+        while (!replacing.IsCompleted);
+
+        await replacing;
+    }
+
     private static Gen<string> OneOf(params string[] choices) => Gen.Int[0, choices.Length - 1].Select(index => choices[index]);
 
     private static void CheckAll(SubjectTree tree, List<ClientSubscription> live, string[] subjects)
@@ -100,4 +128,11 @@ public sealed class SubjectTreeTests
 
     private static string Names(IEnumerable<ClientSubscription> subscriptions) =>
         string.Join(' ', subscriptions.Select(static one => Encoding.ASCII.GetString(one.Sid)).Order(StringComparer.Ordinal));
+
+    private sealed class Deaf : IInternalSubscriber
+    {
+        public void OnMessage(in PublishedMessage message) => throw new NotSupportedException("Nothing is published.");
+
+        public void OnReadCompleted(Connection publisher) => throw new NotSupportedException("Nothing is published.");
+    }
 }
