@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using System.Numerics;
 using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics.X86;
 
 namespace Bayou.Grains.Streams;
 
@@ -18,6 +19,7 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
 
     private const int BlockLength = 4096;
     private const int MinSlots = 16;
+    private const int PrefetchDistance = 16;
 
     /// <summary>Places in the queue count up, and wrap around after this value. No two remembered ids share a place.</summary>
     private const int PlaceMask = int.MaxValue;
@@ -79,7 +81,7 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
         if (block == _blocks.Count)
         {
             // Most streams have few ids, so the first block begins small.
-            _blocks.Add(new Entry[block == 0 ? MinSlots : BlockLength]);
+            _blocks.Add(GC.AllocateUninitializedArray<Entry>(block == 0 ? MinSlots : BlockLength));
         }
         else if (index == _blocks[block].Length)
         {
@@ -100,14 +102,26 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
 
         // Fresh pages that are read before they are written cost two faults each.
         Array.Clear(_slots);
-        for (var index = _start; index < _start + _count; index++)
+        for (var (index, end) = (_start, _start + _count); index < end; index++)
         {
+            Prefetch(Math.Min(index + PrefetchDistance, end - 1));
             Enter(index);
         }
     }
 
-    /// <summary>Takes over the ids of the messages before those here.</summary>
-    public void Follow(MessageIds older) => (_older, NewestTimestamp) = (older.Count > 0 ? older : null, Math.Max(NewestTimestamp, older.NewestTimestamp));
+    /// <summary>Takes over the ids of the messages before all that are here.</summary>
+    public void Follow(MessageIds older)
+    {
+        NewestTimestamp = Math.Max(NewestTimestamp, older.NewestTimestamp);
+        if (_older is not null)
+        {
+            _older.Follow(older);
+        }
+        else if (older.Count > 0)
+        {
+            _older = older;
+        }
+    }
 
     /// <summary>Forgets the ids of messages that are older than this, in Unix nanoseconds.</summary>
     public void ForgetBefore(long timestamp)
@@ -140,6 +154,16 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
     /// <summary>In a copy of another stream an id may come again, and is found by its newest message.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Enter(int index) => _slots[SlotOf(At(index).Hash)] = SlotFor(index);
+
+    /// <summary>A large table is in no cache of the processor: without this, each id would wait for the memory.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private unsafe void Prefetch(int index)
+    {
+        if (Sse.IsSupported)
+        {
+            Sse.Prefetch0(Unsafe.AsPointer(ref _slots[(int)(uint)At(index).Hash & (_slots.Length - 1)]));
+        }
+    }
 
     /// <summary>The slot that holds a hash, or the free one that would take it.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

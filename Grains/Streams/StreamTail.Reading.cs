@@ -37,9 +37,17 @@ internal sealed partial class StreamTail
         var halves = await Task.WhenAll(
             middle == newest ? Task.FromResult(new MessageIds()) : Start(() => LoadIds(log, newest, middle - 1, since, maxIds)),
             middle == newest ? Task.FromResult(LoadIds(log, middle, last, since, maxIds)) : Start(() => LoadIds(log, middle, last, since, maxIds)));
-        (var older, tail._ids) = (halves[0], halves[1]);
-        var isShort = newest > oldest && tail._ids.Count + older.Count < maxIds;
-        tail._ids.Follow(isShort ? LoadIds(log, oldest, middle - 1, since, maxIds - tail._ids.Count) : older);
+        tail._ids = halves[1];
+        tail._ids.Follow(halves[0]);
+
+        // Some messages had no id: older ones are read in ever larger steps, since most of the time a few are enough.
+        for (var step = 0UL; newest > oldest && maxIds - tail._ids.Count is > 0 and var missing;)
+        {
+            step = Math.Min(Math.Max(2 * step, (ulong)missing), newest - oldest);
+            tail._ids.Follow(LoadIds(log, newest - step, newest - 1, since, missing));
+            newest -= step;
+        }
+
         reader.Seek(last);
         if (last > 0 && reader.TryRead(out var batch))
         {
