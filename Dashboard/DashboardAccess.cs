@@ -1,5 +1,5 @@
 using Bayou.Gateway;
-using Bayou.Gateway.Administration;
+using Bayou.Gateway.Pages.Administration;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Dashboard;

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Listeners;
 using Bayou.Gateway.Routes;
 using Microsoft.Extensions.Hosting;
 

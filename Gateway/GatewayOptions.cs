@@ -1,10 +1,8 @@
 using System.Net;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Callouts;
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Operators;
-using Bayou.Gateway.Routes;
 using Bayou.Gateway.Tls;
 using Bayou.Gateway.Uplinks;
 using Bayou.Gateway.WebSockets;

@@ -90,7 +90,9 @@ public sealed partial class GatewayReload
             _mesh?.Announce();
         }
 
-        var others = isOfAccounts && settings.Accounts is { Changes: { } changes } accounts ? _accounts.Apply(accounts, changes) : _accounts.Apply(settings);
+        var others = isOfAccounts && settings.Accounts is { Changes: { } changes } accounts
+            ? _accounts.Apply(changes, accounts.FindOptions)
+            : _accounts.Apply(settings);
         _system.Follow();
         foreach (var client in _registry.Open.Where(client => others.Contains(client.Account)))
         {

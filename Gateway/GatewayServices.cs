@@ -3,6 +3,7 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Callouts;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Listeners;
 using Bayou.Gateway.Monitoring;
 using Bayou.Gateway.Operators;
 using Bayou.Gateway.Routes;

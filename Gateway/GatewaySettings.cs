@@ -1,5 +1,5 @@
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Operators;
 using Bayou.Gateway.Tls;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Bayou.Gateway.Listeners;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 

@@ -8,11 +8,11 @@ public sealed class AckRoute
 {
     private readonly SubscriptionId _subscription;
     private readonly Func<AckBatch, Task> _askGrain;
-    private readonly ILocalChannels? _locals;
+    private readonly IChannelPorts? _locals;
     private readonly TimeProvider _time;
 
     /// <summary>With <paramref name="locals"/> they go by the replica in this process, if there is one, and else to a grain.</summary>
-    internal AckRoute(SubscriptionId subscription, Func<AckBatch, Task> askGrain, ILocalChannels? locals, TimeProvider time)
+    internal AckRoute(SubscriptionId subscription, Func<AckBatch, Task> askGrain, IChannelPorts? locals, TimeProvider time)
     {
         _subscription = subscription;
         _askGrain = askGrain;

@@ -9,7 +9,7 @@ namespace Bayou.Grains.Interfaces;
 /// The one way to channels for gateways, and for what publishes like one. A request goes to the replica in this process, which knows a new leader
 /// before Orleans does and passes the request on over a link; where there is no replica, it goes to a grain.
 /// </summary>
-public sealed partial class ChannelClient(IGrainFactory grains, ILocalChannels locals, TimeProvider time, ILogger<ChannelClient> logger)
+public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts locals, TimeProvider time, ILogger<ChannelClient> logger)
 {
     /// <summary>Whether this process keeps channels. A gateway of its own passes everything on.</summary>
     public bool HasReplicas => locals.HasReplicas;
@@ -102,7 +102,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, ILocalChannels l
         }
     });
 
-    /// <inheritdoc cref="ILocalChannels.TryFollow"/>
+    /// <inheritdoc cref="IChannelPorts.TryFollow"/>
     public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next) => locals.TryFollow(subscription, sequence, next);
 
     [LoggerMessage(3102, LogLevel.Debug, "Publish to channel {Channel} is looking for another leader")]

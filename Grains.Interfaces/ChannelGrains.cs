@@ -7,7 +7,8 @@ namespace Bayou.Grains.Interfaces;
 public static class ChannelGrains
 {
     /// <summary>
-    /// Stands before names of nothing but blanks, which Orleans takes for no key at all. No name has it, so that none is mistaken for another.
+    /// Stands before names of nothing but blanks, which Orleans takes for no key at all. The same mark ends the name of an account in a key,
+    /// but never begins one, so no key is mistaken for another.
     /// </summary>
     private const char BlankMark = '/';
 

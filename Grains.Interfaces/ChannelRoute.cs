@@ -11,11 +11,11 @@ public sealed class ChannelRoute
 {
     private readonly ChannelName _channel;
     private readonly IGrainFactory _grains;
-    private readonly ILocalChannels _locals;
-    private ILocalChannel? _local;
+    private readonly IChannelPorts _locals;
+    private IChannelPort? _local;
     private Task<PublishResult?>? _creation;
 
-    internal ChannelRoute(ChannelName channel, IGrainFactory grains, ILocalChannels locals)
+    internal ChannelRoute(ChannelName channel, IGrainFactory grains, IChannelPorts locals)
     {
         _channel = channel;
         _grains = grains;

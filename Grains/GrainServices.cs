@@ -2,15 +2,15 @@ using System.Diagnostics.Metrics;
 using Bayou.Grains.Administration;
 using Bayou.Grains.Backups;
 using Bayou.Grains.Channels;
+using Bayou.Grains.Consumers;
 using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
-using Bayou.Grains.Metadata;
+using Bayou.Grains.Leaders;
 using Bayou.Grains.Mirroring;
 using Bayou.Grains.Monitoring;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
-using Bayou.Grains.Subscriptions;
 using Bayou.Links;
 using Bayou.Replication;
 using Bayou.Storage;
@@ -27,7 +27,7 @@ public static class GrainServices
     /// <summary>Services of the server that grains use.</summary>
     private static readonly Type[] Shared =
     [
-        typeof(StreamingOptions), typeof(TimeProvider), typeof(ReplicaHost), typeof(Deliveries), typeof(GatewayDirectory), typeof(SessionCount),
+        typeof(StreamingOptions), typeof(TimeProvider), typeof(ReplicaHost), typeof(SiloDeliveries), typeof(GatewayDirectory), typeof(SessionCount),
         typeof(SiloDirectory), typeof(SiloCalls), typeof(ChannelReader), typeof(ReplicaReader),
     ];
 
@@ -61,7 +61,7 @@ public static class GrainServices
         {
             Rooms = provider.GetRequiredService<StorageRooms>(),
         });
-        return services.AddSingleton<ILocalChannels>(provider => provider.GetRequiredService<ReplicaHost>());
+        return services.AddSingleton<IChannelPorts>(provider => provider.GetRequiredService<ReplicaHost>());
     }
 
     /// <summary>Adds deliveries, monitoring and administration of channels. They outlive a silo, and call grains through <see cref="CurrentSilo"/>.</summary>
@@ -72,8 +72,8 @@ public static class GrainServices
         services.AddSingleton<GatewayDirectory>();
         services.AddSingleton<SessionCount>();
         services.AddSingleton<IDeliveryPort, GatewayPort>();
-        services.AddSingleton<IPublishPort, ChannelPort>();
-        services.AddSingleton<Deliveries>();
+        services.AddSingleton<IPublishPort, PublishPort>();
+        services.AddSingleton<SiloDeliveries>();
         services.AddSingleton<SiloDirectory>();
         services.AddSingleton<ChannelReader>();
         services.AddSingleton<ReplicaReader>();

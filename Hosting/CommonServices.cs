@@ -1,6 +1,9 @@
 using Bayou.Gateway;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Monitoring;
-using Bayou.Gateway.Stan.Monitoring;
+using Bayou.Gateway.Pages.Streaming;
+using Bayou.Gateway.Stan;
 using Bayou.Grains.Monitoring;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Health;
@@ -56,7 +59,7 @@ internal static class CommonServices
     /// <summary>Adds what serves clients of NATS Streaming.</summary>
     public static IServiceCollection AddStan(this IServiceCollection services, ServerOptions options)
     {
-        services.AddNatsStreaming().AddSingleton<EncryptionGuard>();
+        services.AddChannelAccess().AddNatsStreaming().AddSingleton<EncryptionGuard>();
         return options.Streaming.CreateCipher() is { } cipher ? services.AddSingleton(cipher) : services;
     }
 
@@ -99,6 +102,7 @@ internal static class CommonServices
         app.MapStreamingMonitoring();
         app.MapHealthPages();
         app.Services.GetRequiredService<GatewayMetrics>();
+        app.Services.GetRequiredService<StanMetrics>();
         if (options.Role == ServerRole.Server)
         {
             app.Services.GetRequiredService<GrainMetrics>();

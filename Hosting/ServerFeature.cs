@@ -1,5 +1,4 @@
 using Bayou.Hosting.Configuration;
-using Bayou.Hosting.Stores;
 using Microsoft.AspNetCore.Builder;
 
 namespace Bayou.Hosting;

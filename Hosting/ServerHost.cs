@@ -1,11 +1,11 @@
-using Bayou.Gateway.Administration;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Gateway.Stan;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Gateway.Uplinks;
 using Bayou.Grains;
+using Bayou.Grains.Feeds;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Mirroring;
-using Bayou.Grains.Streams;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Reloading;
@@ -90,7 +90,7 @@ internal static class ServerHost
     /// <summary>Adds what delivers from channels, and what fills some of them from others.</summary>
     private static IServiceCollection AddChannels(this IServiceCollection services, ServerOptions options, ISiloStore store)
     {
-        services.AddChannelServices().AddSingleton<ILocalGateway>(static provider => provider.GetRequiredService<StreamingGateway>());
+        services.AddChannelServices().AddSingleton<ILocalGateway>(static provider => provider.GetRequiredService<StanGateway>());
         if (options.Gateway.JetStream.IsEnabled)
         {
             services.AddHostedService<StreamFeeds>();

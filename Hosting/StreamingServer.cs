@@ -2,9 +2,9 @@ using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Gateways;
+using Bayou.Grains.Leaders;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
-using Bayou.Grains.Subscriptions;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Silos;
@@ -18,9 +18,9 @@ namespace Bayou.Hosting;
 internal sealed class StreamingServer(
     SiloHost silo,
     ReplicaHost replicas,
-    StreamingGateway gateway,
+    StanGateway gateway,
     GatewayDirectory gateways,
-    Deliveries deliveries,
+    SiloDeliveries deliveries,
     EncryptionGuard encryption,
     ServerOptions options,
     Action<string> leave,
@@ -86,6 +86,7 @@ internal sealed class StreamingServer(
         deliveries.Start();
         _following = FollowAsync(_stopping.Token);
         gateway.Serve();
+        jetStream?.Serve();
         partition?.Watch();
         replicas.AcceptLeaders();
     }
@@ -98,6 +99,8 @@ internal sealed class StreamingServer(
     {
         await _stopping.CancelAsync();
         await _following;
+        gateway.StopListening();
+        await (jetStream?.StopAsync() ?? Task.CompletedTask);
         await gateway.StopAsync();
         await deliveries.EndAsync();
         await silo.StopAsync(cancellationToken);

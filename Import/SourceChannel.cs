@@ -36,7 +36,7 @@ public sealed class SourceChannel
     /// </summary>
     public IEnumerable<SourceMessage> ReadMessages(Action<Damage> report)
     {
-        using var cipher = _key.IsEmpty ? PayloadCipher.None() : PayloadCipher.ForChannel(_key.Span, Name);
+        using var cipher = _key.IsEmpty ? SourceCipher.None() : SourceCipher.ForChannel(_key.Span, Name);
         var last = 0UL;
         foreach (var (message, place, offset) in _messages(report))
         {
@@ -63,7 +63,7 @@ public sealed class SourceChannel
     }
 
     /// <summary>Opens a payload. Messages from before encryption was switched on are not encrypted, even if their first byte looks like it.</summary>
-    private bool TryOpen(MsgProto message, PayloadCipher cipher, out ReadOnlyMemory<byte> data)
+    private bool TryOpen(MsgProto message, SourceCipher cipher, out ReadOnlyMemory<byte> data)
     {
         data = message.Data.Memory;
         if (cipher.TryOpen(data.Span, out var opened))
@@ -73,7 +73,7 @@ public sealed class SourceChannel
             return true;
         }
 
-        var isSealed = PayloadCipher.IsSealed(data.Span, message.Sequence);
+        var isSealed = SourceCipher.IsSealed(data.Span, message.Sequence);
         _tally.Closed += isSealed ? 1 : 0;
         return !isSealed || _key.IsEmpty;
     }

@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Bayou.Gateway;
-using Bayou.Gateway.Stan.Monitoring;
+using Bayou.Gateway.Pages.Streaming;
 using Bayou.Grains.Replicas;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;

@@ -61,7 +61,7 @@ public sealed class PostgresStore : ISiloStore
 
         // Reading may take a while, and an owner has to be heard of.
         _writer.Start();
-        var recovery = StoreRecovery.Read(database, newest);
+        var recovery = PostgresRecovery.Read(database, newest);
         Groups = recovery.Recovered;
         _recovered = new(recovery.Messages);
         _sweeper.Note(recovery.All);

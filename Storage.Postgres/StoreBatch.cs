@@ -10,7 +10,7 @@ internal sealed class StoreBatch(Dictionary<GroupId, ulong> newest, Dictionary<G
     /// <summary>The transaction.</summary>
     public long Number { get; set; }
 
-    public List<StoredMessages> Messages { get; } = [];
+    public List<MessageRow> Messages { get; } = [];
 
     public List<StoredEntry> Entries { get; } = [];
 
@@ -96,7 +96,7 @@ internal sealed class StoreBatch(Dictionary<GroupId, ulong> newest, Dictionary<G
         Bytes += entry.Data.Length;
         if (TryReadMessages(group, entry.Data, out var batch))
         {
-            Messages.Add(new StoredMessages(group, entry.Index, entry.Term, batch));
+            Messages.Add(new MessageRow(group, entry.Index, entry.Term, batch));
         }
         else
         {

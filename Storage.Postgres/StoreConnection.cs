@@ -213,7 +213,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         copy.Complete();
     }
 
-    private static Statement ToInsert(StoredMessages row) => new(
+    private static Statement ToInsert(MessageRow row) => new(
         "INSERT INTO MessageBatch (GroupId, LastSequence, FirstSequence, StoredAt, LogIndex, Term, Data) VALUES ($1, $2, $3, $4, $5, $6, $7)",
         (long)row.Group.Value, (long)row.Batch.LastSequence, (long)row.Batch.BaseSequence, row.Batch.Timestamp, (long)row.LogIndex, (long)row.Term,
         row.Batch.Bytes);
@@ -222,7 +222,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         "INSERT INTO Entry (GroupId, LogIndex, Term, Kind, Data) VALUES ($1, $2, $3, $4, $5)",
         (long)row.Group.Value, (long)row.Entry.Index, (long)row.Entry.Term, (short)row.Entry.Kind, row.Entry.Data);
 
-    private static void Write(NpgsqlBinaryImporter copy, StoredMessages row)
+    private static void Write(NpgsqlBinaryImporter copy, MessageRow row)
     {
         copy.Write((long)row.Group.Value, NpgsqlDbType.Bigint);
         copy.Write((long)row.Batch.LastSequence, NpgsqlDbType.Bigint);

@@ -1,5 +1,4 @@
 using Bayou.Records;
-using Bayou.Storage.Checkpoints;
 using Bayou.Storage.Journal;
 
 namespace Bayou.Storage;

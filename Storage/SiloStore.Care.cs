@@ -1,4 +1,5 @@
 using Bayou.Records;
+using Bayou.Storage.Disk;
 using Bayou.Storage.Journal;
 using Bayou.Storage.Recovery;
 using Bayou.Storage.Segments;

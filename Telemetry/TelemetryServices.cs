@@ -1,9 +1,9 @@
+using Bayou.Gateway.Connections;
 using Bayou.Gateway.Monitoring;
 using Bayou.Grains.Monitoring;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Logging;
-using Bayou.Hosting.Telemetry;
 using Bayou.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Bayou.Gateway.Operators;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 
@@ -156,12 +155,12 @@ internal sealed class AccountTable : IStorageQuotas
     }
 
     /// <summary>The same for some of an operator's accounts, from which no others import.</summary>
-    public IReadOnlyCollection<Account> Apply(OperatorAccounts accounts, IEnumerable<string> changes)
+    public IReadOnlyCollection<Account> Apply(IEnumerable<string> changes, Func<string, AccountOptions?> findOptions)
     {
         var changed = changes.Select(GetOrAdd).ToList();
         foreach (var account in changed)
         {
-            var next = accounts.FindOptions(account.Name);
+            var next = findOptions(account.Name);
             Configure(account, next, next?.Mappings ?? []);
         }
 

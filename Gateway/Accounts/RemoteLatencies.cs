@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Microsoft.AspNetCore.Http;
 
@@ -83,7 +82,7 @@ internal sealed class RemoteLatencies(AccountTable accounts) : IInternalSubscrib
             Service = Math.Max(0, elapsed - (info.Rtt ?? 0)),
             Total = elapsed,
         };
-        new StreamingReplies(accounts.System.Router).Send(
-            Encoding.ASCII.GetBytes(Subject + subject.Split('.')[^2]), replyTo: [], MonitoringAnswer.Write(new RemoteLatency(exporter.Name, subject, latency)));
+        new InternalPublishers(accounts.System.Router).Send(
+            Encoding.ASCII.GetBytes(Subject + subject.Split('.')[^2]), replyTo: [], ReportJson.Write(new RemoteLatency(exporter.Name, subject, latency)));
     }
 }

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Bayou.Gateway.Connections;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.Accounts;

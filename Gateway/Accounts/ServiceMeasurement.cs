@@ -1,7 +1,5 @@
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
-using Bayou.Gateway.Monitoring;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Http;
@@ -75,7 +73,7 @@ internal sealed class ServiceMeasurement
     public void Complete(Connection? responder)
     {
         var elapsed = GoFormat.Nanoseconds(Moment.Now(_accounts.Time) - _begun);
-        if (responder is not RouteConnection)
+        if (responder is not { IsRoute: true })
         {
             var from = responder is ClientConnection client ? RequestInfo.Of(client, _accounts) : null;
             Tell(elapsed, from, elapsed - (from?.Rtt ?? 0), system: 0);
@@ -166,6 +164,6 @@ internal sealed class ServiceMeasurement
             Header = _headers,
             Start = GoFormat.Time(_begun.Utc - TimeSpan.FromMicroseconds((_requestor?.Rtt ?? 0) / 1000)),
         };
-        new StreamingReplies(_exporter.Router).SendWithHeaders(_options.Subject, headers: [], MonitoringAnswer.Write(latency));
+        new InternalPublishers(_exporter.Router).SendWithHeaders(_options.Subject, headers: [], ReportJson.Write(latency));
     }
 }

@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Routing;
 using NATS.NKeys;
 
@@ -14,7 +14,7 @@ namespace Bayou.Gateway.Callouts;
 /// and there are no more questions than connections. To write one takes a turn with passwords; answers do not queue behind the questions of others.
 /// </summary>
 internal sealed class CalloutClient(
-    AccountTable accounts, CalloutMessages messages, PasswordChecks turns, CurrentSettings settings, TimeProvider time) : IInternalSubscriber
+    AccountTable accounts, CalloutMessages messages, PasswordChecks turns, CurrentSettings settings, TimeProvider time) : ICalloutClient, IInternalSubscriber
 {
     /// <summary>How often a service is looked for that is not there. After a restart of the server it comes back together with everybody else.</summary>
     private static readonly TimeSpan SearchInterval = TimeSpan.FromMilliseconds(100);
@@ -24,9 +24,8 @@ internal sealed class CalloutClient(
 
     private readonly string _inbox = $"$SYS._INBOX.{ServerIdentity.NewName()}.";
     private readonly ConcurrentDictionary<string, TaskCompletionSource<byte[]>> _awaited = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, Lazy<StreamingReplies>> _accounts = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Lazy<InternalPublishers>> _accounts = new(StringComparer.Ordinal);
 
-    /// <summary>Asks, and waits for as long as clients have to log in.</summary>
     public async Task<CalloutAnswer> AskAsync(CalloutQuestion question, ClientConnection client)
     {
         var replyTo = _inbox + ServerIdentity.NewName();
@@ -93,10 +92,10 @@ internal sealed class CalloutClient(
         return outcome.ReceiverCount > 0;
     }
 
-    private StreamingReplies Listen(string account)
+    private InternalPublishers Listen(string account)
     {
         var router = accounts.GetOrAdd(account).Router;
         router.Subscribe(Encoding.ASCII.GetBytes(_inbox + "*"), this, scope: InterestScope.Cluster);
-        return new StreamingReplies(router);
+        return new InternalPublishers(router);
     }
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Operators;
 using Bayou.Gateway.Protocol;
 using NATS.NKeys;

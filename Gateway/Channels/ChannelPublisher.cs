@@ -18,7 +18,7 @@ internal sealed partial class ChannelPublisher(
     ChannelName channel,
     ChannelClient channels,
     PublishBacklog backlog,
-    StreamingReplies replies,
+    InternalPublishers replies,
     IPubAckWriter acks,
     Action<ChannelName> onRefused,
     ILogger logger,
@@ -73,7 +73,7 @@ internal sealed partial class ChannelPublisher(
     /// Adds a publish; <see cref="Send"/> follows when the read that it came with is done. False if too much waits already, and the sender cannot be held
     /// back, or would be in vain; and if it <see cref="IsForgotten"/>.
     /// </summary>
-    public bool TryAdd(StreamingConnection sender, in ChannelMessage message, ReadOnlySpan<byte> ackInbox)
+    public bool TryAdd(StreamingConnection sender, in IncomingMessage message, ReadOnlySpan<byte> ackInbox)
     {
         lock (_gate)
         {

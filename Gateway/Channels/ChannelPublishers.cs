@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Records.Encryption;
@@ -10,7 +11,7 @@ namespace Bayou.Gateway.Channels;
 /// The publishers of one protocol in one account, one for each channel; the cluster has a <paramref name="prefix"/> before their names. Any thread.
 /// </summary>
 internal sealed class ChannelPublishers(
-    ChannelClient channels, PublishBacklog backlog, StreamingReplies replies, IPubAckWriter acks, ILogger logger, PayloadCipher? cipher = null,
+    ChannelClient channels, PublishBacklog backlog, InternalPublishers replies, IPubAckWriter acks, ILogger logger, PayloadCipher? cipher = null,
     string prefix = "")
 {
     /// <summary>
@@ -51,7 +52,7 @@ internal sealed class ChannelPublishers(
     /// <see cref="ChannelPublisher.TryAdd"/> for a publisher that was found before. If it was forgotten since, its successor takes the publish, and its place.
     /// </summary>
     public bool TryAdd(
-        ref ChannelPublisher publisher, ReadOnlySpan<byte> channel, StreamingConnection sender, in ChannelMessage message, ReadOnlySpan<byte> ackInbox)
+        ref ChannelPublisher publisher, ReadOnlySpan<byte> channel, StreamingConnection sender, in IncomingMessage message, ReadOnlySpan<byte> ackInbox)
     {
         while (!publisher.TryAdd(sender, message, ackInbox))
         {

@@ -28,13 +28,13 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
     /// <summary>Senders in the order of the publishes; the same sender may come again.</summary>
     public IReadOnlyList<Sender> Senders => _senders;
 
-    /// <summary>Sum of the <see cref="ChannelMessage.Cost"/> of its messages.</summary>
+    /// <summary>Sum of the <see cref="IncomingMessage.Cost"/> of its messages.</summary>
     public long Cost { get; private set; }
 
     /// <summary>Set once the call was answered.</summary>
     public PublishResult? Result { get; set; }
 
-    public void Add(StreamingConnection sender, in ChannelMessage message, ReadOnlySpan<byte> ackInbox)
+    public void Add(StreamingConnection sender, in IncomingMessage message, ReadOnlySpan<byte> ackInbox)
     {
         _records.Add(message.Subject, message.ReplyTo, message.MessageId, message.Headers, message.Payload, cipher);
         AddAck(ackInbox, message.MessageId);

@@ -1,47 +1,22 @@
 using Bayou.Gateway.Connections;
-using Bayou.Gateway.Routing;
-using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces.Identity;
 
 namespace Bayou.Gateway.Channels;
 
 /// <summary>
-/// State of the streaming side for one NATS connection: requests under way, so that a close waits for what was sent before it, and sessions. A connection that
-/// many clients share has one more of these for each of them.
+/// Publishes and requests of one NATS connection that are not answered yet. With them a client that is faster than the store is held back, and a close waits
+/// for everything that was sent before it.
 /// </summary>
 internal sealed class StreamingConnection : IOpenRequests
 {
-    /// <summary>Requests that may wait for each other on one connection; stock clients send one at a time.</summary>
-    private const int MaxWaitingRequests = 4 * 1024;
-
-    /// <summary>Publishes that may wait for their sender to be found; more than stock clients leave unacknowledged.</summary>
-    private const int MaxDeferred = 32 * 1024;
-
-    /// <summary>
-    /// Clients remembered behind a connection that they share; beyond that, those that have nothing under way are forgotten, or new ones share one state.
-    /// </summary>
-    private const int MaxClients = 16 * 1024;
-
-    /// <summary>Closed sessions that are remembered, so that a repeated close does not end the session of the next client with that id.</summary>
-    private const int MaxClosedSessions = 64;
-
     /// <summary>A client that has sent nothing for so long, and has no answer, waits for it.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(20);
 
-    private readonly StreamingConnection? _shared;
     private readonly ConnectionReader? _reader;
-    private readonly Dictionary<byte[], StreamingConnection>? _clients;
     private readonly Lock _gate = new();
-    private readonly HashSet<AckCollector> _openAcks = [];
-    private readonly Dictionary<ClientId, SessionEpoch> _sessions = [];
-    private readonly Queue<DeferredPublish> _deferred = new();
     private readonly List<(long Target, TaskCompletionSource Reached)> _waiting = [];
-    private Queue<(ClientId Client, SessionEpoch Epoch)>? _closedSessions;
-    private ChannelSubscriptions? _subscriptions;
-    private PublishSource? _lastPublish;
-    private AckCollector? _lastAcks;
-    private Task _control = Task.CompletedTask;
-    private int _waitingRequests;
+    private OwnSubscriptions? _subscriptions;
+    private volatile IProtocolState? _protocol;
     private long _issued;
     private long _completed;
 
@@ -52,18 +27,22 @@ internal sealed class StreamingConnection : IOpenRequests
     /// <summary>Called on each publish and request while WhenWaitingAsync watches for the client to fall silent; otherwise null.</summary>
     private Action? _issuing;
 
-    /// <summary>
-    /// Creates the state of a client with a connection of its own, which <paramref name="reader"/> can hold back, or of a connection that many clients share.
-    /// </summary>
-    public StreamingConnection(bool isShared = false, ConnectionReader? reader = null)
+    /// <summary>With a <paramref name="reader"/> for a client that has a connection of its own, and can be held back.</summary>
+    public StreamingConnection(ConnectionReader? reader = null)
     {
-        _clients = isShared ? new(Utf8KeyComparer.Instance) : null;
         _reader = reader;
         OpenPublishes = reader is null ? null : new OpenPublishes();
     }
 
-    /// <summary>Creates the state of a client behind a connection that it shares with others.</summary>
-    private StreamingConnection(StreamingConnection shared) => _shared = shared;
+    /// <summary>Sessions, acks and requests of a protocol that has some; set on the read loop.</summary>
+    public IProtocolState? Protocol
+    {
+        get => _protocol;
+        set => _protocol = value;
+    }
+
+    /// <summary>Whether every publish is answered.</summary>
+    public bool IsIdle => Interlocked.Read(ref _completed) >= Interlocked.Read(ref _issued);
 
     /// <summary>Publishes that are not stored yet; null where the connection cannot be held back for them, as others use it as well.</summary>
     public OpenPublishes? OpenPublishes { get; }
@@ -74,22 +53,7 @@ internal sealed class StreamingConnection : IOpenRequests
     /// <summary>Publishers that got something in the present read of the connection.</summary>
     public List<ChannelPublisher> TouchedChannels { get; } = [];
 
-    /// <summary>Sender and channel of the last publish, with NATS Streaming. On the read loop only.</summary>
-    public PublishSource LastPublish => _lastPublish ??= new();
-
-    /// <summary>Publishes that came in the present read of the connection.</summary>
-    public int PublishCount { get; set; }
-
-    /// <summary>Their size in bytes.</summary>
-    public long PublishBytes { get; set; }
-
-    /// <summary>Collectors that got something in the present read of the connection.</summary>
-    public List<AckCollector> TouchedAcks { get; } = [];
-
-    /// <summary>Whether publishes are queued until their sender's session has been looked up. Later publishes queue behind them.</summary>
-    public bool IsDeferring { get; private set; }
-
-    /// <summary>The state of a connection, made when it first speaks STAN. On its read loop only.</summary>
+    /// <summary>The state of a connection, made when it first sends something for a channel. On its read loop only.</summary>
     public static StreamingConnection Of(Connection connection)
     {
         if (connection.StreamingState is StreamingConnection state)
@@ -97,46 +61,12 @@ internal sealed class StreamingConnection : IOpenRequests
             return state;
         }
 
-        var client = connection as ClientConnection;
-        state = new StreamingConnection(isShared: client is null, client?.Session?.Reader);
+        state = new StreamingConnection((connection as ClientConnection)?.Reader);
         connection.StreamingState = state;
 
         // Those who sent to it lately remember the connection for a while, and would keep all of this.
         connection.RegisterClosed(static closed => closed.StreamingState = null);
         return state;
-    }
-
-    /// <summary>
-    /// The part that is about one client. Clients that share a connection, a route or the uplink, keep to the order of what each of them sends, and do not wait
-    /// for each other. On the read loop only.
-    /// </summary>
-    public StreamingConnection Of(ReadOnlySpan<byte> client)
-    {
-        if (_clients is null)
-        {
-            return this;
-        }
-
-        var known = _clients.GetAlternateLookup<ReadOnlySpan<byte>>();
-        if (known.TryGetValue(client, out var state))
-        {
-            return state;
-        }
-
-        if (_clients.Count >= MaxClients)
-        {
-            foreach (var (id, _) in _clients.Where(static pair => pair.Value.IsIdle).ToList())
-            {
-                _clients.Remove(id);
-            }
-
-            if (_clients.Count >= MaxClients)
-            {
-                return this;
-            }
-        }
-
-        return known[client] = new StreamingConnection(this);
     }
 
     /// <summary>A publish has come. On the connection's read loop only.</summary>
@@ -180,7 +110,7 @@ internal sealed class StreamingConnection : IOpenRequests
 
         // Only then is asked who makes no progress: what is refused from there on ends the wait.
         if (OpenPublishes is { } open && open.CompleteRead(backlog.ShareBytes, out var caughtUp)
-            && (IsDeferring || TouchedChannels.Exists(static channel => !channel.IsStuck)))
+            && (_protocol?.IsDeferring == true || TouchedChannels.Exists(static channel => !channel.IsStuck)))
         {
             _reader!.Hold(caughtUp, PublishBacklog.Patience);
         }
@@ -222,13 +152,8 @@ internal sealed class StreamingConnection : IOpenRequests
     }
 
     /// <inheritdoc/>
-    public Task WhenAnsweredAsync()
-    {
-        lock (_gate)
-        {
-            return Task.WhenAll(_control, WhenPublishesCompletedAsync(), WhenAcksDeliveredAsync(), WhenRequestsEndedAsync());
-        }
-    }
+    public Task WhenAnsweredAsync() =>
+        Task.WhenAll(_protocol?.WhenAnsweredAsync() ?? Task.CompletedTask, WhenPublishesCompletedAsync(), WhenRequestsEndedAsync());
 
     /// <inheritdoc/>
     public async Task WhenWaitingAsync(TimeSpan patience, TimeProvider time)
@@ -250,143 +175,17 @@ internal sealed class StreamingConnection : IOpenRequests
         }
     }
 
-    /// <summary>Keeps a publish until its sender is known. <paramref name="mustResolve"/>: the caller has to find out.</summary>
-    /// <returns>False if too many wait already.</returns>
-    public bool TryDefer(DeferredPublish publish, out bool mustResolve)
-    {
-        lock (_gate)
-        {
-            mustResolve = !IsDeferring;
-            if (_deferred.Count >= MaxDeferred)
-            {
-                return false;
-            }
-
-            _deferred.Enqueue(publish);
-            IsDeferring = true;
-            return true;
-        }
-    }
-
-    /// <summary>The next publish that waits; ends the deferring if there is none.</summary>
-    public bool TryTakeDeferred(out DeferredPublish publish)
-    {
-        lock (_gate)
-        {
-            if (_deferred.TryDequeue(out publish))
-            {
-                return true;
-            }
-
-            IsDeferring = false;
-            return false;
-        }
-    }
-
-    /// <summary>Runs requests of one connection one after the other; false if too many wait already.</summary>
-    public bool TryEnqueueControl(Func<Task> request)
-    {
-        lock (_gate)
-        {
-            if (Volatile.Read(ref _waitingRequests) >= MaxWaitingRequests)
-            {
-                return false;
-            }
-
-            Interlocked.Increment(ref _waitingRequests);
-            _control = RunAfterAsync(_control, request);
-            return true;
-        }
-    }
-
-    /// <summary>The collector of acks on a subject, if the last ack came on the same. On the connection's read loop only.</summary>
-    public AckCollector? LastAcksOn(ReadOnlySpan<byte> subject) => _lastAcks is { } last && subject.SequenceEqual(last.Subject) ? last : null;
-
-    /// <summary>The last ack was for this collector, and came on this subject. On the connection's read loop only.</summary>
-    public void RememberAcks(AckCollector acks, ReadOnlySpan<byte> subject)
-    {
-        _lastAcks = acks;
-        if (acks.Subject.Length == 0)
-        {
-            acks.Subject = subject.ToArray();
-        }
-    }
-
-    /// <summary>A collector has acks to deliver, or has none left. Any thread.</summary>
-    public void OnAcksChanged(AckCollector acks)
-    {
-        lock (_gate)
-        {
-            // Asked in here: when both happen at the same time, the last one to come in sees what is true.
-            _ = acks.IsDelivered ? _openAcks.Remove(acks) : _openAcks.Add(acks);
-        }
-    }
-
-    /// <summary>Completes once every ack taken over this connection so far has reached its subscription.</summary>
-    public Task WhenAcksDeliveredAsync()
-    {
-        if (_shared is not null)
-        {
-            return _shared.WhenAcksDeliveredAsync();
-        }
-
-        AckCollector[] open;
-        lock (_gate)
-        {
-            open = [.. _openAcks];
-        }
-
-        return Task.WhenAll(open.Select(static acks => acks.WhenDeliveredAsync()));
-    }
-
-    public void OnSessionOpened(ClientId client, SessionEpoch epoch)
-    {
-        lock (_gate)
-        {
-            _sessions[client] = epoch;
-        }
-    }
-
-    /// <summary>Its client has closed a session, with which its subscriptions end.</summary>
-    public void OnSessionClosed(ClientId client)
-    {
-        Volatile.Read(ref _subscriptions)?.Remove(client);
-        lock (_gate)
-        {
-            if (_sessions.TryGetValue(client, out var epoch))
-            {
-                (_closedSessions ??= new()).Enqueue((client, epoch));
-            }
-
-            if (_closedSessions?.Count > MaxClosedSessions && _closedSessions.Dequeue() is var oldest
-                && _sessions.GetValueOrDefault(oldest.Client) == oldest.Epoch)
-            {
-                _sessions.Remove(oldest.Client);
-            }
-        }
-    }
-
-    /// <inheritdoc cref="ChannelSubscriptions.To"/>
+    /// <inheritdoc cref="OwnSubscriptions.To"/>
     public SubscriptionId[] SubscriptionsTo(ChannelName channel) => Volatile.Read(ref _subscriptions)?.To(channel) ?? [];
 
     public void OnSubscribed(ChannelName channel, SubscriptionId subscription, ClientId client) =>
         LazyInitializer.EnsureInitialized(ref _subscriptions).Add(channel, subscription, client);
 
-    /// <inheritdoc cref="ChannelSubscriptions.Remove(ChannelName, SubscriptionId?)"/>
+    /// <inheritdoc cref="OwnSubscriptions.Remove(ChannelName, SubscriptionId?)"/>
     public void OnUnsubscribed(ChannelName channel, SubscriptionId? subscription) => Volatile.Read(ref _subscriptions)?.Remove(channel, subscription);
 
-    /// <summary>
-    /// The session that was opened over this connection last under that id, if any. Where clients share it, that says nothing about who sent a request.
-    /// </summary>
-    public SessionEpoch? SessionOf(ClientId client)
-    {
-        lock (_gate)
-        {
-            return _shared is null && _clients is null && _sessions.TryGetValue(client, out var epoch) ? epoch : null;
-        }
-    }
-
-    private bool IsIdle => !IsDeferring && Volatile.Read(ref _waitingRequests) == 0 && Interlocked.Read(ref _completed) >= Interlocked.Read(ref _issued);
+    /// <inheritdoc cref="OwnSubscriptions.Remove(ClientId)"/>
+    public void OnUnsubscribed(ClientId client) => Volatile.Read(ref _subscriptions)?.Remove(client);
 
     private Task WhenRequestsEndedAsync()
     {
@@ -399,11 +198,14 @@ internal sealed class StreamingConnection : IOpenRequests
 
         return ended.Task;
     }
+}
 
-    private async Task RunAfterAsync(Task previous, Func<Task> request)
-    {
-        await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        await request();
-        Interlocked.Decrement(ref _waitingRequests);
-    }
+/// <summary>State that a protocol keeps for a connection beside its publishes.</summary>
+public interface IProtocolState
+{
+    /// <summary>Whether the protocol holds back publishes that are to go on their way later.</summary>
+    bool IsDeferring { get; }
+
+    /// <summary>Completes once the requests and acks that came so far are dealt with.</summary>
+    Task WhenAnsweredAsync();
 }

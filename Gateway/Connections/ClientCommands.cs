@@ -1,4 +1,3 @@
-using Bayou.Gateway.Monitoring;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 

@@ -60,6 +60,9 @@ public sealed class ClientConnection : Connection
     /// <summary>Session that serves the connection; null where nothing does.</summary>
     internal ClientSession? Session { get; set; }
 
+    /// <summary>Reader of the connection, which can hold the client back; null where no session serves it.</summary>
+    internal ConnectionReader? Reader => Session?.Reader;
+
     /// <summary>Limits of its user beside those of the account; null for none.</summary>
     internal AccountLimits? UserLimits
     {

@@ -1,6 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Callouts;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Protocol;
 using Microsoft.Extensions.Logging;
 

@@ -68,6 +68,9 @@ public abstract class Connection
     /// <summary>When a message went either way, or a subscription changed. Pings are no activity.</summary>
     internal Moment LastActivity => Statistics.Start.At(Outbound.LastDelivery > Statistics.LastUse ? Outbound.LastDelivery : Statistics.LastUse);
 
+    /// <summary>Whether it leads to another server of the cluster.</summary>
+    internal virtual bool IsRoute => false;
+
     /// <summary>Logs what goes in and out; null if tracing is off for this connection.</summary>
     internal ProtocolTrace? Trace { get; set; }
 
@@ -167,7 +170,7 @@ public abstract class Connection
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException or OperationCanceledException)
         {
-            Close(Connections.ClosedReason.WriteError);
+            Close(Protocol.ClosedReason.WriteError);
         }
     }
 
@@ -178,7 +181,7 @@ public abstract class Connection
     internal async Task EndAsync(Task writing, TimeSpan budget, TimeProvider time)
     {
         OnEnded();
-        await EndOutputAsync(ClosedReason ?? Connections.ClosedReason.ClientClosed, budget, time);
+        await EndOutputAsync(ClosedReason ?? Protocol.ClosedReason.ClientClosed, budget, time);
         Outbound.Dispose();
         await writing;
         Statistics.Stop = Moment.Now(time);

@@ -1,6 +1,7 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Callouts;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Protocol;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Connections;
@@ -11,7 +12,7 @@ internal sealed record ConnectionServices(
     AccountTable Accounts,
     ConnectionRegistry Registry,
     PasswordChecks PasswordChecks,
-    CalloutClient Callouts,
+    ICalloutClient Callouts,
     ServerDescription Description,
     TimeProvider Time,
     ILogger<ClientConnection> Logger)
@@ -31,4 +32,11 @@ internal sealed record ConnectionServices(
         Options.Trace && Logger.IsEnabled(LogLevel.Trace)
             ? new ProtocolTrace(Logger, connection, Options.MaxTracedMessageBytes, Options.TracesHeadersOnly)
             : null;
+}
+
+/// <summary>Asks an authorization service whether a client may log in.</summary>
+internal interface ICalloutClient
+{
+    /// <summary>Waits for the answer for as long as clients have to log in.</summary>
+    Task<CalloutAnswer> AskAsync(CalloutQuestion question, ClientConnection client);
 }

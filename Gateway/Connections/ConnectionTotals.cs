@@ -1,3 +1,5 @@
+using Bayou.Gateway.Protocol;
+
 namespace Bayou.Gateway.Connections;
 
 /// <summary>Traffic of a connection, or of many.</summary>

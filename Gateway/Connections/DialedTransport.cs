@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Connections;
 

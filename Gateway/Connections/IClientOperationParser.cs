@@ -1,3 +1,5 @@
+using Bayou.Gateway.Protocol;
+
 namespace Bayou.Gateway.Connections;
 
 /// <summary>A parser of what clients send, whose limits can be changed while it is used.</summary>

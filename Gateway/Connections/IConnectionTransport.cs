@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using System.Net;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Connections;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Microsoft.Extensions.Logging;
 

@@ -45,36 +45,6 @@ internal readonly ref struct AckSubject
         return WriteNumber(target, length, numbers.PendingCount);
     }
 
-    /// <summary>
-    /// Takes off the subject that a message of a stream was stored under, which servers tell each other behind its reply subject and an at sign; empty for
-    /// every other message.
-    /// </summary>
-    public static ReadOnlySpan<byte> TakeStoredSubject(ReadOnlySpan<byte> replyTo, out ReadOnlySpan<byte> plain)
-    {
-        plain = replyTo;
-        if (!replyTo.StartsWith("$JS.ACK."u8))
-        {
-            return default;
-        }
-
-        // Names may have the sign, too; the numbers behind them have none.
-        var numbers = 0;
-        for (var dots = 0; dots < 8 && numbers >= 0; dots++)
-        {
-            var dot = replyTo[numbers..].IndexOf(SubjectRules.Separator);
-            numbers = dot < 0 ? -1 : numbers + dot + 1;
-        }
-
-        var at = numbers < 0 ? -1 : replyTo[numbers..].IndexOf((byte)'@');
-        if (at < 0)
-        {
-            return default;
-        }
-
-        plain = replyTo[..(numbers + at)];
-        return replyTo[(numbers + at + 1)..];
-    }
-
     /// <summary>False for every other subject.</summary>
     public static bool TryParse(ReadOnlySpan<byte> subject, out AckSubject ack)
     {

@@ -1,10 +1,10 @@
 using System.Text.Json.Serialization;
-using Bayou.Gateway.Channels;
+using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>Publishes advisories when streams and consumers are created, updated or deleted.</summary>
-internal sealed class Advisories(StreamingReplies replies, string? domain, TimeProvider time)
+internal sealed class Advisories(InternalPublishers replies, string? domain, TimeProvider time)
 {
     public void Tell(AdvisoryAction action, string stream, string? consumer = null)
     {

@@ -80,10 +80,10 @@ internal record AccountTier
 
     public int Consumers { get; init; }
 
-    public AccountLimits Limits { get; init; } = new();
+    public AccountLimitsInfo Limits { get; init; } = new();
 }
 
-internal sealed record AccountLimits
+internal sealed record AccountLimitsInfo
 {
     public long MaxMemory { get; init; } = -1;
 
@@ -102,7 +102,7 @@ internal sealed record AccountLimits
     public bool MaxBytesRequired { get; init; }
 
     /// <summary>Limits of an account, and for storage those of the server where it has none.</summary>
-    public static AccountLimits Of(StorageLimits limits, JetStreamOptions server) => new()
+    public static AccountLimitsInfo Of(StorageLimits limits, JetStreamOptions server) => new()
     {
         MaxMemory = limits.MaxMemoryBytes ?? server.MaxMemoryBytes ?? -1,
         MaxStorage = limits.MaxFileBytes ?? server.MaxFileBytes ?? -1,

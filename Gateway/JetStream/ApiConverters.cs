@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.JetStream;
 

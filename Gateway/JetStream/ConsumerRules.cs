@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using static Bayou.Gateway.JetStream.ApiErrors;
 

@@ -37,7 +37,7 @@ internal sealed partial class JetStreamApi
         _logger = logger;
         _domain = options.JetStream.Domain;
         Counts = new ApiCounts(counts);
-        Replies = new StreamingReplies(_router);
+        Replies = new InternalPublishers(_router);
         Receivers = new JetStreamReceivers(_router, stored, _domain, time);
         var advisories = new Advisories(Replies, _domain, time);
         Streams = new StreamRequests(
@@ -55,7 +55,7 @@ internal sealed partial class JetStreamApi
     /// <summary>How consumers reach the clients of the account.</summary>
     public JetStreamReceivers Receivers { get; }
 
-    public StreamingReplies Replies { get; }
+    public InternalPublishers Replies { get; }
 
     /// <summary>Requests of the account.</summary>
     public ApiCounts Counts { get; }

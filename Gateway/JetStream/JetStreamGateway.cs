@@ -20,6 +20,7 @@ public sealed class JetStreamGateway : IDisposable
     private static readonly TimeSpan StartWait = TimeSpan.FromSeconds(4);
 
     private readonly AccountTable _accounts;
+    private readonly StreamingService _service;
     private readonly StreamCatalog _catalog;
     private readonly ConditionalWeakTable<Account, JetStreamApi> _apis = [];
     private readonly Func<Account, JetStreamApi> _open;
@@ -27,20 +28,23 @@ public sealed class JetStreamGateway : IDisposable
     private readonly TimeProvider _time;
     private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _roomBytes;
+
+    /// <summary>Routes form its cluster, so it is not healthy without that.</summary>
+    private bool _needsCluster;
     private Task _following = Task.CompletedTask;
 
     internal JetStreamGateway(
         GatewayOptions options, StreamingOptions streaming, ServerIdentity identity, AccountTable accounts, IGrainFactory grains, ChannelClient channels,
-        PublishBacklog backlog, ClientGate gate, TimeProvider time, ILogger<JetStreamGateway> logger, PayloadCipher? cipher)
+        StreamingService service, PublishBacklog backlog, ClientGate gate, TimeProvider time, ILogger<JetStreamGateway> logger, PayloadCipher? cipher)
     {
         var stored = new StoredMessages(cipher, () => _catalog!.WantLevel(FormatLevels.EncryptedHeaders));
         var counts = new ApiCounts();
-        (_accounts, _time, _roomBytes) = (accounts, time, streaming.StartBufferBytes);
+        (_accounts, _service, _time, _roomBytes) = (accounts, service, time, streaming.StartBufferBytes);
         _hasStandbys = streaming.FaultToleranceGroup.Length > 0;
         _catalog = new StreamCatalog(accounts, grains, Listen, _hasStandbys ? InterestScope.Cluster : InterestScope.ThisServer, gate, time, logger);
         _open = account => new JetStreamApi(account, _catalog, options, identity, grains, channels, stored, counts, time, logger);
         Receivers = new AccountReceivers(Find);
-        Page = new JetStreamPage(Find, _catalog, grains, options.JetStream, counts, identity, time);
+        Page = new JetStreamPage(Find, _catalog, grains, options.JetStream, counts, identity, () => _needsCluster && !service.IsServing, time);
 
         StreamPublisher Listen(StreamSettings stream)
         {
@@ -67,7 +71,7 @@ public sealed class JetStreamGateway : IDisposable
     /// <param name="hasCluster">Says whether the cluster is there. Its other servers may serve already, so requests wait for the rest of the start.</param>
     public void RefuseForNow(Func<bool> hasCluster)
     {
-        NeedsCluster = true;
+        _needsCluster = true;
         _accounts.Serve(account => Find(account.Name).Refuse(HoldAsync), static _ => { });
 
         async Task<bool> HoldAsync(int bytes)
@@ -81,23 +85,21 @@ public sealed class JetStreamGateway : IDisposable
         }
     }
 
-    /// <summary>Whether routes form its cluster, so that it is not healthy without it.</summary>
-    internal bool NeedsCluster { get; private set; }
-
-    /// <summary>Takes requests and acks while the streaming side is there for clients.</summary>
-    internal void Offer(StreamingService service) => _accounts.Serve(
-        account => Find(account.Name).Offer(service, _hasStandbys ? InterestScope.WithStandbys : InterestScope.OwnClients),
-        account => service.Leave(account.Router));
-
-    /// <summary>Begins to store what is published to streams. The grains can be called.</summary>
-    internal void Begin()
+    /// <summary>
+    /// Begins to take requests and acks, and to store what is published to streams. The grains can be called. Until here this server's own clients wait at
+    /// their gate, and clients of a standby get no-responders.
+    /// </summary>
+    public void Serve()
     {
+        _accounts.Serve(
+            account => Find(account.Name).Offer(_service, _hasStandbys ? InterestScope.WithStandbys : InterestScope.OwnClients),
+            account => _service.Leave(account.Router));
         _following = _catalog.FollowAsync();
         _begun.SetResult();
     }
 
     /// <summary>Stores nothing more.</summary>
-    internal async Task StopAsync()
+    public async Task StopAsync()
     {
         _catalog.Dispose();
         await _following;

@@ -11,18 +11,19 @@ namespace Bayou.Gateway.JetStream;
 /// <summary><c>/jsz</c> of a server that has streams: those of the whole cluster, as any of its servers knows them, account by account.</summary>
 internal sealed class JetStreamPage(
     Func<string, JetStreamApi> find, StreamCatalog catalog, IGrainFactory grains, JetStreamOptions options, ApiCounts counts, ServerIdentity identity,
-    TimeProvider time)
+    Func<bool> lacksCluster, TimeProvider time) : IJetStreamReports
 {
     private const int DefaultLimit = 1024;
 
     private static readonly TimeSpan SummaryPatience = TimeSpan.FromMilliseconds(500);
 
+    public bool LacksCluster => lacksCluster();
+
     private JetStreamLimitsReport Limits => new(options.MaxMemoryBytes ?? -1, options.MaxFileBytes ?? -1, options.StoreDirectory);
 
     private JetStreamTotals Totals => new() { Accounts = catalog.AccountCount, Api = counts.Current };
 
-    /// <summary>Summary for the page of the whole server. That is asked for whatever happens, and does not wait for long.</summary>
-    public async Task<JetStreamSummary> SummarizeAsync()
+    public async Task<object> SummarizeAsync()
     {
         var storage = 0L;
         try
@@ -37,8 +38,6 @@ internal sealed class JetStreamPage(
         return new JetStreamSummary(Limits, Totals with { Storage = storage });
     }
 
-    /// <summary>The page as JSON.</summary>
-    /// <exception cref="MonitoringQueryException">The query makes no sense.</exception>
     public async Task<byte[]> BuildAsync(IQueryCollection query)
     {
         var (hasAccounts, hasStreams, hasConsumers) = (query.GetBool("accounts"), query.GetBool("streams"), query.GetBool("consumers"));
@@ -53,8 +52,6 @@ internal sealed class JetStreamPage(
         return ApiJson.Write(await ReportAsync(hasAccounts, hasStreams, hasConsumers, hasConfig, offset, limit > 0 ? limit : DefaultLimit));
     }
 
-    /// <summary>One account alone as JSON.</summary>
-    /// <inheritdoc cref="BuildAsync(IQueryCollection)" path="/exception"/>
     public async Task<byte[]> BuildAsync(Account account, IQueryCollection query)
     {
         var (hasStreams, hasConsumers, hasConfig) = (query.GetBool("streams"), query.GetBool("consumers"), query.GetBool("config"));
@@ -63,7 +60,6 @@ internal sealed class JetStreamPage(
             account.Name, hasStreams ? (api, stream) => DetailAsync(api, stream, hasConsumers, hasConfig) : null, streams.Select(AccountStreams.Shown)));
     }
 
-    /// <summary>All streams and consumers for Prometheus.</summary>
     public async Task<string> BuildMetricsAsync() => JetStreamMetrics.Write(
         await ReportAsync(hasAccounts: true, hasStreams: true, hasConsumers: true, hasConfig: true, offset: 0, limit: int.MaxValue), identity.Name);
 
@@ -183,7 +179,7 @@ internal sealed record JetStreamAccount : JetStreamTotals
 
     public string Id => Name;
 
-    public AccountLimits? Limits { get; init; }
+    public AccountLimitsInfo? Limits { get; init; }
 
     public IReadOnlyDictionary<string, AccountTier>? Tiers { get; init; }
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
@@ -25,7 +24,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
     private readonly SubjectRouter _router = router;
-    private readonly StreamingReplies _replies = new(router);
+    private readonly InternalPublishers _replies = new(router);
     private readonly StoredMessages _stored = stored;
     private long _questionCount;
 

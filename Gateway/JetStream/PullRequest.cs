@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 using System.Text.Unicode;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.JetStream;
 

@@ -12,7 +12,7 @@ namespace Bayou.Gateway.JetStream;
 /// <summary>Stores what is published on the subjects of one stream, and tells its publishers.</summary>
 internal sealed class StreamPublisher(
     StreamSettings stream, string? domain, bool isSilent, Func<IPubAckWriter, ChannelPublisher> open, StoredMessages messages, PublishBacklog backlog,
-    StreamingReplies replies) : IInternalSubscriber, IPubAckWriter
+    InternalPublishers replies) : IInternalSubscriber, IPubAckWriter
 {
     private readonly PubAck _ack = new(stream.Name, domain);
     private readonly byte[] _name = Encoding.UTF8.GetBytes(stream.Name);
@@ -52,7 +52,7 @@ internal sealed class StreamPublisher(
         var connection = message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : _server;
         var channel = Open();
         var subject = rules.Transform?.TryApply(message.ShownSubject, out var transformed) == true ? transformed : message.ShownSubject;
-        var stored = new ChannelMessage
+        var stored = new IncomingMessage
         {
             Subject = subject, MessageId = headers.MessageId, Headers = messages.SealHeaders(message.Headers), Payload = message.Payload,
         };

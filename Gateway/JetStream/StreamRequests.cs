@@ -65,12 +65,12 @@ internal sealed class StreamRequests(
         var usages = await account.SumAsync();
         var tiers = account.Limits.Where(static limits => limits.Replicas > 0).ToDictionary(
             static limits => $"R{limits.Replicas}",
-            limits => Describe(new AccountTier { Limits = AccountLimits.Of(limits, options) }, usages.Where(usage => usage.Replicas == limits.Replicas)));
+            limits => Describe(new AccountTier { Limits = AccountLimitsInfo.Of(limits, options) }, usages.Where(usage => usage.Replicas == limits.Replicas)));
         var info = new AccountInfo
         {
             Domain = options.Domain,
             Api = counts.Current,
-            Limits = AccountLimits.Of(account.FindLimits(replicas: 0) ?? new StorageLimits(), options),
+            Limits = AccountLimitsInfo.Of(account.FindLimits(replicas: 0) ?? new StorageLimits(), options),
             Tiers = tiers.Count > 0 ? tiers : null,
         };
         return (AccountInfo)Describe(info, usages);

@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using static Bayou.Gateway.JetStream.ApiErrors;

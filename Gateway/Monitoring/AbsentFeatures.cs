@@ -1,3 +1,4 @@
+using Bayou.Gateway.Protocol;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Monitoring;

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Protocol;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Monitoring;

@@ -2,7 +2,6 @@ using System.Diagnostics.Metrics;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routes;
-using Bayou.Gateway.Stan;
 
 namespace Bayou.Gateway.Monitoring;
 
@@ -13,8 +12,7 @@ public sealed class GatewayMetrics
     public const string MeterName = "Bayou.Gateway";
 
     internal GatewayMetrics(
-        IMeterFactory meters, ConnectionRegistry registry, AccountTable accounts, RouteMesh? mesh, StreamingGateway? streaming, ServerIdentity identity,
-        TimeProvider time)
+        IMeterFactory meters, ConnectionRegistry registry, AccountTable accounts, RouteMesh? mesh, ServerIdentity identity, TimeProvider time)
     {
         var meter = meters.Create(MeterName);
         meter.CreateObservableGauge("bayou.gateway.uptime", () => (Moment.Now(time) - identity.Start).TotalSeconds, "s", "Time since the server started.");
@@ -36,13 +34,6 @@ public sealed class GatewayMetrics
             "Messages to clients and other servers.");
         meter.CreateObservableCounter("bayou.gateway.payload.received", () => registry.GetTotals().InBytes, "By", "Payload of the messages received.");
         meter.CreateObservableCounter("bayou.gateway.payload.sent", () => registry.GetTotals().OutBytes, "By", "Payload of the messages sent.");
-        meter.CreateObservableCounter("bayou.gateway.publishes", () => streaming?.Traffic.PublishedCount ?? 0, "{message}", "Publishes to channels.");
-        meter.CreateObservableCounter(
-            "bayou.gateway.deliveries", () => streaming?.Traffic.DeliveredCount ?? 0, "{message}",
-            "Messages of channels that were sent to subscribers, redeliveries included.");
-        meter.CreateObservableCounter(
-            "bayou.gateway.publishes.refused", () => streaming?.RefusedPublishCount ?? 0, "{message}",
-            "Publishes to channels and streams that were refused, whether their client waited for an answer or not.");
         meter.CreateObservableCounter(
             "bayou.gateway.limits.reached", accounts.Counts.Measure, "{time}",
             "Times that a limit of an account has held up its clients. Attributes name both.");

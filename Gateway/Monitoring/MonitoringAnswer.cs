@@ -1,7 +1,6 @@
 using System.Text;
-using System.Text.Encodings.Web;
 using System.Text.Json;
-using System.Text.Json.Serialization;
+using Bayou.Gateway.Protocol;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Monitoring;
@@ -9,18 +8,7 @@ namespace Bayou.Gateway.Monitoring;
 /// <summary>How every page answers: indented JSON that any site may read, wrapped in a call where <c>?callback=</c> asks for it.</summary>
 public static class MonitoringAnswer
 {
-    private static readonly JsonSerializerOptions Indented = new()
-    {
-        WriteIndented = true,
-        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-    };
-
-    private static readonly JsonSerializerOptions Compact = new(Indented) { WriteIndented = false };
-
-    /// <summary>The same content for those who ask over NATS.</summary>
-    internal static byte[] Write(object content) => JsonSerializer.SerializeToUtf8Bytes(content, Compact);
+    private static readonly JsonSerializerOptions Indented = new(ReportJson.Compact) { WriteIndented = true };
 
     /// <summary>A page's content. Property names become snake_case; null properties are left out.</summary>
     public static IResult Json<T>(HttpContext context, T content) => Text(context, JsonSerializer.Serialize(content, Indented));

@@ -3,9 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Connections;
-using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Routes;
-using Bayou.Gateway.Stan;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -29,8 +27,8 @@ public static class MonitoringEndpoints
         Map(endpoints, "/varz", static async context =>
         {
             var report = Get<VarzPage>(context).Build();
-            return MonitoringAnswer.Json(context, context.RequestServices.GetService<JetStreamGateway>() is { } jetStream
-                ? report with { Jetstream = await jetStream.Page.SummarizeAsync() }
+            return MonitoringAnswer.Json(context, context.RequestServices.GetService<IJetStreamReports>() is { } jetStream
+                ? report with { Jetstream = await jetStream.SummarizeAsync() }
                 : report);
         });
         Map(endpoints, "/connz", static context => MonitoringAnswer.Json(context, Get<ConnzPage>(context).Build(context.Request.Query)));
@@ -39,11 +37,11 @@ public static class MonitoringEndpoints
         Map(endpoints, "/subscriptionsz", static context => MonitoringAnswer.Json(context, Get<SubszPage>(context).Build(context.Request.Query)));
         Map(endpoints, "/accountz", static context => MonitoringAnswer.Json(context, Get<AccountzPage>(context).Build(context.Request.Query)));
         Map(endpoints, "/accstatz", static context => MonitoringAnswer.Json(context, Get<AccstatzPage>(context).Build(context.Request.Query)));
-        Map(endpoints, "/jsz", static async context => context.RequestServices.GetService<JetStreamGateway>() is { } jetStream
-            ? MonitoringAnswer.Json(context, JsonElement.Parse(await jetStream.Page.BuildAsync(context.Request.Query)))
+        Map(endpoints, "/jsz", static async context => context.RequestServices.GetService<IJetStreamReports>() is { } jetStream
+            ? MonitoringAnswer.Json(context, JsonElement.Parse(await jetStream.BuildAsync(context.Request.Query)))
             : MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildJsz(context.Request.Query)));
-        Map(endpoints, "/metrics/jetstream", static async context => context.RequestServices.GetService<JetStreamGateway>() is { } jetStream
-            ? Results.Text(await jetStream.Page.BuildMetricsAsync(), "text/plain; version=0.0.4", Encoding.UTF8)
+        Map(endpoints, "/metrics/jetstream", static async context => context.RequestServices.GetService<IJetStreamReports>() is { } jetStream
+            ? Results.Text(await jetStream.BuildMetricsAsync(), "text/plain; version=0.0.4", Encoding.UTF8)
             : Results.NotFound());
         Map(endpoints, "/leafz", static context => MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildLeafz(context.Request.Query)));
         Map(endpoints, "/gatewayz", static context => MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildGatewayz(context.Request.Query)));
@@ -74,7 +72,6 @@ public static class MonitoringEndpoints
             provider.GetRequiredService<ConnectionRegistry>(),
             provider.GetRequiredService<AccountTable>(),
             provider.GetService<RouteMesh>(),
-            provider.GetService<StreamingGateway>(),
             provider.GetRequiredService<ServerIdentity>(),
             provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<ConnzPage>();
@@ -91,7 +88,7 @@ public static class MonitoringEndpoints
     /// A rolling update goes on to the next server when the plain page answers. The probes that decide about the life of a pod ask for less, as at nats-server.
     /// </summary>
     private static IResult AnswerHealth(HttpContext context) =>
-        context.RequestServices.GetService<JetStreamGateway>() is { NeedsCluster: true } && !Get<StreamingGateway>(context).IsServing
+        context.RequestServices.GetService<IJetStreamReports>() is { LacksCluster: true }
         && !((string[])["js-enabled-only", "js-enabled", "js-server-only"]).Any(context.Request.Query.GetBool)
             ? MonitoringAnswer.Text(
                 context, """{"status":"unavailable","error":"JetStream has not established contact with a meta leader"}""",

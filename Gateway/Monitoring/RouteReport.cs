@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routes;
 
 namespace Bayou.Gateway.Monitoring;

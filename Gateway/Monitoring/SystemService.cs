@@ -3,9 +3,8 @@ using System.Text;
 using System.Text.Json;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routes;
 using Bayou.Gateway.Routing;
 using Microsoft.AspNetCore.Http;
@@ -33,7 +32,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
     private readonly CurrentSettings _settings;
     private readonly ServerIdentity _identity;
     private readonly TimeProvider _time;
-    private readonly StreamingReplies _replies;
+    private readonly InternalPublishers _replies;
     private bool _describesClients;
     private ITimer? _timer;
     private long _count;
@@ -47,7 +46,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         _settings = settings;
         _identity = identity;
         _time = time;
-        _replies = new StreamingReplies(accounts.System.Router);
+        _replies = new InternalPublishers(accounts.System.Router);
     }
 
     private string StatisticsSubject => $"$SYS.SERVER.{_identity.Id}.STATSZ";
@@ -112,7 +111,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         else if (message.Publisher is ClientConnection client)
         {
             var answer = new SystemAnswer(Describe(), Describe(client));
-            _ = Task.Run(() => new StreamingReplies(client.Account.Router).Send(replyTo, replyTo: [], MonitoringAnswer.Write(answer)));
+            _ = Task.Run(() => new InternalPublishers(client.Account.Router).Send(replyTo, replyTo: [], ReportJson.Write(answer)));
         }
     }
 
@@ -142,7 +141,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
         if (answer is not null)
         {
-            _replies.Send(replyTo, replyTo: [], MonitoringAnswer.Write(answer));
+            _replies.Send(replyTo, replyTo: [], ReportJson.Write(answer));
         }
     }
 
@@ -198,10 +197,10 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
     }
 
     private async Task<object> BuildJszAsync(string name, IQueryCollection query) =>
-        _services.GetService<JetStreamGateway>() is not { } jetStream ? throw new MonitoringQueryException("jetstream not enabled")
+        _services.GetService<IJetStreamReports>() is not { } jetStream ? throw new MonitoringQueryException("jetstream not enabled")
         : _accounts.Own.FirstOrDefault(account => account.Name == name) is not { } account ? throw new MonitoringQueryException($"account \"{name}\" not found")
         : !account.HasJetStream ? throw new MonitoringQueryException($"account \"{name}\" not jetstream enabled")
-        : JsonElement.Parse(await jetStream.Page.BuildAsync(account, query));
+        : JsonElement.Parse(await jetStream.BuildAsync(account, query));
 
     /// <summary>Reloads the configuration, or ends or sends away a client. Null if that is done, or why not, in the words of nats-server.</summary>
     private string? Execute(string request, IQueryCollection query)
@@ -239,7 +238,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         "ACCSTATZ" => Get<AccstatzPage>().Build(query),
         "LEAFZ" => Get<AbsentFeatures>().BuildLeafz(query),
         "GATEWAYZ" => Get<AbsentFeatures>().BuildGatewayz(query),
-        "JSZ" when _services.GetService<JetStreamGateway>() is { } jetStream => JsonElement.Parse(await jetStream.Page.BuildAsync(query)),
+        "JSZ" when _services.GetService<IJetStreamReports>() is { } jetStream => JsonElement.Parse(await jetStream.BuildAsync(query)),
         "JSZ" => Get<AbsentFeatures>().BuildJsz(query),
         "HEALTHZ" => new { Status = "ok" },
         _ => null,
@@ -297,7 +296,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
     {
         if (_replies.Reaches(subject))
         {
-            _replies.Send(Encoding.UTF8.GetBytes(subject), replyTo: [], MonitoringAnswer.Write(describe()));
+            _replies.Send(Encoding.UTF8.GetBytes(subject), replyTo: [], ReportJson.Write(describe()));
         }
     }
 

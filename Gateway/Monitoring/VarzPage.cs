@@ -1,5 +1,6 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routes;
 using Bayou.Gateway.Tls;
 
@@ -80,9 +81,9 @@ internal sealed class VarzPage(
         };
     }
 
-    private ClusterReport DescribeCluster() => settings.Options.Cluster is not { } cluster
-        ? new ClusterReport()
-        : new ClusterReport
+    private VarzCluster DescribeCluster() => settings.Options.Cluster is not { } cluster
+        ? new VarzCluster()
+        : new VarzCluster
         {
             Name = mesh!.ClusterName,
             Addr = cluster.Host.ToString(),

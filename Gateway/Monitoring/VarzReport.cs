@@ -28,7 +28,7 @@ internal sealed record VarzReport
     public int MaxControlLine { get; init; }
     public int MaxPayload { get; init; }
     public long MaxPending { get; init; }
-    public ClusterReport Cluster { get; init; } = new();
+    public VarzCluster Cluster { get; init; } = new();
     public EmptySection Gateway { get; init; } = EmptySection.Instance;
     public EmptySection Leaf { get; init; } = EmptySection.Instance;
     public EmptySection Mqtt { get; init; } = EmptySection.Instance;

@@ -1,3 +1,4 @@
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.WebSockets;
 
 namespace Bayou.Gateway.Monitoring;

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Threading.Channels;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routes;
 using Bayou.Gateway.Routing;
 using Microsoft.AspNetCore.Http;
@@ -34,7 +34,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
     private readonly GatewayReload _reload;
     private readonly SystemService _system;
     private readonly SubjectRouter _router;
-    private readonly StreamingReplies _replies;
+    private readonly InternalPublishers _replies;
     private readonly TimeProvider _time;
     private readonly Channel<Request> _requests = Channel.CreateBounded<Request>(MaxWaiting);
     private readonly HttpAccounts? _http;
@@ -67,7 +67,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
     {
         (_store, _reload, _system, _time) = (store, reload, system, time);
         _router = accounts.System.Router;
-        _replies = new StreamingReplies(_router);
+        _replies = new InternalPublishers(_router);
         _compared = time.GetTimestamp();
         if (store.Accounts.Url is { } url)
         {
@@ -335,7 +335,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
         ? new { Server = _system.Describe(), Data = new { Account = account, Code = StatusCodes.Status200OK, Message = message } }
         : new { Server = _system.Describe(), Error = new { Account = account, Code = StatusCodes.Status500InternalServerError, Description = error } });
 
-    private void Answer(Request request, object answer) => _replies.Send(request.ReplyTo, [], MonitoringAnswer.Write(answer));
+    private void Answer(Request request, object answer) => _replies.Send(request.ReplyTo, [], ReportJson.Write(answer));
 
     private sealed record Request(string Subject, byte[] ReplyTo, byte[] Body)
     {

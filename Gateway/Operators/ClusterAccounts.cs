@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routes;
 using Bayou.Gateway.Routing;
@@ -15,14 +14,14 @@ internal sealed class ClusterAccounts : IAccountLookup, IInternalSubscriber
     private readonly RouteMesh _mesh;
     private readonly AccountStore _store;
     private readonly TimeProvider _time;
-    private readonly StreamingReplies _replies;
+    private readonly InternalPublishers _replies;
     private readonly string _inbox = $"_INBOX.{ServerIdentity.NewName()}.";
     private readonly ConcurrentDictionary<string, Question> _questions = new(StringComparer.Ordinal);
     private long _count;
 
     public ClusterAccounts(RouteMesh mesh, SubjectRouter router, AccountStore store, TimeProvider time)
     {
-        (_mesh, _store, _time, _replies) = (mesh, store, time, new StreamingReplies(router));
+        (_mesh, _store, _time, _replies) = (mesh, store, time, new InternalPublishers(router));
         router.Subscribe(Encoding.UTF8.GetBytes(_inbox + "*"), this, scope: InterestScope.Cluster);
     }
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Bayou.Gateway.Connections;
 
 namespace Bayou.Gateway.Protocol;
 

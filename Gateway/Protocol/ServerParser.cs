@@ -1,4 +1,3 @@
-using Bayou.Gateway.Connections;
 using static Bayou.Gateway.Protocol.ControlLine;
 
 namespace Bayou.Gateway.Protocol;

@@ -1,6 +1,5 @@
 using System.Text;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 
@@ -91,7 +90,7 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
             return ProtocolError.None;
         }
 
-        var stored = AckSubject.TakeStoredSubject(command.ReplyTo, out var replyTo);
+        var stored = RouteMessageCommand.TakeStoredSubject(command.ReplyTo, out var replyTo);
         if (RemoteLatencies.AreWanted(replyTo))
         {
             session.Accounts.Latencies.Note(command.Account, replyTo);

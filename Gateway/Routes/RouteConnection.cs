@@ -70,6 +70,8 @@ public sealed class RouteConnection : Connection
     /// <summary>How log lines name it.</summary>
     public override string ToString() => $"{RemoteEndPoint} - rid:{Id}";
 
+    internal override bool IsRoute => true;
+
     internal override Task SettleAsync() => RoundTrips.AskAsync();
 
     internal override void Ping() => _ = RoundTrips.AskAsync();

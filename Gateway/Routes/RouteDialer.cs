@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Routes;

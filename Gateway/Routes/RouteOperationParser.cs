@@ -1,4 +1,3 @@
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routes;

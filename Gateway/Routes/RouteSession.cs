@@ -1,5 +1,6 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routes;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Runtime.CompilerServices;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
 

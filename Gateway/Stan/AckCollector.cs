@@ -1,4 +1,3 @@
-using Bayou.Gateway.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
@@ -11,7 +10,7 @@ namespace Bayou.Gateway.Stan;
 /// batches: one call is under way, and what arrives meanwhile forms the next.
 /// </summary>
 internal sealed class AckCollector(
-    StreamingConnection connection, AckInbox inbox, ChannelClient channels, Task serving, ILogger logger, ChannelName? channel = null)
+    StanConnection connection, AckInbox inbox, ChannelClient channels, Task serving, ILogger logger, ChannelName? channel = null)
 {
     private readonly Lock _gate = new();
     private readonly AckRoute _route = channels.RouteTo(inbox.Subscription, channel);

@@ -1,4 +1,3 @@
-using Bayou.Gateway.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Microsoft.Extensions.Logging;
@@ -15,13 +14,13 @@ internal sealed class AckCollectors(ChannelClient channels, Task serving, ILogge
     /// <summary>More collectors than are used within seconds, unless a client makes up ack inboxes.</summary>
     private const int Limit = 256 * 1024;
 
-    private readonly RecentlyUsed<(StreamingConnection Connection, AckInbox Inbox, ChannelName? Channel), AckCollector> _recent =
+    private readonly RecentlyUsed<(StanConnection Connection, AckInbox Inbox, ChannelName? Channel), AckCollector> _recent =
         new(channels.Time) { Limit = Limit };
 
     /// <summary>With a <paramref name="channel"/> for what a subscription by wildcard has there.</summary>
-    public AckCollector Find(StreamingConnection connection, AckInbox inbox, ChannelName? channel = null) =>
+    public AckCollector Find(StanConnection connection, AckInbox inbox, ChannelName? channel = null) =>
         _recent.GetOrAdd((connection, inbox, channel), static (key, self) => self.Create(key.Connection, key.Inbox, key.Channel), this);
 
-    private AckCollector Create(StreamingConnection connection, AckInbox inbox, ChannelName? channel) =>
+    private AckCollector Create(StanConnection connection, AckInbox inbox, ChannelName? channel) =>
         new(connection, inbox, channels, serving, logger, channel);
 }

@@ -1,5 +1,4 @@
 using System.Text;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
@@ -27,14 +26,14 @@ internal sealed class AckSubscriber(AckCollectors collectors, ILogger logger, St
             return;
         }
 
-        var last = (publisher.StreamingState as StreamingConnection)?.LastAcksOn(message.Subject);
+        var connection = StanConnection.Of(publisher);
+        var last = connection.LastAcksOn(message.Subject);
         AckInbox inbox = default;
         if ((last is null && !TryFindInbox(message.Subject, out inbox)) || !TryReadSequence(message.Payload, out var sequence))
         {
             return;
         }
 
-        var connection = StreamingConnection.Of(publisher);
         if ((last ?? FindCollector(connection, inbox, message)) is not { } collector)
         {
             return;
@@ -55,7 +54,7 @@ internal sealed class AckSubscriber(AckCollectors collectors, ILogger logger, St
 
     public void OnReadCompleted(Connection publisher)
     {
-        var touched = StreamingConnection.Of(publisher).TouchedAcks;
+        var touched = StanConnection.Of(publisher).TouchedAcks;
         foreach (var collector in touched)
         {
             collector.IsTouched = false;
@@ -65,7 +64,7 @@ internal sealed class AckSubscriber(AckCollectors collectors, ILogger logger, St
         touched.Clear();
     }
 
-    private AckCollector? FindCollector(StreamingConnection connection, AckInbox inbox, in PublishedMessage message)
+    private AckCollector? FindCollector(StanConnection connection, AckInbox inbox, in PublishedMessage message)
     {
         if (inbox.IsOfWildcard)
         {

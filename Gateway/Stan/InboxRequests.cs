@@ -2,7 +2,6 @@ using System.Buffers.Text;
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
@@ -15,7 +14,7 @@ namespace Bayou.Gateway.Stan;
 internal sealed class InboxRequests : IInternalSubscriber
 {
     private readonly ConcurrentDictionary<ulong, TaskCompletionSource<RequestOutcome>> _waiting = new();
-    private readonly StreamingReplies _replies;
+    private readonly InternalPublishers _replies;
     private readonly TimeProvider _time;
     private readonly string _prefix;
     private readonly SubjectRouter _router;
@@ -24,7 +23,7 @@ internal sealed class InboxRequests : IInternalSubscriber
     private int _listenCount;
     private ulong _lastNumber;
 
-    public InboxRequests(GatewayId gateway, StreamingReplies replies, SubjectRouter router, TimeProvider time)
+    public InboxRequests(GatewayId gateway, InternalPublishers replies, SubjectRouter router, TimeProvider time)
     {
         _replies = replies;
         _time = time;

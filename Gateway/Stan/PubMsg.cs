@@ -21,7 +21,7 @@ internal readonly ref struct PubMsg
     public ReadOnlySpan<byte> ConnId { get; private init; }
 
     /// <summary>Message as the channel gets it.</summary>
-    public ChannelMessage Message => new() { ReplyTo = ReplyTo, MessageId = Guid, Payload = Data };
+    public IncomingMessage Message => new() { ReplyTo = ReplyTo, MessageId = Guid, Payload = Data };
 
     public static bool TryRead(ReadOnlySpan<byte> payload, out PubMsg message)
     {

@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Grains.Interfaces;
@@ -13,7 +14,7 @@ namespace Bayou.Gateway.Stan;
 internal sealed class PublishSubscriber(
     PublishRights rights,
     SessionCache sessions,
-    StreamingReplies replies,
+    InternalPublishers replies,
     ChannelPublishers channels,
     PublishBacklog backlog,
     StreamingService service,
@@ -31,7 +32,7 @@ internal sealed class PublishSubscriber(
             return;
         }
 
-        var connection = StreamingConnection.Of(publisher);
+        var connection = StanConnection.Of(publisher);
         var isRead = PubMsg.TryRead(message.Payload, out var publish);
         var isRepeated = isRead && connection.LastPublish.Matches(publish, sessions);
         if (!isRead || !publish.HasValidContent || !(isRepeated || publish.HasValidNames))
@@ -61,7 +62,7 @@ internal sealed class PublishSubscriber(
         connection.PublishCount++;
         connection.PublishBytes += message.Payload.Length;
         var sender = connection.Of(publish.ClientId);
-        sender.OnPublishIssued(publish.Message.Cost);
+        sender.Publishes.OnPublishIssued(publish.Message.Cost);
         var removals = sessions.Removals;
         if (sender.IsDeferring || !(isRepeated || IsKnown(publish, publisher)))
         {
@@ -88,11 +89,11 @@ internal sealed class PublishSubscriber(
 
     public void OnReadCompleted(Connection publisher)
     {
-        var connection = StreamingConnection.Of(publisher);
+        var connection = StanConnection.Of(publisher);
         traffic.OnPublished(connection.PublishCount, connection.PublishBytes);
         connection.PublishCount = 0;
         connection.PublishBytes = 0;
-        connection.SendTouched(backlog);
+        connection.Publishes.SendTouched(backlog);
     }
 
     /// <summary>Whether the session that a publish names is known here, and open to the user of its connection.</summary>
@@ -102,21 +103,21 @@ internal sealed class PublishSubscriber(
     private void Trace(in PubMsg publish) => StreamingLog.Received(
         logger, Encoding.UTF8.GetString(publish.ClientId), Encoding.UTF8.GetString(publish.Channel), Encoding.UTF8.GetString(publish.Guid));
 
-    private void Add(StreamingConnection connection, StreamingConnection sender, in PubMsg publish, ReadOnlySpan<byte> ackInbox)
+    private void Add(StanConnection connection, StanConnection sender, in PubMsg publish, ReadOnlySpan<byte> ackInbox)
     {
         var channel = connection.LastPublish.Channel!;
-        if (!channels.TryAdd(ref channel, publish.Channel, sender, publish.Message, ackInbox))
+        if (!channels.TryAdd(ref channel, publish.Channel, sender.Publishes, publish.Message, ackInbox))
         {
             Refuse(sender, publish, ackInbox, StanErrors.EnqueueTimedOut);
         }
-        else if (!connection.TouchedChannels.Contains(channel))
+        else if (!connection.Publishes.TouchedChannels.Contains(channel))
         {
-            connection.TouchedChannels.Add(channel);
+            connection.Publishes.TouchedChannels.Add(channel);
         }
     }
 
     /// <summary>Finds out who sent what waits, one publish after the other, so that their order stays.</summary>
-    private async Task ResolveDeferredAsync(StreamingConnection connection)
+    private async Task ResolveDeferredAsync(StanConnection connection)
     {
         while (connection.TryTakeDeferred(out var deferred))
         {
@@ -162,7 +163,7 @@ internal sealed class PublishSubscriber(
         return (sessions.Keys.Connection(publish.ConnId), sessions.Keys.Client(Encoding.UTF8.GetString(publish.ClientId)));
     }
 
-    private void AddDeferred(StreamingConnection connection, DeferredPublish deferred, string? refusal)
+    private void AddDeferred(StanConnection connection, DeferredPublish deferred, string? refusal)
     {
         PubMsg.TryRead(deferred.Payload, out var publish);
         if (refusal is not null)
@@ -172,7 +173,7 @@ internal sealed class PublishSubscriber(
         }
 
         var channel = channels.Find(publish.Channel);
-        if (!channels.TryAdd(ref channel, publish.Channel, connection, publish.Message, deferred.ReplyTo))
+        if (!channels.TryAdd(ref channel, publish.Channel, connection.Publishes, publish.Message, deferred.ReplyTo))
         {
             Refuse(connection, publish, deferred.ReplyTo, StanErrors.EnqueueTimedOut);
             return;
@@ -181,10 +182,10 @@ internal sealed class PublishSubscriber(
         channel.Send();
     }
 
-    private void Refuse(StreamingConnection connection, in PubMsg publish, ReadOnlySpan<byte> ackInbox, string error)
+    private void Refuse(StanConnection connection, in PubMsg publish, ReadOnlySpan<byte> ackInbox, string error)
     {
         Refuse(publish, ackInbox, error);
-        connection.OnPublishRefused(publish.Message.Cost);
+        connection.Publishes.OnPublishRefused(publish.Message.Cost);
     }
 
     private void Refuse(in PubMsg publish, ReadOnlySpan<byte> ackInbox, string error)

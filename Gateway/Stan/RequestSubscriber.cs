@@ -18,7 +18,7 @@ namespace Bayou.Gateway.Stan;
 /// <param name="afterPublishes">Whether a request waits until everything that its connection published before is answered.</param>
 /// <param name="logger">Hears of requests that failed.</param>
 internal sealed class RequestSubscriber(
-    StreamingService service, StreamingReplies replies, Func<StreamingRequest, Task> handle, Func<string, IMessage>? refusal, bool afterPublishes,
+    StreamingService service, InternalPublishers replies, Func<StreamingRequest, Task> handle, Func<string, IMessage>? refusal, bool afterPublishes,
     ILogger logger) : IInternalSubscriber
 {
     public void OnMessage(in PublishedMessage message)
@@ -28,14 +28,14 @@ internal sealed class RequestSubscriber(
             return;
         }
 
-        var connection = StreamingConnection.Of(publisher).Of(SenderOf(message.Payload));
+        var connection = StanConnection.Of(publisher).Of(SenderOf(message.Payload));
         var subject = Encoding.UTF8.GetString(message.Subject);
 
         var request = new StreamingRequest(
             publisher, connection, Encoding.UTF8.GetString(message.ReplyTo), message.Payload.ToArray(), replies, service.NewLimit());
 
         // Taken here, on the read loop: what must wait for earlier publishes waits for exactly these.
-        var publishesBefore = afterPublishes ? connection.WhenPublishesCompletedAsync() : Task.CompletedTask;
+        var publishesBefore = afterPublishes ? connection.Publishes.WhenPublishesCompletedAsync() : Task.CompletedTask;
         if (!service.TryHold(message.Payload.Length) || !connection.TryEnqueueControl(() => HandleAsync(request, publishesBefore, subject)))
         {
             StreamingLog.RequestDropped(logger, subject);

@@ -1,4 +1,4 @@
-using Bayou.Gateway.Channels;
+using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan.Wire;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
@@ -10,7 +10,7 @@ namespace Bayou.Gateway.Stan;
 
 /// <summary>Answers connect, ping and close.</summary>
 internal sealed class SessionRequests(
-    StanSubjects subjects, SessionCache sessions, StreamingReplies replies, IGrainFactory grains, Task serving, TimeProvider time, ILogger logger)
+    StanSubjects subjects, SessionCache sessions, InternalPublishers replies, IGrainFactory grains, Task serving, TimeProvider time, ILogger logger)
 {
     /// <summary>The version of the protocol that knows pings and connIDs; clients below it get none of their fields.</summary>
     private const int PingProtocol = 1;

@@ -1,4 +1,3 @@
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.Stan;
@@ -11,4 +10,4 @@ namespace Bayou.Gateway.Stan;
 /// <param name="Deliveries">Brings them messages.</param>
 /// <param name="Requests">Asks them whether they are there.</param>
 internal sealed record StanAccount(
-    StanKeys Keys, SubjectRouter Router, SessionCache Sessions, StreamingReplies Replies, StanDeliveries Deliveries, InboxRequests Requests);
+    StanKeys Keys, SubjectRouter Router, SessionCache Sessions, InternalPublishers Replies, StanDeliveries Deliveries, InboxRequests Requests);

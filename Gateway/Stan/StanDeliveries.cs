@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>Brings messages to the inboxes of NATS Streaming's clients in one account.</summary>
-internal sealed class StanDeliveries(StreamingReplies replies, StreamingTraffic traffic, TimeProvider time, ILogger logger, StoredPayloads payloads)
+internal sealed class StanDeliveries(InternalPublishers replies, StreamingTraffic traffic, TimeProvider time, ILogger logger, StoredPayloads payloads)
 {
     /// <summary>A subscription sends more once its connection has less than this to write.</summary>
     private const long RoomBytes = 4 << 20;
@@ -22,7 +22,7 @@ internal sealed class StanDeliveries(StreamingReplies replies, StreamingTraffic 
     /// <summary>How long a subscription waits for that; the connection's own limits take over from there.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
-    private readonly StreamingReplies _replies = replies;
+    private readonly InternalPublishers _replies = replies;
     private readonly StreamingTraffic _traffic = traffic;
     private readonly ILogger _logger = logger;
     private readonly StoredPayloads _payloads = payloads;

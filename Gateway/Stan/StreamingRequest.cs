@@ -1,5 +1,7 @@
+using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Routing;
 using Google.Protobuf;
 
 namespace Bayou.Gateway.Stan;
@@ -12,11 +14,11 @@ namespace Bayou.Gateway.Stan;
 /// <param name="replies">Sends the answer.</param>
 /// <param name="limit">The time that it gets.</param>
 internal sealed class StreamingRequest(
-    Connection publisher, StreamingConnection connection, string replyTo, byte[] payload, StreamingReplies replies, RequestLimit limit) : IDisposable
+    Connection publisher, StanConnection connection, string replyTo, byte[] payload, InternalPublishers replies, RequestLimit limit) : IDisposable
 {
     private bool _isAnswered;
 
-    public StreamingConnection Connection => connection;
+    public StanConnection Connection => connection;
 
     public RequestSender Sender { get; } = RequestSender.Of(publisher);
 
@@ -34,7 +36,7 @@ internal sealed class StreamingRequest(
         if (!_isAnswered)
         {
             _isAnswered = true;
-            replies.Send(replyTo, answer);
+            replies.Send(Encoding.UTF8.GetBytes(replyTo), replyTo: [], answer.ToByteArray());
         }
     }
 

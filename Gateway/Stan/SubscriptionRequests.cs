@@ -77,7 +77,7 @@ internal sealed class SubscriptionRequests(
         var isKnown = AckInbox.TryParse(result.AckInbox, out var inbox);
         if (isKnown && !isWildcard)
         {
-            request.Connection.OnSubscribed(channel, inbox.Subscription, session.Client);
+            request.Connection.Publishes.OnSubscribed(channel, inbox.Subscription, session.Client);
         }
 
         // The client must have its answer before its first message: some drop what comes earlier.
@@ -182,7 +182,7 @@ internal sealed class SubscriptionRequests(
             request.GivenUp);
         if (error is null && !isWildcard)
         {
-            request.Connection.OnUnsubscribed(channel, AckInbox.TryParse(asked.Inbox, out var ended) ? ended.Subscription : null);
+            request.Connection.Publishes.OnUnsubscribed(channel, AckInbox.TryParse(asked.Inbox, out var ended) ? ended.Subscription : null);
         }
 
         request.Answer(new SubscriptionResponse { Error = error ?? string.Empty });

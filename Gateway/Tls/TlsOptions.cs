@@ -58,7 +58,7 @@ public sealed record TlsOptions
     public TimeSpan RevocationTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Only servers that <see cref="Routes.ClusterOptions.Routes"/> name may call this one: the certificate must be for the host of one of them
+    /// Only servers that <see cref="ClusterOptions.Routes"/> name may call this one: the certificate must be for the host of one of them
     /// (<c>verify_cert_and_check_known_urls</c>). For connections between servers. Default false.
     /// </summary>
     public bool ChecksKnownUrls { get; init; }

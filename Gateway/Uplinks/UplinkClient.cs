@@ -1,4 +1,5 @@
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routes;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

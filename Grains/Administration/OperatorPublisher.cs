@@ -1,9 +1,9 @@
 using System.Text;
+using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Replicas;
-using Bayou.Grains.Subscriptions;
 using Bayou.Records;
 using Bayou.Records.Encryption;
 

@@ -7,7 +7,6 @@ using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
-using Bayou.Grains.Streams;
 using Bayou.Records.Encryption;
 using Google.Protobuf;
 
@@ -152,7 +151,7 @@ public sealed class BackupAdministration(
 internal sealed record BackedUpChannel(string Name, ChannelPlacement Placement)
 {
     /// <summary>Its name as a stream.</summary>
-    public string StreamName => Placement.Stream?.Name ?? StreamNames.Of(Name);
+    public string StreamName => Placement.Stream?.Name ?? StreamChannels.Of(Name);
 
     /// <summary>The command that recreates the stream; null for a channel that clients of NATS Streaming made.</summary>
     public CreateChannel? Creation => Placement.Stream is not { } stream ? null

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Streams;
+using Bayou.Grains.Metadata;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Channels;
@@ -13,7 +13,7 @@ internal sealed partial class ChannelNotices(ILogger logger)
     /// <summary>A channel drops messages because it is full.</summary>
     public void Full(ChannelReplica channel, ChannelStateMachine machine)
     {
-        if (!StreamNames.IsStream(channel.Name.Value) && logger.IsEnabled(LogLevel.Warning))
+        if (!StreamChannels.IsStream(channel.Name.Value) && logger.IsEnabled(LogLevel.Warning))
         {
             LogFull(
                 channel.Name.Value, machine.MessageCount, channel.Limits.MaxMessages, Friendly(machine.Bytes), Friendly((ulong)channel.Limits.MaxBytes));
@@ -27,7 +27,7 @@ internal sealed partial class ChannelNotices(ILogger logger)
     /// <summary>A channel is no more.</summary>
     public void Deleted(ChannelName channel)
     {
-        if (!StreamNames.IsStream(channel.Value))
+        if (!StreamChannels.IsStream(channel.Value))
         {
             LogDeleted(channel.Value);
         }

@@ -3,9 +3,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
-using Bayou.Grains.Replicas;
 using Bayou.Grains.Streams;
-using Bayou.Grains.Subscriptions;
 using Bayou.Raft;
 using Bayou.Records;
 using Bayou.Replication;
@@ -292,7 +290,7 @@ internal sealed class ChannelRegistry(
             name, ChannelLimitsResolver.Resolve(streaming, name.Value), placement.Group, id,
             ConfState.OfVoters(placement.Founders), worker, services, recovered)
         {
-            Policy = StreamNames.IsStream(name.Value) ? ChannelPolicy.Default : ChannelPolicyResolver.Resolve(streaming, name.Value),
+            Policy = StreamChannels.IsStream(name.Value) ? ChannelPolicy.Default : ChannelPolicyResolver.Resolve(streaming, name.Value),
             Forwarder = Forwarder,
             GivenUp = GivenUp,
             FindRoom = () => findRoom(name.Value, PlacementOf(name)?.Replicas.Count ?? 1),
@@ -344,4 +342,14 @@ internal sealed class ChannelRegistry(
         new ReplicaPosition().Restore(recovered.State, recovered.AppliedIndex, recovered.AppliedTerm, out var id);
         return id;
     }
+}
+
+/// <summary>How many messages the subscriptions of this silo gave up since the start. Any thread.</summary>
+internal sealed class GivenUpCount
+{
+    private long _value;
+
+    public long Value => Volatile.Read(ref _value);
+
+    public void Add(int change) => Interlocked.Add(ref _value, change);
 }

@@ -2,7 +2,6 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Streams;
-using Bayou.Grains.Subscriptions;
 using Bayou.Storage.Subjects;
 using Google.Protobuf;
 

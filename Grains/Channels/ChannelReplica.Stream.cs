@@ -42,7 +42,7 @@ public sealed partial class ChannelReplica
     internal StreamSettings? Stream => _stream;
 
     /// <summary>As the leader of a stream that takes messages of others: how far it is with each. Any thread.</summary>
-    internal OriginFigures[] Origins { get; set; } = [];
+    internal OriginFigures[] Feeds { get; set; } = [];
 
     /// <summary>Messages of this reign that are to be published once more, and the one of their subject before each. Any thread.</summary>
     internal ConcurrentQueue<(ulong Sequence, ulong Previous)> Republished => LazyInitializer.EnsureInitialized(ref _republished);
@@ -145,7 +145,7 @@ public sealed partial class ChannelReplica
     }
 
     /// <inheritdoc/>
-    async ValueTask<StoredMessage?> ILocalChannel.TryReadAsync(MessageQuery query)
+    async ValueTask<StoredMessage?> IChannelPort.TryReadAsync(MessageQuery query)
     {
         try
         {

@@ -6,7 +6,6 @@ using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
-using Bayou.Grains.Subscriptions;
 using Bayou.Raft;
 using Bayou.Records;
 using Bayou.Replication;
@@ -20,7 +19,7 @@ namespace Bayou.Grains.Channels;
 /// A channel on this silo: its replica, its state and its messages. As the leader it gives batches their sequences and decides
 /// what retention takes; every replica applies what was decided.
 /// </summary>
-public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChannel
+public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPort
 {
     /// <summary>Gateways that are remembered although they have been silent for <see cref="OriginSilence"/>.</summary>
     private const int MaxSilentOrigins = 64;
@@ -152,7 +151,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, ILocalChan
     public void Run() => _replica.Run();
 
     /// <summary>Queues a batch, or forwards it if another silo leads the channel. If no leader is known, this replica sees to it that one is elected.</summary>
-    Task<PublishResult> ILocalChannel.Enqueue(BatchBytes batch) =>
+    Task<PublishResult> IChannelPort.Enqueue(BatchBytes batch) =>
         Forwarder is { } forwarder && forwarder.TryForward(this, batch, out var answer) ? answer : Enqueue(batch, isFromHere: true);
 
     /// <summary>This silo leads the channel, as far as it knows. Any thread.</summary>

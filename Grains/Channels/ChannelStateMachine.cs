@@ -4,7 +4,6 @@ using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Streams;
-using Bayou.Grains.Subscriptions;
 using Bayou.Records;
 using Bayou.Storage.Subjects;
 using Google.Protobuf;

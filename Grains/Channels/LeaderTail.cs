@@ -3,7 +3,6 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Streams;
-using Bayou.Grains.Subscriptions;
 using Bayou.Records;
 using Bayou.Storage;
 using Bayou.Storage.Subjects;

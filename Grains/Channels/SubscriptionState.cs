@@ -1,7 +1,6 @@
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Subscriptions;
 
 namespace Bayou.Grains.Channels;
 

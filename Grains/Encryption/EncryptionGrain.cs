@@ -1,5 +1,5 @@
 using Bayou.Grains.Interfaces;
-using Bayou.Grains.Metadata;
+using Bayou.Grains.Replicas;
 
 namespace Bayou.Grains.Encryption;
 

@@ -7,6 +7,9 @@ namespace Bayou.Grains.Gateways;
 /// <summary>Finds gateways for the grains of this silo.</summary>
 public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider time, ILogger<GatewayDirectory> logger, ILocalGateway? local = null)
 {
+    /// <summary>How long the registration of a gateway holds. A gateway renews it several times within this.</summary>
+    internal static readonly TimeSpan Lease = TimeSpan.FromSeconds(5);
+
     /// <summary>
     /// How long the end of a session waits for gateways that do not answer. Short, because a new client with the same id has to wait for that end.
     /// </summary>
@@ -71,7 +74,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
                 return;
             }
 
-            if (time.GetElapsedTime(begun) >= GatewayRegistryGrain.Lease)
+            if (time.GetElapsedTime(begun) >= Lease)
             {
                 // Who could not be told all that time could not renew its lease, either.
                 LogNotTold(session.Client.Value);

@@ -7,7 +7,7 @@ using Bayou.Grains.Interfaces.Messages;
 namespace Bayou.Grains.Gateways;
 
 /// <summary>A channel for a gateway in a process of its own, once it knows which silo leads it.</summary>
-internal sealed class LinkedChannel(ChannelName name, LinkedChannels channels) : ILocalChannel
+internal sealed class LinkedChannel(ChannelName name, LinkedChannels channels) : IChannelPort
 {
     private readonly byte[] _name = Encoding.UTF8.GetBytes(name.Value);
     private LinkedSilo? _silo;

@@ -1,7 +1,8 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Subscriptions;
 using Bayou.Links;
 using Bayou.Records;
 using Google.Protobuf;
@@ -13,7 +14,7 @@ namespace Bayou.Grains.Gateways;
 /// Channels for a gateway in a process of its own. It sends batches and acks over links to the silos that lead, which takes less processor time than calls to
 /// grains. Where it does not know who leads, or has no link there, grains are asked.
 /// </summary>
-public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogger<LinkedChannels> logger) : ILocalChannels, IAsyncDisposable
+public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogger<LinkedChannels> logger) : IChannelPorts, IAsyncDisposable
 {
     private static readonly Task<bool> NotTaken = Task.FromResult(false);
     private static readonly Task<PublishResult?> Unknown = Task.FromResult<PublishResult?>(null);
@@ -55,7 +56,7 @@ public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogg
         _ = removed?.DisposeAsync().AsTask();
     }
 
-    public ILocalChannel? Find(ChannelName channel)
+    public IChannelPort? Find(ChannelName channel)
     {
         if (_silos.Count == 0)
         {

@@ -1,7 +1,6 @@
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata.Log;
-using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Replication.Peers;
 
@@ -43,7 +42,7 @@ internal sealed class ChannelDirectory
         {
             if (command.Stream is { } added && existing.Stream?.Name != added.Name)
             {
-                return MetadataResult.Refused(StreamOutcome.SubjectsTaken, existing.Stream?.Name ?? StreamNames.Of(command.Name));
+                return MetadataResult.Refused(StreamOutcome.SubjectsTaken, existing.Stream?.Name ?? StreamChannels.Of(command.Name));
             }
 
             return MetadataResult.Of(existing.Group);
@@ -83,7 +82,7 @@ internal sealed class ChannelDirectory
     public MetadataResult Update(UpdateStream command, IEnumerable<SiloNumber> silos)
     {
         var stream = command.Stream;
-        var channel = stream.Channel.Length > 0 ? stream.Channel : StreamNames.ChannelOf(stream.Name);
+        var channel = stream.Channel.Length > 0 ? stream.Channel : StreamChannels.ChannelOf(stream.Name);
         if (!_channels.TryGetValue(channel, out var placement))
         {
             return MetadataResult.Refused(StreamOutcome.NotFound, stream.Name);

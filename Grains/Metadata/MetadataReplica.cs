@@ -1,7 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata.Log;
-using Bayou.Grains.Streams;
 using Bayou.Raft;
 using Bayou.Records;
 using Bayou.Replication;
@@ -118,7 +117,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     {
         CreateChannel = new CreateChannel
         {
-            Name = StreamNames.ChannelOf(stream),
+            Name = StreamChannels.ChannelOf(stream),
             Replicas = stream.Replicas,
             Stream = StreamCodec.ToRecord(stream),
             MaxOfAccount = quota?.MaxChannels ?? 0,

@@ -5,9 +5,9 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Sessions;
-using Bayou.Grains.Streams;
 
 namespace Bayou.Grains.Migration;
 
@@ -49,7 +49,7 @@ public sealed partial class ImportWriter
                     RestoreChannel(CreateChannel.Parser.ParseFrom(body), backup);
                     break;
                 case BackupPart.Channel when Encoding.UTF8.GetString(body) is var name:
-                    RestoreChannel(StreamNames.IsStream(name) ? Guess(name, guess) : new CreateChannel { Name = name, Replicas = _replicas }, backup);
+                    RestoreChannel(StreamChannels.IsStream(name) ? Guess(name, guess) : new CreateChannel { Name = name, Replicas = _replicas }, backup);
                     break;
                 default:
                     throw new IOException($"The backup has a part of an unknown kind: {part}.");
@@ -59,7 +59,7 @@ public sealed partial class ImportWriter
 
     private static CreateChannel Guess(string channel, Func<string, StreamSettings> guess)
     {
-        var settings = guess(StreamNames.StreamOf(channel));
+        var settings = guess(StreamChannels.StreamOf(channel));
         return new CreateChannel { Name = channel, Replicas = settings.Replicas, Stream = StreamCodec.ToRecord(settings) };
     }
 

@@ -1,5 +1,5 @@
-using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Grains.Replicas;
 using Google.Protobuf;
 using Orleans.Storage;
 

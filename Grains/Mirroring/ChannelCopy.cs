@@ -39,7 +39,7 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
     }
 
     /// <summary>Copies messages from a feed; returns when a new subscription to the other server is needed.</summary>
-    private async Task FollowAsync(SourceFeed feed, CopyCursor cursor, CancellationToken stopping)
+    private async Task FollowAsync(LiveSubscription feed, CopyCursor cursor, CancellationToken stopping)
     {
         var isWhole = true;
         while (isWhole && await feed.Messages.WaitToReadAsync(stopping))

@@ -2,14 +2,14 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Leaders;
 using Bayou.Grains.Replicas;
-using Bayou.Grains.Subscriptions;
 using Bayou.Records;
 
 namespace Bayou.Grains.Monitoring;
 
 /// <summary>Reads what this silo's replicas and their subscriptions know. Channels that it has no replica of are left out.</summary>
-public sealed class ChannelReader(ReplicaHost host, Deliveries deliveries, IGrainFactory grains)
+public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, IGrainFactory grains)
 {
     public async Task<ChannelSums> SumAsync(IEnumerable<ulong> groups)
     {

@@ -2,7 +2,6 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
-using Bayou.Grains.Streams;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Microsoft.Extensions.Logging;
@@ -89,7 +88,7 @@ public sealed partial class ReplicaHost
     internal async Task<MetadataResult> UpdateStreamAsync(StreamSettings stream)
     {
         await Metadata.PassBarrierAsync();
-        var placement = _channels.PlacementOf(new ChannelName(StreamNames.ChannelOf(stream)));
+        var placement = _channels.PlacementOf(new ChannelName(StreamChannels.ChannelOf(stream)));
         if (placement is null || (Level < FormatLevels.Resizing && placement.Wanted == stream.Replicas))
         {
             return await Metadata.UpdateStreamAsync(stream);

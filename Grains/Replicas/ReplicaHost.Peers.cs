@@ -1,7 +1,7 @@
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Wire;
+using Bayou.Grains.Consumers;
 using Bayou.Grains.Metadata;
-using Bayou.Grains.Subscriptions;
 using Bayou.Links;
 using Bayou.Records;
 using Bayou.Replication;

@@ -1,11 +1,10 @@
 using Bayou.Grains.Channels;
-using Bayou.Grains.Gateways;
+using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
-using Bayou.Grains.Subscriptions;
 using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Replication.Balance;
@@ -21,7 +20,7 @@ namespace Bayou.Grains.Replicas;
 /// of time. Grains ask it for the replica behind them; it knows nothing of grains. The same code runs in the server and in the
 /// simulation, which differ in their <see cref="ReplicaEnvironment"/>.
 /// </summary>
-public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
+public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 {
     /// <summary>
     /// An idle journal ends with an empty batch, written this long after the last one: after a power failure, recovery then need not guess whether a damaged
@@ -173,24 +172,24 @@ public sealed partial class ReplicaHost : ILocalChannels, IAsyncDisposable
     /// <summary>Where the channels are. Any thread.</summary>
     internal ChannelRegistry Registry => _channels;
 
-    ILocalChannel? ILocalChannels.Find(ChannelName channel) => FindChannel(channel);
+    IChannelPort? IChannelPorts.Find(ChannelName channel) => FindChannel(channel);
 
-    Task<PublishResult?> ILocalChannels.CreateAsync(ChannelName channel) => _channels.PlacementOf(channel) is null ? OpenForPublishAsync(channel) : Existing;
+    Task<PublishResult?> IChannelPorts.CreateAsync(ChannelName channel) => _channels.PlacementOf(channel) is null ? OpenForPublishAsync(channel) : Existing;
 
-    bool ILocalChannels.TryFollow(SubscriptionId subscription, ulong sequence, Action next) => Subscriptions.TryFollow(subscription, sequence, next);
+    bool IChannelPorts.TryFollow(SubscriptionId subscription, ulong sequence, Action next) => Subscriptions.TryFollow(subscription, sequence, next);
 
-    Task<bool> ILocalChannels.TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Subscriptions.TryAcknowledgeAsync(subscription, acks);
+    Task<bool> IChannelPorts.TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Subscriptions.TryAcknowledgeAsync(subscription, acks);
 
-    Task<bool> ILocalChannels.TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) =>
+    Task<bool> IChannelPorts.TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) =>
         _channels.PlacementOf(channel) is { } placement
             ? Subscriptions.TryAcknowledgeAsync(placement.Group, consumer, acks, isConfirmed)
             : Task.FromResult(false);
 
-    async Task<PublishResult?> ILocalChannels.TryForwardAsync(ChannelName channel, BatchBytes batch) => _channels.PlacementOf(channel) is { Group: var group }
+    async Task<PublishResult?> IChannelPorts.TryForwardAsync(ChannelName channel, BatchBytes batch) => _channels.PlacementOf(channel) is { Group: var group }
         ? await _channels.Forwarder.TryForwardAsync(_channels, group, WorkerOf(group), batch)
         : null;
 
-    Task<bool> ILocalChannels.TryForwardAsync(SubscriptionId subscription, AckBatch acks) => Subscriptions.TryForwardAsync(subscription, acks);
+    Task<bool> IChannelPorts.TryForwardAsync(SubscriptionId subscription, AckBatch acks) => Subscriptions.TryForwardAsync(subscription, acks);
 
     /// <summary>Starts the journal and the clock, and begins to look for the cluster or to go on in it.</summary>
     public void Start()

@@ -1,8 +1,8 @@
 using System.Runtime.ExceptionServices;
-using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Leaders;
 using Bayou.Records;
 using Microsoft.Extensions.Logging;
 using Orleans.Storage;

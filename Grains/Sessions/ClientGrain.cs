@@ -2,7 +2,7 @@ using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Metadata;
+using Bayou.Grains.Replicas;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 

@@ -1,6 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Metadata;
+using Bayou.Grains.Replicas;
 
 namespace Bayou.Grains.Sessions;
 

@@ -2,7 +2,6 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
-using Bayou.Grains.Subscriptions;
 using Bayou.Storage;
 using Bayou.Storage.Subjects;
 

@@ -65,10 +65,3 @@ internal sealed class MatchCount(SubjectFilter filter, Action<MatchCount> onRele
     /// <summary>Ends the counting, when the consumer no longer needs it.</summary>
     public void Release() => onReleased(this);
 }
-
-/// <summary>Where a consumer begins.</summary>
-/// <param name="After">Behind this message.</param>
-/// <param name="State">What the log knows of it; null for a new one.</param>
-/// <param name="Newest">Before anything else it gets these; null for no such rule.</param>
-/// <param name="Matches">Which messages it gets; null for all.</param>
-internal sealed record ConsumerOrigin(ulong After, Subscriptions.SubscriptionSnapshot? State, NewestMessages? Newest, MatchCount? Matches);

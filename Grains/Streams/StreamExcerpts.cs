@@ -15,7 +15,7 @@ internal static class StreamExcerpts
     public static StreamExcerpt Read(ChannelReplica channel, ulong after, string[] filters)
     {
         var filter = SubjectFilter.Of(filters);
-        using var selection = new MessageSelection(channel, filter);
+        using var selection = new WantedMessages(channel, filter);
         using var reader = new RecordReader(channel.OpenReader());
         var (limit, messages, bytes) = (channel.LastSequence, new List<StoredMessage>(), 0);
         while (messages.Count < MaxMessages && bytes < TargetBytes)

@@ -21,7 +21,7 @@ internal sealed class MajorityWatch : BackgroundService
     private readonly Action _onFound;
     private readonly TimeProvider _time;
 
-    public MajorityWatch(ReplicaHost replicas, CurrentSilo silo, StreamingGateway gateway, StreamingOptions options, TimeProvider time, ILoggerFactory loggers)
+    public MajorityWatch(ReplicaHost replicas, CurrentSilo silo, StanGateway gateway, StreamingOptions options, TimeProvider time, ILoggerFactory loggers)
     {
         _maxMisses = MissesIn(options.MajorityTimeout);
         var logger = loggers.CreateLogger(StreamingServer.LogCategory);

@@ -1,7 +1,6 @@
 using System.Collections;
 using System.Net;
 using Bayou.Hosting.Configuration.Language;
-using Bayou.Hosting.Stores;
 
 namespace Bayou.Hosting.Configuration;
 

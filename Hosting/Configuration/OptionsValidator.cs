@@ -3,9 +3,9 @@ using System.Net;
 using System.Net.Security;
 using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Administration;
-using Bayou.Gateway.Callouts;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Operators;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Tls;
 using Bayou.Gateway.WebSockets;
@@ -13,7 +13,6 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Hosting.Configuration.Language;
-using Bayou.Hosting.Stores;
 
 namespace Bayou.Hosting.Configuration;
 

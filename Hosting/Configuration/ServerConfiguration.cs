@@ -2,11 +2,9 @@ using System.Reflection;
 using System.Text;
 using Bayou.Gateway;
 using Bayou.Gateway.Operators;
-using Bayou.Gateway.Routes;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.CommandLine;
 using Bayou.Hosting.Configuration.Schema;
-using Bayou.Hosting.Telemetry;
 
 namespace Bayou.Hosting.Configuration;
 

@@ -1,6 +1,5 @@
 using System.Net;
 using Bayou.Gateway;
-using Bayou.Gateway.Routes;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Logging;
 

@@ -1,5 +1,5 @@
 using System.Buffers;
-using Bayou.Gateway;
+using Bayou.Gateway.Listeners;
 using NATS.Client.Core;
 
 namespace Bayou.Hosting.Embedded;

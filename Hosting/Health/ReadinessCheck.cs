@@ -6,7 +6,7 @@ using Microsoft.Extensions.Hosting;
 namespace Bayou.Hosting.Health;
 
 /// <summary>New clients are welcome: the streaming side serves, and the server is not on its way out.</summary>
-internal sealed class ReadinessCheck(StreamingGateway gateway, LameDuck lameDuck, IHostApplicationLifetime application) : IHealthCheck
+internal sealed class ReadinessCheck(StanGateway gateway, LameDuck lameDuck, IHostApplicationLifetime application) : IHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
         Task.FromResult(

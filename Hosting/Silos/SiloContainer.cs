@@ -2,7 +2,6 @@ using Bayou.Gateway;
 using Bayou.Grains;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Membership;
-using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
@@ -85,7 +84,7 @@ internal static class SiloContainer
             silo.UseDevelopmentClustering(ports.Silo);
         }
 
-        silo.Configure<ClusterOptions>(cluster => (cluster.ClusterId, cluster.ServiceId) = (options.Streaming.ClusterId, ServerHost.ServiceId));
+        silo.Configure<Orleans.Configuration.ClusterOptions>(cluster => (cluster.ClusterId, cluster.ServiceId) = (options.Streaming.ClusterId, ServerHost.ServiceId));
         silo.Configure<EndpointOptions>(endpoint => (endpoint.AdvertisedIPAddress, endpoint.SiloPort, endpoint.GatewayPort) =
             (ports.Silo.Address, ports.Silo.Port, options.Peers is null ? 0 : ports.Gateway.Port));
         SiloSockets.Replace<IConnectionListenerFactory>(silo.Services, ports);

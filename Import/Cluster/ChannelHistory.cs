@@ -10,7 +10,7 @@ internal sealed class ChannelHistory(ulong lastStored)
 
     private readonly List<ChannelMessage> _messages = [];
 
-    public SubscriptionTable Subscriptions { get; } = new();
+    public SubscriptionRecords Subscriptions { get; } = new();
 
     /// <summary>Messages that are not in the channel's files.</summary>
     public IReadOnlyList<ChannelMessage> Messages => _messages;

@@ -28,7 +28,7 @@ internal sealed class ClusterHistory
     /// <exception cref="SourceException">The log cannot be read.</exception>
     public static ClusterHistory Read(string directory, string clusterId, ReadOnlySpan<byte> key, Func<string, ulong> lastStored)
     {
-        using var cipher = key.IsEmpty ? PayloadCipher.None() : PayloadCipher.ForRaftLog(key);
+        using var cipher = key.IsEmpty ? SourceCipher.None() : SourceCipher.ForRaftLog(key);
         var history = new ClusterHistory(lastStored);
         var folder = RaftFolder.Find(directory, clusterId);
         var (snapshot, snapshotIndex) = folder.ReadSnapshot();
@@ -48,13 +48,13 @@ internal sealed class ClusterHistory
         return history;
     }
 
-    public SubscriptionTable SubscriptionsOf(string channel) =>
-        _channels.TryGetValue(channel, out var history) ? history.Subscriptions : new SubscriptionTable();
+    public SubscriptionRecords SubscriptionsOf(string channel) =>
+        _channels.TryGetValue(channel, out var history) ? history.Subscriptions : new SubscriptionRecords();
 
     public IReadOnlyList<ChannelMessage> MessagesOf(string channel) =>
         _channels.TryGetValue(channel, out var history) ? history.Messages : [];
 
-    private void Take(in RaftEntry entry, PayloadCipher cipher)
+    private void Take(in RaftEntry entry, SourceCipher cipher)
     {
         Position = $"index {entry.Index} of term {entry.Term}";
         if (entry.IsCommand && entry.Data.Length > 0)
@@ -64,10 +64,10 @@ internal sealed class ClusterHistory
     }
 
     /// <summary>A command that is not encrypted begins with another byte than one that is.</summary>
-    private static RaftOperation Parse(in RaftEntry entry, PayloadCipher cipher)
+    private static RaftOperation Parse(in RaftEntry entry, SourceCipher cipher)
     {
         var data = entry.Data;
-        if (PayloadCipher.MayBeSealed(data) && !cipher.TryOpen(data, out data))
+        if (SourceCipher.MayBeSealed(data) && !cipher.TryOpen(data, out data))
         {
             throw new SourceException($"Entry {entry.Index} of the Raft log is encrypted, and there is no key or not the right one.");
         }

@@ -108,12 +108,12 @@ internal static class FileStore
         ];
     }
 
-    private static SubscriptionTable ReadSubscriptions(StoreFolder folder, string channel, Action<Damage> report)
+    private static SubscriptionRecords ReadSubscriptions(StoreFolder folder, string channel, Action<Damage> report)
     {
         var name = $"{channel}/{SubscriptionsFile}";
         if (!folder.Exists(name))
         {
-            return new SubscriptionTable();
+            return new SubscriptionRecords();
         }
 
         using var reader = folder.Open(name, isTyped: true, report);

@@ -59,7 +59,7 @@ internal sealed class SliceIndex
         {
             _offsets.Add(offset);
             LastSequence = sequence;
-            End = offset + RecordReader.HeaderBytes + size;
+            End = offset + StoreFileReader.HeaderBytes + size;
         }
     }
 }

@@ -17,7 +17,7 @@ internal sealed class StoreFolder(string root, Crc32 checksum)
     public bool Exists(string name) => File.Exists(Path.Combine(root, name));
 
     /// <summary>Opens a file of records.</summary>
-    public RecordReader Open(string name, bool isTyped, Action<Damage> report, SliceIndex? index = null) =>
+    public StoreFileReader Open(string name, bool isTyped, Action<Damage> report, SliceIndex? index = null) =>
         new(File.OpenRead(Path.Combine(root, name)), name, isTyped, checksum, report, index);
 
     /// <summary>The slices of a channel's messages, oldest first, as names within the store.</summary>

@@ -44,10 +44,10 @@ public sealed class SourceSession : IAsyncDisposable
 
     /// <summary>Subscribes to a channel.</summary>
     /// <exception cref="SourceException">The server refuses.</exception>
-    public async Task<SourceFeed> SubscribeAsync(FeedRequest request)
+    public async Task<LiveSubscription> SubscribeAsync(FeedRequest request)
     {
         var inbox = NatsLink.NewInbox();
-        var feed = new SourceFeed(this, request.Channel, request.MaxInFlight);
+        var feed = new LiveSubscription(this, request.Channel, request.MaxInFlight);
         var subscription = await _link.SubscribeAsync(inbox, feed.OnMessage);
         var wanted = new SubscriptionRequest
         {

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 

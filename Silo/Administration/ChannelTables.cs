@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 

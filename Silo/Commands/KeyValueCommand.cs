@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Bayou.Gateway.Protocol;
-using Bayou.Silo.Administration;
 using NATS.Client.JetStream;
 using NATS.Client.KeyValueStore;
 

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Bayou.Silo.Administration;
 using NATS.Client.JetStream;
 using NATS.Client.ObjectStore;
 using NATS.Client.ObjectStore.Models;

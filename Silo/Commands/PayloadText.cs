@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Administration;
+using Bayou.Gateway.Pages.Administration;
 
 namespace Bayou.Silo.Commands;
 

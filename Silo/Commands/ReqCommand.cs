@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Bayou.Silo.Administration;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Commands;

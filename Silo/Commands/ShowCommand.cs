@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using Bayou.Client;
 using Bayou.Gateway.Protocol;
-using Bayou.Silo.Administration;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Commands;

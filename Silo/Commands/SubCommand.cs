@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Bayou.Client;
-using Bayou.Silo.Administration;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Commands;

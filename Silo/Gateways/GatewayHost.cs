@@ -47,7 +47,7 @@ internal static class GatewayHost
             },
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILogger<LinkedChannels>>()));
-        builder.Services.AddSingleton<ILocalChannels>(static provider => provider.GetRequiredService<LinkedChannels>());
+        builder.Services.AddSingleton<IChannelPorts>(static provider => provider.GetRequiredService<LinkedChannels>());
         builder.Services.AddSingleton<SiloFinder>();
         builder.Services.AddSingleton<IRouteInfoExtension>(static provider => provider.GetRequiredService<SiloFinder>());
         builder.Services.AddSingleton<IGatewayListProvider>(static provider => provider.GetRequiredService<SiloFinder>());
@@ -85,7 +85,7 @@ internal static class GatewayHost
     /// <summary>While the silos do not answer, clients find no responders, as where a server has lost the majority of its cluster.</summary>
     private static MajorityWatch CreateWatch(IServiceProvider provider)
     {
-        var gateway = provider.GetRequiredService<StreamingGateway>();
+        var gateway = provider.GetRequiredService<StanGateway>();
         var logger = provider.GetRequiredService<ILoggerFactory>().CreateLogger(StreamingServer.LogCategory);
         return new MajorityWatch(
             provider.GetRequiredService<StreamingOptions>().MajorityTimeout,

@@ -1,3 +1,4 @@
+using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
@@ -8,8 +9,8 @@ namespace Bayou.Silo.Gateways;
 
 /// <summary>Brings up the streaming side of a gateway once silos can be called, and takes it down before they cannot. Core NATS does not wait for it.</summary>
 internal sealed class GatewayStreaming(
-    StreamingGateway gateway, EncryptionGuard encryption, IGrainFactory grains, SiloFinder silos, StreamingOptions streaming, ILoggerFactory loggers,
-    TimeProvider time) : ILifecycleParticipant<IClusterClientLifecycle>
+    StanGateway gateway, EncryptionGuard encryption, IGrainFactory grains, SiloFinder silos, StreamingOptions streaming, ILoggerFactory loggers,
+    TimeProvider time, JetStreamGateway? jetStream = null) : ILifecycleParticipant<IClusterClientLifecycle>
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(10);
 
@@ -21,7 +22,7 @@ internal sealed class GatewayStreaming(
         gateway.Accept();
         gateway.Offer();
         _ = ReportWaitingAsync();
-        lifecycle.Subscribe(nameof(GatewayStreaming), ServiceLifecycleStage.Active, StartAsync, _ => gateway.StopAsync());
+        lifecycle.Subscribe(nameof(GatewayStreaming), ServiceLifecycleStage.Active, StartAsync, _ => StopAsync());
     }
 
     private async Task StartAsync(CancellationToken cancellationToken)
@@ -34,6 +35,14 @@ internal sealed class GatewayStreaming(
             ? inbox
             : throw new InvalidDataException($"A session's ack inbox is none: {pair.Value}.")));
         gateway.Serve();
+        jetStream?.Serve();
+    }
+
+    private async Task StopAsync()
+    {
+        gateway.StopListening();
+        await (jetStream?.StopAsync() ?? Task.CompletedTask);
+        await gateway.StopAsync();
     }
 
     private void OnFailure(Exception exception) => _trouble = exception.Message;

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Bayou.Grains.Metadata;
+using Bayou.Grains.Migration;
 using Bayou.Hosting.Configuration;
 using Bayou.Storage;
 using Bayou.Storage.Disk;

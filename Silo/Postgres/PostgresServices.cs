@@ -1,4 +1,4 @@
-using Bayou.Grains.Metadata;
+using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Health;

@@ -1,5 +1,4 @@
 using Bayou.Records;
-using Bayou.Storage.Checkpoints;
 
 namespace Bayou.Storage.Journal;
 

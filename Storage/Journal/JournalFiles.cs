@@ -1,4 +1,4 @@
-using Bayou.Storage.Recovery;
+using Bayou.Storage.Disk;
 using static Bayou.Storage.Journal.JournalLayout;
 
 namespace Bayou.Storage.Journal;

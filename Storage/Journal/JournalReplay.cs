@@ -1,5 +1,4 @@
 using Bayou.Records;
-using Bayou.Storage.Checkpoints;
 using static Bayou.Storage.Journal.JournalLayout;
 
 namespace Bayou.Storage.Journal;

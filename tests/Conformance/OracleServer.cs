@@ -5,7 +5,6 @@ using System.Text;
 using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Routes;
 using Bayou.Gateway.Tls;
 using Bayou.Gateway.WebSockets;
 using Bayou.TestKit;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
@@ -15,7 +14,7 @@ namespace Bayou.Gateway.JetStream.Backups;
 /// itself once its messages are there, so that nothing new comes between them.
 /// </summary>
 internal sealed partial class StreamRestores(
-    StreamRequests streams, IGrainFactory grains, StoredMessages stored, StreamingReplies replies, TimeProvider time, ILogger logger) : IInternalSubscriber
+    StreamRequests streams, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, TimeProvider time, ILogger logger) : IInternalSubscriber
 {
     private const string Prefix = "$JS.SNAPSHOT.RESTORE.";
 
@@ -124,7 +123,7 @@ internal sealed partial class StreamRestores(
             using (restore)
             {
                 restore.File.Position = 0;
-                using var backup = await Task.Run(() => new BackupReader(restore.File));
+                using var backup = await Task.Run(() => new StreamBackupReader(restore.File));
                 answer = await RestoreAsync(restore, backup) is { } error
                     ? ApiAnswer.Refuse(ApiOperation.StreamCreate, error)
                     : ApiAnswer.Write(ApiOperation.StreamCreate, await streams.DescribeAsync((await streams.FindAsync(restore.Config.Name))!));
@@ -143,7 +142,7 @@ internal sealed partial class StreamRestores(
         replies.Send(Encoding.UTF8.GetBytes(replyTo), replyTo: [], answer);
     }
 
-    private async Task<ApiError?> RestoreAsync(Restore restore, BackupReader backup)
+    private async Task<ApiError?> RestoreAsync(Restore restore, StreamBackupReader backup)
     {
         var config = restore.Config;
         if (backup.Stream?.Name != config.Name)
@@ -189,7 +188,7 @@ internal sealed partial class StreamRestores(
         }
     }
 
-    private async Task FillAsync(Restore restore, BackupReader backup, StreamSettings stream)
+    private async Task FillAsync(Restore restore, StreamBackupReader backup, StreamSettings stream)
     {
         var grain = () => grains.GetStream(stream.Channel);
         foreach (var messages in backup.ReadMessages(restore.State.FirstSequence).SelectMany(static block => Split(block)))
@@ -216,7 +215,7 @@ internal sealed partial class StreamRestores(
         await PutConsumersAsync(backup, stream, restore.Config.Retention);
     }
 
-    private async Task PutConsumersAsync(BackupReader backup, StreamSettings stream, RetentionPolicy retention)
+    private async Task PutConsumersAsync(StreamBackupReader backup, StreamSettings stream, RetentionPolicy retention)
     {
         foreach (var (name, consumer) in backup.Consumers)
         {

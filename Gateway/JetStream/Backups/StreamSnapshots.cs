@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
@@ -15,7 +14,7 @@ namespace Bayou.Gateway.JetStream.Backups;
 /// Sends backups of streams, chunk by chunk, to the clients that request them. The receiver acks each chunk, so that no more is under way than it can take.
 /// </summary>
 internal sealed class StreamSnapshots(
-    StreamRequests streams, ConsumerRequests consumers, IGrainFactory grains, StoredMessages stored, StreamingReplies replies, TimeProvider time)
+    StreamRequests streams, ConsumerRequests consumers, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, TimeProvider time)
     : IInternalSubscriber
 {
     private const int DefaultChunkBytes = 128 * 1024;
@@ -89,7 +88,7 @@ internal sealed class StreamSnapshots(
         var flow = _flows.GetOrAdd(id, _ => new Flow(time));
         try
         {
-            using var backup = new BackupWriter(info);
+            using var backup = new StreamBackupWriter(info);
             var chunks = new Chunks(
                 replies, request.DeliverSubject, $"$JS.SNAPSHOT.ACK.{stream.Name}.{id}", flow,
                 Math.Clamp(request.ChunkSize == 0 ? DefaultChunkBytes : request.ChunkSize, 1024, LargestChunkBytes), time);
@@ -201,7 +200,7 @@ internal sealed class StreamSnapshots(
     }
 
     /// <summary>Cuts a backup into pieces and sends them.</summary>
-    private sealed class Chunks(StreamingReplies replies, string receiver, string answers, Flow flow, int size, TimeProvider time)
+    private sealed class Chunks(InternalPublishers replies, string receiver, string answers, Flow flow, int size, TimeProvider time)
     {
         private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan.Wire;
@@ -25,7 +24,7 @@ public sealed class PartitionCheck : IInternalSubscriber
     private const int Questions = 4;
 
     private readonly Partition _partition;
-    private readonly StreamingReplies _replies;
+    private readonly InternalPublishers _replies;
     private readonly TimeProvider _time;
     private readonly string _serverId;
     private readonly byte[] _subject;
@@ -39,7 +38,7 @@ public sealed class PartitionCheck : IInternalSubscriber
         Partition partition, StreamingOptions options, GatewayOptions gateway, ServerIdentity identity, SubjectRouter router, TimeProvider time)
     {
         _partition = partition;
-        _replies = new StreamingReplies(router);
+        _replies = new InternalPublishers(router);
         _time = time;
         _serverId = identity.Id;
         _subject = Encoding.UTF8.GetBytes($"_STAN.part.{options.ClusterId}");

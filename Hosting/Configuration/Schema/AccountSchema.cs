@@ -39,9 +39,9 @@ internal static class AccountSchema
             .Means("Limits for the clients of the account."),
         Option.Checked<Tenant>("nkey", OptionType.String, CheckKey)
             .Means("Public key `A…` of the account. It is checked, and not needed."),
-        Part("exports", ImportSchema.Exports, (o, entry, reader) => o with { Exports = ImportSchema.ReadExports(entry, reader) })
+        Part("exports", AccountSharingSchema.Exports, (o, entry, reader) => o with { Exports = AccountSharingSchema.ReadExports(entry, reader) })
             .Means("Subjects that other accounts may import: a list of blocks."),
-        Part("imports", ImportSchema.Imports, (o, entry, reader) => o with { Imports = ImportSchema.ReadImports(entry, reader) })
+        Part("imports", AccountSharingSchema.Imports, (o, entry, reader) => o with { Imports = AccountSharingSchema.ReadImports(entry, reader) })
             .Means("Subjects of other accounts that this one uses: a list of blocks."),
         Part("mappings", MappingSchema.Keys, (o, entry, reader) => o with { Mappings = MappingSchema.Read(entry, reader) }).Or("maps")
             .Means(MappingSchema.Meaning),

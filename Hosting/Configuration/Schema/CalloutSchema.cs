@@ -1,5 +1,5 @@
 using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Callouts;
+using Bayou.Gateway.Logins;
 using Bayou.Hosting.Configuration.Language;
 using NATS.NKeys;
 

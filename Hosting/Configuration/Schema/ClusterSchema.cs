@@ -1,3 +1,4 @@
+using Bayou.Gateway;
 using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Routes;
 using Bayou.Hosting.Configuration.Language;

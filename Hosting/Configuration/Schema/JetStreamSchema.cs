@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Globalization;
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway;
 using Bayou.Hosting.Configuration.Language;
 using Bayou.Records.Encryption;
 

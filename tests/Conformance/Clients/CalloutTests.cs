@@ -3,7 +3,7 @@ using System.Text.Json;
 using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Callouts;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Operators;
 using Bayou.TestKit;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Gateway;
 using Bayou.Gateway.Routes;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;

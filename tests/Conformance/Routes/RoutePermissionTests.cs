@@ -1,6 +1,6 @@
 using System.Text;
+using Bayou.Gateway;
 using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Routes;
 using Bayou.TestKit.Nats;
 using Xunit;
 

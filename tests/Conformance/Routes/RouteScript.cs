@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Bayou.Gateway;
-using Bayou.Gateway.Routes;
 
 namespace Bayou.Conformance.Routes;
 

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using Bayou.Gateway;
-using Bayou.Gateway.Routes;
 using Bayou.TestKit;
 using Xunit;
 

@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Bayou.Gateway;
-using Bayou.Gateway.Routes;
 using Xunit;
 
 namespace Bayou.Conformance.Routes;

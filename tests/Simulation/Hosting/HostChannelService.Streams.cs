@@ -1,4 +1,5 @@
 using Bayou.Grains.Channels;
+using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
@@ -35,13 +36,13 @@ internal sealed partial class HostChannelService
 
     /// <summary>Takes acks as a gateway does while its silo is being replaced.</summary>
     public async Task<ServiceReply> AcknowledgeByLinkAsync(string channel, string consumer, ConsumerAck[] acks) =>
-        await ((ILocalChannels)_host).TryAcknowledgeAsync(new ChannelName(channel), consumer, acks, isConfirmed: true)
+        await ((IChannelPorts)_host).TryAcknowledgeAsync(new ChannelName(channel), consumer, acks, isConfirmed: true)
             ? ServiceReply.Served
             : ServiceReply.Elsewhere(null);
 
     /// <summary>Takes a batch as a gateway without a replica does while its silo is being replaced.</summary>
     public async Task<ServiceReply> PublishByLinkAsync(string channel, byte[] batch) =>
-        await ((ILocalChannels)_host).TryForwardAsync(new ChannelName(channel), new BatchBytes(batch)) is { Error: null }
+        await ((IChannelPorts)_host).TryForwardAsync(new ChannelName(channel), new BatchBytes(batch)) is { Error: null }
             ? ServiceReply.Served
             : ServiceReply.Elsewhere(null);
 

@@ -1,10 +1,12 @@
 using Bayou.Grains.Channels;
+using Bayou.Grains.Consumers;
+using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Leaders;
 using Bayou.Grains.Replicas;
-using Bayou.Grains.Subscriptions;
 using Bayou.Replication;
 using Bayou.Simulation.Run;
 
@@ -18,14 +20,14 @@ internal sealed partial class HostChannelService : IDeliveryPort, IPublishPort, 
 {
     private readonly SiloEnvironment _environment;
     private readonly ReplicaHost _host;
-    private readonly Deliveries _deliveries;
+    private readonly SiloDeliveries _deliveries;
     private readonly Dictionary<string, Task> _changes = new(StringComparer.Ordinal);
 
     public HostChannelService(SiloEnvironment environment, ReplicaHost host)
     {
         _environment = environment;
         _host = host;
-        _deliveries = new Deliveries(host, this, this, new StrictLogger<Deliveries>(environment));
+        _deliveries = new SiloDeliveries(host, this, this, new StrictLogger<SiloDeliveries>(environment));
     }
 
     public void Start() => _deliveries.Start();
@@ -55,7 +57,7 @@ internal sealed partial class HostChannelService : IDeliveryPort, IPublishPort, 
     {
         try
         {
-            ILocalChannel local = (await _host.OpenChannelAsync(channel, maxChannels: 0)).Channel!;
+            IChannelPort local = (await _host.OpenChannelAsync(channel, maxChannels: 0)).Channel!;
             var answer = local.Enqueue(batch);
             local.Run();
             return await answer;
@@ -91,7 +93,7 @@ internal sealed partial class HostChannelService : IDeliveryPort, IPublishPort, 
 
     /// <summary>Takes acks from a gateway, which sends them to the leader.</summary>
     public async Task<ServiceReply> AcknowledgeAsync(SubscriptionId subscription, AckBatch acks) =>
-        await ((ILocalChannels)_host).TryAcknowledgeAsync(subscription, acks) ? ServiceReply.Served : ServiceReply.Elsewhere(null);
+        await ((IChannelPorts)_host).TryAcknowledgeAsync(subscription, acks) ? ServiceReply.Served : ServiceReply.Elsewhere(null);
 
     /// <summary>Removes the messages below a sequence, or as many of them as one entry of the log can.</summary>
     public Task<ServiceReply> PurgeAsync(string channel, ulong before) => ChangeAsync(channel, replica => replica.PurgeAsync(before));

@@ -146,7 +146,7 @@ internal sealed class HostSilo(SiloEnvironment environment) : IVirtualEndpoint
             }
 
             // Half of the gateways send batches to leaders themselves; the others have their silo do it.
-            var applied = environment.Plan.Variation % 4 < 2 ? ((ILocalChannel)replica).Enqueue(new BatchBytes(batch)) : replica.Enqueue(new BatchBytes(batch));
+            var applied = environment.Plan.Variation % 4 < 2 ? ((IChannelPort)replica).Enqueue(new BatchBytes(batch)) : replica.Enqueue(new BatchBytes(batch));
             replica.Run();
             return ReplyTo(await applied, replica);
         }

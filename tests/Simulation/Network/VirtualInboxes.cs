@@ -1,5 +1,4 @@
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Subscriptions;
 using Bayou.Simulation.Engine;
 using Bayou.Simulation.Run;
 

@@ -1,7 +1,7 @@
 using Bayou.Checker;
+using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Subscriptions;
 using Bayou.Simulation.Run;
 
 namespace Bayou.Simulation.Workload;

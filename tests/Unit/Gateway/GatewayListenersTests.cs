@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Bayou.Gateway;
+using Bayou.Gateway.Listeners;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;

@@ -1,5 +1,6 @@
 using System.Net;
 using Bayou.Gateway;
+using Bayou.Gateway.Listeners;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;

@@ -17,7 +17,7 @@ public sealed class AnswerPoolsTests
         AnswerPools.Limit();
         Assert.False(KeepsAll(ResponseCompletionSourcePool.Get, ResponseCompletionSourcePool.Return));
         var keepsAll = typeof(AnswerPoolsTests).GetMethod(nameof(KeepsAllOf), BindingFlags.Static | BindingFlags.NonPublic)!;
-        var answers = new[] { typeof(ChannelClient), typeof(ReplicaHost), typeof(StreamingGateway) }
+        var answers = new[] { typeof(ChannelClient), typeof(ReplicaHost), typeof(StanGateway) }
             .SelectMany(static type => type.Assembly.GetTypes())
             .Where(static type => type.IsInterface && type.IsAssignableTo(typeof(IAddressable)))
             .SelectMany(static type => type.GetMethods().Select(static method => method.ReturnType).Where(static answer => answer.IsGenericType))

@@ -89,11 +89,11 @@ public sealed class ChannelClientTests
         return (await appending, _time.GetElapsedTime(start));
     }
 
-    private sealed class AckTaker : ILocalChannels
+    private sealed class AckTaker : IChannelPorts
     {
         public List<ConsumerAck> Taken { get; } = [];
 
-        public ILocalChannel? Find(ChannelName channel) => null;
+        public IChannelPort? Find(ChannelName channel) => null;
 
         public Task<PublishResult?> CreateAsync(ChannelName channel) => Task.FromResult<PublishResult?>(null);
 

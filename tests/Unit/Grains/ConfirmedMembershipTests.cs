@@ -2,7 +2,7 @@ using System.Net;
 using System.Reflection;
 using Bayou.Grains.Membership;
 using Bayou.Grains.Placement;
-using Bayou.Unit.Grains.Streams;
+using Bayou.Unit.Grains.Consumers;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 

@@ -102,7 +102,7 @@ public sealed class SourceStoreTests : IDisposable
     {
         _files.WriteSlice("foo", 1, new StoreBytes()
             .AddMessage(1, "plain"u8.ToArray())
-            .AddMessage(2, PayloadCipherTests.Seal(1, "foo", 2, "sealed"u8))
+            .AddMessage(2, SourceCipherTests.Seal(1, "foo", 2, "sealed"u8))
             .AddMessage(3, [1, .. "begins with the byte of a cipher"u8])
             .AddMessage(4, []));
         var store = _files.Open("a key"u8.ToArray());
@@ -115,7 +115,7 @@ public sealed class SourceStoreTests : IDisposable
     [Fact]
     public void EncryptedMessageThatTheKeyDoesNotOpen_IsDamageAndCounted()
     {
-        _files.WriteSlice("foo", 1, new StoreBytes().AddMessage(1, PayloadCipherTests.Seal(1, "foo", 1, "sealed"u8)));
+        _files.WriteSlice("foo", 1, new StoreBytes().AddMessage(1, SourceCipherTests.Seal(1, "foo", 1, "sealed"u8)));
         var store = _files.Open("no key"u8.ToArray());
         Assert.Equal("", Sequences(store.Channels[0]));
         Assert.Single(_files.Damage);

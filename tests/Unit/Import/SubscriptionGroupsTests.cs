@@ -179,7 +179,7 @@ public sealed class SubscriptionGroupsTests
     private IReadOnlyList<SourceSubscription> Assemble(params string[] clients)
     {
         _damage.Clear();
-        using var reader = new RecordReader(new MemoryStream(_file.ToArray()), "subs.dat", isTyped: true, new Crc32(), _damage.Add);
+        using var reader = new StoreFileReader(new MemoryStream(_file.ToArray()), "subs.dat", isTyped: true, new Crc32(), _damage.Add);
         return SubscriptionGroups.Assemble(SubscriptionFile.Read(reader, "subs.dat", _damage.Add).All, clients.ToHashSet(StringComparer.Ordinal));
     }
 }

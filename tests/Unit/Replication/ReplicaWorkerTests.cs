@@ -2,7 +2,7 @@ using Bayou.Links;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
-using Bayou.Unit.Grains.Streams;
+using Bayou.Unit.Grains.Consumers;
 using Xunit;
 
 namespace Bayou.Unit.Replication;

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Bayou.Hosting.Configuration.CommandLine;
 using Bayou.Silo.Administration;
+using Bayou.Silo.Commands;
 using Xunit;
 
 namespace Bayou.Unit.Silo;

@@ -1,4 +1,4 @@
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Configuration.Language;
 using Bayou.Hosting.Configuration.Schema;

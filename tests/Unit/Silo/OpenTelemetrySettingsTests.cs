@@ -1,5 +1,4 @@
 using Bayou.Hosting.Configuration;
-using Bayou.Hosting.Telemetry;
 using Xunit;
 using static Bayou.Unit.Silo.Loading;
 

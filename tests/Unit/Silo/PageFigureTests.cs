@@ -20,8 +20,8 @@ public sealed partial class PageFigureTests
         { "docs/FEATURES.md", "{0} wildcard subscriptions for a client", "Grains/Sessions/ClientGrain.Wildcards.cs", "MaxWildcards" },
         { "docs/FEATURES.md", "{0} wildcard durables in a cluster", "Grains/Sessions/WildcardDurables.cs", "MaxCount" },
         { "docs/FEATURES.md", "the last {0} guids", "Grains/Channels/RecentMessages.cs", "MaxCount" },
-        { "docs/FEATURES.md", "With {0} messages waiting", "Grains/Subscriptions/FailedDeliveries.cs", "MaxWaiting" },
-        { "docs/OPERATIONS.md", "{0} such gaps", "Grains/Channels/ChannelGrain.Operator.cs", "MaxDeletedRanges" },
+        { "docs/FEATURES.md", "With {0} messages waiting", "Grains/Consumers/FailedDeliveries.cs", "MaxWaiting" },
+        { "docs/OPERATIONS.md", "{0} such gaps", "Grains/Leaders/ChannelGrain.Operator.cs", "MaxDeletedRanges" },
         { "docs/MIGRATION.md", "more than {0} in a row", "Grains/Mirroring/ChannelCopy.cs", "MaxSkipped" },
     };
 

@@ -3,9 +3,11 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Monitoring;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Monitoring;
 using Bayou.Grains.Replicas;
@@ -115,8 +117,9 @@ public sealed partial class PrintedMetricsTests : IAsyncDisposable
             },
         };
         listener.Start();
-        _ = new GatewayMetrics(meters, new ConnectionRegistry(0), new AccountTable(new SubjectRouter()), mesh: null, streaming: null,
+        _ = new GatewayMetrics(meters, new ConnectionRegistry(0), new AccountTable(new SubjectRouter()), mesh: null,
             new ServerIdentity("a", default), TimeProvider.System);
+        _ = new StanMetrics(meters, new StreamingTraffic(), new PublishBacklog(TimeProvider.System, NullLogger.Instance));
         _ = new GrainMetrics(meters, _host, new SessionCount());
         _ = new StorageMetrics(meters, _store);
         return found;

@@ -6,28 +6,35 @@ namespace Bayou.Unit.Tidy;
 /// <summary>No two folders of a project use each other, so that the folders have an order in which they can be read.</summary>
 public sealed partial class FolderTests
 {
-    /// <summary>Pairs of folders that still do. A pair that is taken apart leaves this list, and none joins it.</summary>
+    /// <summary>Pairs of folders that do, each with its reason. None joins this list.</summary>
     private static readonly Dictionary<string, string[]> Exceptions = new(StringComparer.Ordinal)
     {
         ["Gateway"] =
         [
-            "Accounts Connections", "Accounts Monitoring", "Accounts Operators", "Accounts Routes", "Accounts Routing", "Authorization Callouts",
-            "Authorization Operators", "Callouts Connections", "Callouts Operators", "Channels Stan", "Connections Monitoring", "Connections Protocol",
-            "Connections Routes", "Connections Routing", "Connections Tls", "Connections WebSockets", "JetStream Monitoring", "Monitoring Stan",
-            "Protocol Routing", "Routes Routing", "Routes Tls", "Routing Uplinks",
+            // A client belongs to an account, and the account tells services which client sent a request.
+            "Accounts Connections",
+
+            // An account owns a subject tree, and its imports and mappings are entries of that tree.
+            "Accounts Routing",
+
+            // In the next four the dispatcher calls sealed classes directly: it runs for every message, where a call through an interface costs speed.
+            // A connection publishes through the dispatcher, which appends to the outbound queues of other connections.
+            "Connections Routing",
+
+            // The writers encode the dispatcher's message, and the subject tree uses the protocol's rules for subjects.
+            "Protocol Routing",
+
+            // A route is a publisher and a receiver at once.
+            "Routes Routing",
+
+            // So is an uplink.
+            "Routing Uplinks",
         ],
         ["Grains"] =
         [
-            "Channels Metadata", "Channels Replicas", "Channels Streams", "Channels Subscriptions", "Gateways Replicas", "Gateways Sessions",
-            "Gateways Subscriptions", "Metadata Replicas", "Metadata Streams", "Placement Subscriptions", "Replicas Streams", "Replicas Subscriptions",
-            "Streams Subscriptions",
+            // A stream is a channel: the replica owns the stream's index on its worker, and queries of the stream read the replica.
+            "Channels Streams",
         ],
-        ["Hosting"] = ["Configuration Stores", "Configuration Telemetry"],
-        ["Import"] = ["Files Subscriptions"],
-        ["Raft"] = ["Membership Replication"],
-        ["Replication"] = ["Balance Peers", "Peers Snapshots"],
-        ["Silo"] = ["Administration Commands"],
-        ["Storage"] = ["Checkpoints Journal", "Journal Recovery"],
     };
 
     [Theory]

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
 using Bayou.Gateway;
-using Bayou.Gateway.Administration;
 using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Pages.Administration;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Administration;

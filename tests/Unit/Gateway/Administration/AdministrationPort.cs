@@ -2,7 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using Bayou.Gateway;
-using Bayou.Gateway.Administration;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Builder;

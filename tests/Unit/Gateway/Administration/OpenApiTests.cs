@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Bayou.Gateway.Administration;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Interfaces.Administration;
 using Xunit;
 
@@ -26,6 +26,9 @@ public sealed class OpenApiTests
         var types = typeof(AdministrationEndpoints).Assembly.GetTypes().Concat(typeof(AdminResult).Assembly.GetTypes())
             .Where(static type => !type.IsNested && type.Namespace?.EndsWith(".Administration", StringComparison.Ordinal) == true)
             .ToDictionary(static type => type.Name);
+
+        // Generated clients have the released names of these schemas.
+        (types["ChannelSubscription"], types["SubscriptionState"]) = (typeof(SubscriptionOverview), typeof(SubscriptionHealth));
         var schemas = (await ReadAsync()).GetProperty("components").GetProperty("schemas").EnumerateObject().ToList();
         Assert.NotEmpty(schemas);
         Assert.All(schemas, schema => Assert.Equal(

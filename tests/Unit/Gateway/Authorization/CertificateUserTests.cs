@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Bayou.Gateway;
 using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Tls;
 using Xunit;

@@ -1,6 +1,7 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Tls;
 using Bayou.Gateway.WebSockets;

@@ -4,6 +4,7 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Callouts;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Operators;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;

@@ -2,7 +2,7 @@ using System.Net;
 using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Callouts;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Operators;
 using Bayou.Gateway.Protocol;
 using Xunit;

@@ -26,7 +26,7 @@ public sealed class ChannelPublisherTests
         var router = new SubjectRouter();
         router.Subscribe("_INBOX.acks"u8, client);
         var publisher = new ChannelPublisher(
-            new ChannelName("foo"), ClientOf(channel), NewBacklog(), new StreamingReplies(router), Acks, static _ => { }, NullLogger.Instance);
+            new ChannelName("foo"), ClientOf(channel), NewBacklog(), new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance);
         Add(publisher, "first");
         publisher.Send();
         var passingOn = Task.Run(() => channel.First.SetResult(new PublishResult(1, null)), TestContext.Current.CancellationToken);
@@ -50,7 +50,7 @@ public sealed class ChannelPublisherTests
         router.Subscribe("_INBOX.acks"u8, client);
         var backlog = NewBacklog();
         var publisher = new ChannelPublisher(
-            new ChannelName("foo"), ClientOf(channel), backlog, new StreamingReplies(router), Acks, static _ => { }, NullLogger.Instance);
+            new ChannelName("foo"), ClientOf(channel), backlog, new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance);
         Send(publisher, "refused");
         Assert.Equal((1, 1), (client.AckCount, backlog.RefusedCount));
         channel.IsBroken = false;
@@ -103,17 +103,17 @@ public sealed class ChannelPublisherTests
     }
 
     /// <summary>The way to these channels, and to no grains.</summary>
-    internal static ChannelClient ClientOf(ILocalChannels channels, TimeProvider? time = null) =>
+    internal static ChannelClient ClientOf(IChannelPorts channels, TimeProvider? time = null) =>
         new(DispatchProxy.Create<IGrainFactory, NoGrains>(), channels, time ?? TimeProvider.System, NullLogger<ChannelClient>.Instance);
 
     private static PublishBacklog NewBacklog() => new(TimeProvider.System, NullLogger.Instance);
 
-    private static ChannelPublisher NewPublisher(ILocalChannels channels, StalledClient client, string name = "foo")
+    private static ChannelPublisher NewPublisher(IChannelPorts channels, StalledClient client, string name = "foo")
     {
         var router = new SubjectRouter();
         router.Subscribe("_INBOX.acks"u8, client);
         return new ChannelPublisher(
-            new ChannelName(name), ClientOf(channels), NewBacklog(), new StreamingReplies(router), Acks, static _ => { }, NullLogger.Instance);
+            new ChannelName(name), ClientOf(channels), NewBacklog(), new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance);
     }
 
     private static void Send(ChannelPublisher publisher, string guid)
@@ -130,7 +130,7 @@ public sealed class ChannelPublisherTests
     }
 
     /// <summary>A channel whose first call waits for the test, and whose later calls return at once.</summary>
-    private sealed class LocalChannel : ILocalChannels, ILocalChannel
+    private sealed class LocalChannel : IChannelPorts, IChannelPort
     {
         private int _calls;
 
@@ -138,7 +138,7 @@ public sealed class ChannelPublisherTests
 
         public TaskCompletionSource SecondCalled { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public ILocalChannel Find(ChannelName channel) => this;
+        public IChannelPort Find(ChannelName channel) => this;
 
         public Task<PublishResult?> CreateAsync(ChannelName channel) => throw new NotSupportedException("It is there.");
 
@@ -163,7 +163,7 @@ public sealed class ChannelPublisherTests
     }
 
     /// <summary>A channel with a subscriber that gets its messages when the test says so.</summary>
-    private sealed class FollowedChannel : ILocalChannels, ILocalChannel
+    private sealed class FollowedChannel : IChannelPorts, IChannelPort
     {
         private ulong _next = 1;
 
@@ -173,7 +173,7 @@ public sealed class ChannelPublisherTests
 
         public Action? Next { get; private set; }
 
-        public ILocalChannel Find(ChannelName channel) => this;
+        public IChannelPort Find(ChannelName channel) => this;
 
         public Task<PublishResult?> CreateAsync(ChannelName channel) => throw new NotSupportedException("It is there.");
 
@@ -193,11 +193,11 @@ public sealed class ChannelPublisherTests
     }
 
     /// <summary>A cluster without room for new channels.</summary>
-    private sealed class FullCluster : ILocalChannels
+    private sealed class FullCluster : IChannelPorts
     {
         public List<ChannelName> Asked { get; } = [];
 
-        public ILocalChannel? Find(ChannelName channel) => null;
+        public IChannelPort? Find(ChannelName channel) => null;
 
         public Task<PublishResult?> CreateAsync(ChannelName channel)
         {
@@ -211,11 +211,11 @@ public sealed class ChannelPublisherTests
     }
 
     /// <summary>A channel that fails before there is a call that could.</summary>
-    private sealed class BrokenChannel : ILocalChannels, ILocalChannel
+    private sealed class BrokenChannel : IChannelPorts, IChannelPort
     {
         public bool IsBroken { get; set; } = true;
 
-        public ILocalChannel Find(ChannelName channel) => this;
+        public IChannelPort Find(ChannelName channel) => this;
 
         public Task<PublishResult?> CreateAsync(ChannelName channel) => throw new NotSupportedException("It is there.");
 

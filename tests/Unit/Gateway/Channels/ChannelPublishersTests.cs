@@ -16,7 +16,7 @@ public sealed class ChannelPublishersTests
     private readonly ChannelPublishers _publishers;
 
     public ChannelPublishersTests() => _publishers = new(
-        ChannelPublisherTests.ClientOf(_channel, _time), new PublishBacklog(_time, NullLogger.Instance), new StreamingReplies(new SubjectRouter()),
+        ChannelPublisherTests.ClientOf(_channel, _time), new PublishBacklog(_time, NullLogger.Instance), new InternalPublishers(new SubjectRouter()),
         new StanPubAcks(NullLogger.Instance), NullLogger.Instance);
 
     /// <summary>A successor could overtake it.</summary>
@@ -55,7 +55,7 @@ public sealed class ChannelPublishersTests
     private void Add(ref ChannelPublisher publisher)
     {
         _client.OnPublishIssued(cost: 1);
-        Assert.True(_publishers.TryAdd(ref publisher, "foo"u8, _client, new ChannelMessage { Payload = "x"u8 }, ackInbox: []));
+        Assert.True(_publishers.TryAdd(ref publisher, "foo"u8, _client, new IncomingMessage { Payload = "x"u8 }, ackInbox: []));
     }
 
     private void PassMinute()

@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Gateway;
+using Bayou.Gateway.Listeners;
 using Bayou.TestKit;
 using Xunit;
 

@@ -1,4 +1,4 @@
-using Bayou.Gateway.Channels;
+using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;

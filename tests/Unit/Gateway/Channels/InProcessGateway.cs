@@ -6,6 +6,7 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.JetStream;
+using Bayou.Gateway.Listeners;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
@@ -38,7 +39,7 @@ internal sealed class InProcessGateway : IAsyncDisposable
         Backlog = new PublishBacklog(TimeProvider.System, Log, limit: 0);
         var router = _services.GetRequiredService<SubjectRouter>();
         var channels = ChannelPublisherTests.ClientOf(Channel);
-        var replies = new StreamingReplies(router);
+        var replies = new InternalPublishers(router);
         var stored = new StoredMessages(cipher: null, static () => false);
         router.Subscribe("s"u8, new StreamPublisher(
             new StreamSettings { Name = "S", Channel = "*S" }, domain: null, isSilent: false,
@@ -115,7 +116,7 @@ internal sealed class InProcessGateway : IAsyncDisposable
     }
 
     /// <summary>A channel that answers when the test says so.</summary>
-    public sealed class SlowChannel : ILocalChannels, ILocalChannel
+    public sealed class SlowChannel : IChannelPorts, IChannelPort
     {
         private readonly Channel<(int Count, TaskCompletionSource<PublishResult> Answer)> _calls =
             System.Threading.Channels.Channel.CreateUnbounded<(int, TaskCompletionSource<PublishResult>)>();
@@ -125,7 +126,7 @@ internal sealed class InProcessGateway : IAsyncDisposable
         /// <summary>Why it takes no message; null if it does.</summary>
         public string? Refusal { get; set; }
 
-        public ILocalChannel Find(ChannelName channel) => this;
+        public IChannelPort Find(ChannelName channel) => this;
 
         public Task<PublishResult?> CreateAsync(ChannelName channel) => throw new NotSupportedException("It is there.");
 

@@ -3,6 +3,7 @@ using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Microsoft.Extensions.Time.Testing;
 

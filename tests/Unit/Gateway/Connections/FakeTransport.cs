@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Text;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Unit.Gateway.Connections;
 

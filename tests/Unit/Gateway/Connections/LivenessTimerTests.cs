@@ -1,5 +1,6 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Unit.Gateway.Routes;
 using Microsoft.Extensions.Time.Testing;

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

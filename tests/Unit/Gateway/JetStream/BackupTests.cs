@@ -31,7 +31,7 @@ public sealed class BackupTests
     [Fact]
     public void ABackupOfNatsServer_IsRead()
     {
-        using var backup = new BackupReader(new MemoryStream(Bytes(OfNatsServer)));
+        using var backup = new StreamBackupReader(new MemoryStream(Bytes(OfNatsServer)));
         Assert.Equal(("OLD", 4UL), (backup.Stream!.Name, backup.LastSequence));
         Assert.Equal(2026, backup.Created.Year);
         Assert.Equal(new ConsumerPosition(1, 1), Assert.Single(backup.Consumers).Value.Position);
@@ -55,12 +55,12 @@ public sealed class BackupTests
     public void AMessage_IsWrittenAsNatsServerDoes()
     {
         var files = Unpack(Bytes(OfNatsServer));
-        using var backup = new BackupReader(new MemoryStream(Bytes(OfNatsServer)));
-        var hash = MessageBlocks.HashOf("OLD", block: 1);
+        using var backup = new StreamBackupReader(new MemoryStream(Bytes(OfNatsServer)));
+        var hash = NatsBlockFormat.HashOf("OLD", block: 1);
         foreach (var message in backup.ReadMessages(first: 1).SelectMany(static block => block))
         {
             using var written = new MemoryStream();
-            MessageBlocks.Write(written, message, hash);
+            NatsBlockFormat.Write(written, message, hash);
             Assert.True(files.AsSpan().IndexOf(written.ToArray()) > 0, Describe(message));
         }
     }
@@ -69,7 +69,7 @@ public sealed class BackupTests
     public void ABackupFromHere_IsReadAsItWasWritten()
     {
         var stream = new StreamInfo { Config = new StreamConfig { Name = "S" }, Created = Noon, State = new StreamState(), Time = Noon };
-        using var backup = new BackupWriter(stream);
+        using var backup = new StreamBackupWriter(stream);
         StoredMessage[] messages = [.. Enumerable.Range(1, 100).Select(static i => new StoredMessage((ulong)i * 3, i, $"s.{i}", [], new byte[100_000]))];
         foreach (var message in messages)
         {
@@ -79,7 +79,7 @@ public sealed class BackupTests
         backup.EndMessages(last: 500, lastTime: 1, isLastThere: false);
         backup.End();
         backup.Output.Position = 0;
-        using var read = new BackupReader(backup.Output);
+        using var read = new StreamBackupReader(backup.Output);
         Assert.Equal(("S", Noon, 500UL), (read.Stream!.Name, read.Created, read.LastSequence));
         var blocks = read.ReadMessages(first: 1).ToList();
         Assert.InRange(blocks.Count, 2, 10);

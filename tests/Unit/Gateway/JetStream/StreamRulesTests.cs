@@ -1,3 +1,4 @@
+using Bayou.Gateway;
 using Bayou.Gateway.JetStream;
 using Xunit;
 using static Bayou.Unit.Gateway.JetStream.Configurations;

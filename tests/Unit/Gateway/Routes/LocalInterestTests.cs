@@ -1,4 +1,5 @@
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routes;
 using Bayou.Gateway.Routing;
 using Bayou.Unit.Gateway.Connections;

@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Unit.Gateway.Connections;
 using Xunit;

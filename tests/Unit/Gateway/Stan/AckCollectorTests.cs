@@ -17,7 +17,7 @@ public sealed class AckCollectorTests
     private readonly Subscription _subscription = new();
     private readonly FakeLogger _log = new();
     private readonly FakeTimeProvider _time = new();
-    private readonly StreamingConnection _connection = new();
+    private readonly StanConnection _connection = new(new StreamingConnection());
     private readonly AckCollectors _collectors;
     private readonly AckCollector _collector;
 

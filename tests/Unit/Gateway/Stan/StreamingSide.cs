@@ -19,7 +19,7 @@ namespace Bayou.Unit.Gateway.Stan;
 /// The streaming side of a gateway with one client, and grains that answer as soon as they are asked to go on. Everything runs on the
 /// thread of the test.
 /// </summary>
-public sealed class StreamingSide : ILocalChannels, ILocalChannel, IDisposable
+public sealed class StreamingSide : IChannelPorts, IChannelPort, IDisposable
 {
     private const string Identity = "0123456789012345678901";
     private const string DeliveryInbox = "_INBOX.subscription";
@@ -38,7 +38,7 @@ public sealed class StreamingSide : ILocalChannels, ILocalChannel, IDisposable
     private ulong _lastSequence;
 
     /// <summary>Channels for a process that keeps none, and reaches no silo.</summary>
-    public static ILocalChannels NoChannels { get; } =
+    public static IChannelPorts NoChannels { get; } =
         new LinkedChannels(new LinkOptions { ClusterId = "test", Name = "gateway" }, TimeProvider.System, NullLogger<LinkedChannels>.Instance);
 
     public StreamingSide(int payloadBytes)
@@ -54,7 +54,7 @@ public sealed class StreamingSide : ILocalChannels, ILocalChannel, IDisposable
         var sessions = new SessionCache(grains, static () => true, time);
         sessions.Add(new SessionInfo(new ClientId("me"), new SessionEpoch(1), ConnId.FromBytes(Encoding.ASCII.GetBytes(Identity)), "_INBOX.heartbeats"));
         var channels = new ChannelClient(grains, this, time, NullLogger<ChannelClient>.Instance);
-        var replies = new StreamingReplies(_router);
+        var replies = new InternalPublishers(_router);
         var backlog = new PublishBacklog(time, NullLogger.Instance);
         _deliveries = new StanDeliveries(replies, Traffic, time, NullLogger.Instance, new StoredPayloads(cipher: null))
             .Open(new ChannelName("foo"), DeliveryInbox);
@@ -139,7 +139,7 @@ public sealed class StreamingSide : ILocalChannels, ILocalChannel, IDisposable
         return batch;
     }
 
-    public ILocalChannel? Find(ChannelName channel) => this;
+    public IChannelPort? Find(ChannelName channel) => this;
 
     public Task<PublishResult?> CreateAsync(ChannelName channel) => throw new NotSupportedException("The channel is in this process.");
 

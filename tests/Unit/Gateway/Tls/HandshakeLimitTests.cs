@@ -1,4 +1,4 @@
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Listeners;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

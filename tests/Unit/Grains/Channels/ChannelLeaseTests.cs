@@ -1,4 +1,4 @@
-using Bayou.Unit.Grains.Streams;
+using Bayou.Unit.Grains.Consumers;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Channels;

@@ -1,9 +1,10 @@
+using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Wire;
+using Bayou.Grains.Consumers;
 using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Subscriptions;
 using Bayou.Links;
 using Bayou.Records;
 using Google.Protobuf;
@@ -98,7 +99,7 @@ public sealed class LinkedChannelsTests : IAsyncDisposable
 
     private static LinkOptions Options(string name) => new() { ClusterId = "test", Name = name };
 
-    private static Task<PublishResult> AppendAsync(ILocalChannel channel, byte[] batch)
+    private static Task<PublishResult> AppendAsync(IChannelPort channel, byte[] batch)
     {
         var appending = channel.Enqueue(new BatchBytes(batch));
         channel.Run();
@@ -106,7 +107,7 @@ public sealed class LinkedChannelsTests : IAsyncDisposable
     }
 
     /// <summary>Asks until the links stand.</summary>
-    private async Task<ILocalChannel> FindAsync(ChannelName channel)
+    private async Task<IChannelPort> FindAsync(ChannelName channel)
     {
         while (true)
         {

@@ -1,6 +1,6 @@
 using System.Net;
 using Bayou.Grains.Interfaces;
-using Bayou.Grains.Metadata;
+using Bayou.Grains.Membership;
 using Bayou.Grains.Metadata.Membership;
 using Bayou.Grains.Replicas;
 using Bayou.Replication;

@@ -1,6 +1,6 @@
+using Bayou.Grains.Administration;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Replicas;
-using Bayou.Grains.Streams;
 using Bayou.Replication;
 using Bayou.Storage;
 using Bayou.Storage.Disk;

@@ -1,3 +1,4 @@
+using Bayou.Raft;
 using Bayou.Raft.Membership;
 using Bayou.Raft.Replication;
 using Xunit;

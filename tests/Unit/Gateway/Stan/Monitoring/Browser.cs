@@ -1,7 +1,7 @@
 using System.Text;
 using Bayou.Gateway;
-using Bayou.Gateway.Channels;
-using Bayou.Gateway.Stan.Monitoring;
+using Bayou.Gateway.Pages.Streaming;
+using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Time.Testing;

@@ -1,4 +1,4 @@
-using Bayou.Gateway.Stan.Monitoring;
+using Bayou.Gateway.Pages.Streaming;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Stan.Monitoring;

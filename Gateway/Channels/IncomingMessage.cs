@@ -1,0 +1,25 @@
+namespace Bayou.Gateway.Channels;
+
+/// <summary>A message for a channel, whatever protocol it came by; a view over the publisher's buffer.</summary>
+internal readonly ref struct IncomingMessage
+{
+    /// <summary>Memory for a message beside its content, so that many small ones count as well.</summary>
+    private const int OverheadBytes = 128;
+
+    /// <summary>Subject on which the message was published; empty for the channel's own name.</summary>
+    public ReadOnlySpan<byte> Subject { get; init; }
+
+    /// <summary>Subject to which a subscriber may reply.</summary>
+    public ReadOnlySpan<byte> ReplyTo { get; init; }
+
+    /// <summary>The publisher's own id of it.</summary>
+    public ReadOnlySpan<byte> MessageId { get; init; }
+
+    /// <summary>The header block with its blank line.</summary>
+    public ReadOnlySpan<byte> Headers { get; init; }
+
+    public ReadOnlySpan<byte> Payload { get; init; }
+
+    /// <summary>Memory that it takes until it is stored, more or less.</summary>
+    public int Cost => OverheadBytes + Subject.Length + ReplyTo.Length + MessageId.Length + Headers.Length + Payload.Length;
+}

@@ -1,0 +1,75 @@
+using System.Diagnostics;
+using System.Text;
+
+namespace Bayou.Gateway.Connections;
+
+/// <summary>
+/// Spans for messages that their publishers trace with a <c>traceparent</c> header (W3C Trace Context). This costs nothing if no listener collects spans, or
+/// for messages without headers.
+/// </summary>
+public static class MessageTracing
+{
+    /// <summary>Where the spans come from, as OpenTelemetry calls it.</summary>
+    public const string SourceName = "Bayou.Gateway";
+
+    private const string Parent = "traceparent";
+    private static readonly ActivitySource Source = new(SourceName);
+
+    /// <summary>A span for the way of a message through this server, or null. <see cref="End"/> ends it.</summary>
+    internal static Activity? Start(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers)
+    {
+        if (!Source.HasListeners() || !ActivityContext.TryParse(FindParent(headers), traceState: null, isRemote: true, out var parent))
+        {
+            return null;
+        }
+
+        var name = Encoding.UTF8.GetString(subject);
+        var span = Source.StartActivity($"route {name}", ActivityKind.Server, parent);
+        span?.SetTag("messaging.system", "nats").SetTag("messaging.destination.name", name);
+        return span;
+    }
+
+    internal static void End(Activity? span, int receivers)
+    {
+        if (span is null)
+        {
+            return;
+        }
+
+        span.SetTag("bayou.receivers", receivers);
+        span.Dispose();
+    }
+
+    /// <summary>
+    /// Whether a message only asks which way it would take (<c>Nats-Trace-Only</c>). It must not reach anybody who would take it for a real one, even though
+    /// this server does not tell its way.
+    /// </summary>
+    internal static bool IsProbe(ReadOnlySpan<byte> headers)
+    {
+        var start = headers.IndexOf("\r\nNats-Trace-Only:"u8);
+        if (start < 0)
+        {
+            return false;
+        }
+
+        var value = headers[(start + "\r\nNats-Trace-Only:".Length)..];
+        var end = value.IndexOf("\r\n"u8);
+        value = (end < 0 ? value : value[..end]).Trim(" \t"u8);
+        return value.SequenceEqual("1"u8) || Ascii.EqualsIgnoreCase(value, "true"u8) || Ascii.EqualsIgnoreCase(value, "on"u8);
+    }
+
+    /// <summary>The value of the header, whose name may be written in any case; null without one.</summary>
+    internal static string? FindParent(ReadOnlySpan<byte> headers)
+    {
+        foreach (var range in headers.Split("\r\n"u8))
+        {
+            var line = headers[range];
+            if (line.Length > Parent.Length && line[Parent.Length] == ':' && Ascii.EqualsIgnoreCase(line[..Parent.Length], Parent))
+            {
+                return Encoding.ASCII.GetString(line[(Parent.Length + 1)..]).Trim();
+            }
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,103 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Text;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.JetStream.Backups;
+
+/// <summary>
+/// Messages as nats-server's files have them. Each begins with its length, sequence, time and the length of its subject, and ends with a hash. Both sequence
+/// and length have marks in their highest bits.
+/// </summary>
+internal static class NatsBlockFormat
+{
+    private const int HeadBytes = 22;
+
+    /// <summary>In the length: there are headers, and their length stands before them.</summary>
+    private const uint HasHeaders = 1u << 31;
+
+    /// <summary>In the sequence: the message is no more.</summary>
+    private const ulong IsErased = 1ul << 63;
+
+    /// <summary>In the sequence: this is no message, but the word that an earlier one is no more.</summary>
+    private const ulong IsTombstone = 1ul << 62;
+
+    /// <summary>Key for the hashes of a stream's n-th block.</summary>
+    public static HighwayHash HashOf(string stream, int block) => new(string.Create(CultureInfo.InvariantCulture, $"{stream}-{block}"));
+
+    public static void Write(Stream target, StoredMessage message, HighwayHash hash) =>
+        Write(target, message.Sequence, message.Timestamp, Encoding.UTF8.GetBytes(message.Subject), message.Headers, message.Payload, hash);
+
+    /// <summary>Says that there was a message, so that the stream goes on behind it.</summary>
+    public static void WriteErased(Stream target, ulong sequence, long timestamp, HighwayHash hash) =>
+        Write(target, sequence | IsErased, timestamp, [], [], [], hash);
+
+    /// <summary>The messages of a block. Those that are no more are added to <paramref name="erased"/>.</summary>
+    /// <exception cref="InvalidDataException">It is none.</exception>
+    public static IEnumerable<StoredMessage> Read(ReadOnlyMemory<byte> block, ICollection<ulong> erased)
+    {
+        while (!block.IsEmpty)
+        {
+            var message = Read(ref block);
+            if ((message.Sequence & (IsErased | IsTombstone)) != 0)
+            {
+                erased.Add(message.Sequence & ~(IsErased | IsTombstone));
+            }
+            else if (message.Sequence > 0)
+            {
+                yield return message;
+            }
+        }
+    }
+
+    private static StoredMessage Read(ref ReadOnlyMemory<byte> block)
+    {
+        try
+        {
+            var head = block.Span[..HeadBytes];
+            var length = BinaryPrimitives.ReadUInt32LittleEndian(head);
+            var record = block.Span[HeadBytes..(int)(length & ~HasHeaders)];
+            var subject = record[..BinaryPrimitives.ReadUInt16LittleEndian(head[20..])];
+            var rest = record[subject.Length..^HighwayHash.Size];
+            var headers = ReadOnlySpan<byte>.Empty;
+            if ((length & HasHeaders) != 0)
+            {
+                headers = rest.Slice(sizeof(int), BinaryPrimitives.ReadInt32LittleEndian(rest));
+                rest = rest[(sizeof(int) + headers.Length)..];
+            }
+
+            block = block[(int)(length & ~HasHeaders)..];
+            return new StoredMessage(
+                BinaryPrimitives.ReadUInt64LittleEndian(head[4..]), BinaryPrimitives.ReadInt64LittleEndian(head[12..]), Encoding.UTF8.GetString(subject),
+                headers.ToArray(), rest.ToArray());
+        }
+        catch (ArgumentException exception)
+        {
+            throw new InvalidDataException("a file of messages is damaged", exception);
+        }
+    }
+
+    private static void Write(
+        Stream target, ulong sequence, long timestamp, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload, HighwayHash hash)
+    {
+        Span<byte> head = stackalloc byte[HeadBytes];
+        var length = HeadBytes + subject.Length + (headers.IsEmpty ? 0 : sizeof(int) + headers.Length) + payload.Length + HighwayHash.Size;
+        BinaryPrimitives.WriteUInt32LittleEndian(head, (uint)length | (headers.IsEmpty ? 0 : HasHeaders));
+        BinaryPrimitives.WriteUInt64LittleEndian(head[4..], sequence);
+        BinaryPrimitives.WriteInt64LittleEndian(head[12..], timestamp);
+        BinaryPrimitives.WriteUInt16LittleEndian(head[20..], (ushort)subject.Length);
+        target.Write(head);
+        target.Write(subject);
+        Span<byte> number = stackalloc byte[sizeof(ulong)];
+        if (!headers.IsEmpty)
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(number, headers.Length);
+            target.Write(number[..sizeof(int)]);
+            target.Write(headers);
+        }
+
+        target.Write(payload);
+        BinaryPrimitives.WriteUInt64LittleEndian(number, hash.Compute(head[4..20], subject, headers, payload));
+        target.Write(number);
+    }
+}

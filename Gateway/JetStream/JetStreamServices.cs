@@ -1,0 +1,34 @@
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Monitoring;
+using Bayou.Grains.Interfaces;
+using Bayou.Records.Encryption;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.JetStream;
+
+/// <summary>Adds the protocol of JetStream.</summary>
+public static class JetStreamServices
+{
+    /// <summary>
+    /// The host must have the services of <see cref="ChannelServices.AddChannelAccess"/>, and a <see cref="ClientGate"/>, at which clients wait until the
+    /// streams are known.
+    /// </summary>
+    public static IServiceCollection AddJetStreamGateway(this IServiceCollection services) => services
+        .AddSingleton(static provider => new JetStreamGateway(
+            provider.GetRequiredService<GatewayOptions>(),
+            provider.GetRequiredService<StreamingOptions>(),
+            provider.GetRequiredService<ServerIdentity>(),
+            provider.GetRequiredService<AccountTable>(),
+            provider.GetRequiredService<IGrainFactory>(),
+            provider.GetRequiredService<ChannelClient>(),
+            provider.GetRequiredService<StreamingService>(),
+            provider.GetRequiredService<PublishBacklog>(),
+            provider.GetRequiredService<ClientGate>(),
+            provider.GetRequiredService<TimeProvider>(),
+            provider.GetRequiredService<ILogger<JetStreamGateway>>(),
+            provider.GetService<PayloadCipher>()))
+        .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Receivers)
+        .AddSingleton<IJetStreamReports>(static provider => provider.GetRequiredService<JetStreamGateway>().Page);
+}

@@ -1,0 +1,49 @@
+using Bayou.Records.Encryption;
+
+namespace Bayou.Gateway;
+
+/// <summary>Options of JetStream (<c>jetstream { }</c>). Names, units and defaults are those of nats-server's configuration.</summary>
+public sealed record JetStreamOptions
+{
+    /// <summary>Whether <c>$JS.API</c> is answered (<c>jetstream</c>, <c>-js</c>). Default false.</summary>
+    public bool IsEnabled { get; init; }
+
+    /// <summary>Directory of the streams (<c>store_dir</c>, <c>-sd</c>); null for that of the channels.</summary>
+    public string? StoreDirectory { get; init; }
+
+    /// <summary>Bytes that streams with memory storage may take (<c>max_mem</c>); null for no limit.</summary>
+    public long? MaxMemoryBytes { get; init; }
+
+    /// <summary>Bytes that all other streams may take (<c>max_file</c>); null for no limit.</summary>
+    public long? MaxFileBytes { get; init; }
+
+    /// <summary>A second name for the API, <c>$JS.domain.API</c>, which publishers are told, too (<c>domain</c>); null for none.</summary>
+    public string? Domain { get; init; }
+
+    /// <summary>Key that payloads are encrypted with, those of channels too (<c>encryption_key</c>); empty for none.</summary>
+    public string EncryptionKey { get; init; } = "";
+
+    /// <summary>Cipher for that (<c>cipher</c>); null for the usual one.</summary>
+    public CipherKind? EncryptionCipher { get; init; }
+
+    public JetStreamLimits Limits { get; init; } = new();
+
+    /// <summary>The name alone: there are secrets among the rest.</summary>
+    public override string ToString() => nameof(JetStreamOptions);
+}
+
+/// <summary>Limits for what streams and consumers may ask for (<c>jetstream { limits { } }</c>); zero for no limit.</summary>
+public sealed record JetStreamLimits
+{
+    /// <summary>Messages of a consumer that may wait for their acks (<c>max_ack_pending</c>).</summary>
+    public int MaxAckPending { get; init; }
+
+    /// <summary>Messages that one pull request may ask for (<c>max_request_batch</c>).</summary>
+    public int MaxRequestBatch { get; init; }
+
+    /// <summary>How long ids of messages may be remembered (<c>duplicate_window</c>).</summary>
+    public TimeSpan DuplicateWindow { get; init; }
+
+    /// <summary>Replicas that there are servers for. Not a setting; 1 for a server alone.</summary>
+    public int MaxReplicas { get; init; } = 1;
+}

@@ -1,0 +1,57 @@
+using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Tls;
+using Bayou.Gateway.WebSockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace Bayou.Gateway.Listeners;
+
+/// <summary>Where Kestrel hands over an accepted client, behind the handshake where there is one.</summary>
+internal sealed class ClientConnectionHandler(ConnectionServices services) : ConnectionHandler
+{
+    /// <inheritdoc/>
+    public override async Task OnConnectedAsync(ConnectionContext connection)
+    {
+        var webSocket = connection.Features.Get<WebSocketTransport>();
+        var transport = (IConnectionTransport?)webSocket ?? new KestrelTransport(connection);
+        var receiving = webSocket?.ReceiveAsync() ?? Task.CompletedTask;
+        var encryption = EncryptionOf(connection);
+        var greeted = connection.Features.Get<GreetedClient>();
+        var greeting = greeted?.Greeting ?? services.Description.Greet(transport.RemoteEndPoint, encryption is not null, webSocket is not null);
+        var certificate = connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate;
+        ClientConnection? client = null;
+        using var outbound = services.CreateOutbound(transport, () => client);
+        client = new ClientConnection(greeting.Id, transport, outbound, services.Accounts.Global, new ConnectionStatistics(Moment.Now(services.Time)))
+        {
+            InfoVersion = greeting.Version,
+            Nonce = greeting.Nonce,
+            Encryption = encryption,
+            Certificate = connection.Features.Get<TlsHandshake>()?.NamesOf(certificate),
+            PeerCertificate = certificate,
+            Options = new ConnectOptions { IsWebSocket = webSocket is not null },
+            Cookies = webSocket?.Cookies,
+            ForwardedFor = webSocket?.ForwardedFor,
+            IsInProcess = connection.Features.Get<InProcessClients>() is not null,
+        };
+        client.Trace = services.CreateTrace(client);
+        using var shutdown = RegisterShutdown(connection, client);
+        using var session = new ClientSession(client, transport, services);
+        await session.RunAsync(greeted is null ? greeting.Line : []);
+        if (webSocket is not null)
+        {
+            await webSocket.EndAsync(receiving);
+        }
+    }
+
+    private static ConnectionEncryption? EncryptionOf(ConnectionContext connection) => connection.Features.Get<ITlsHandshakeFeature>() is { } handshake
+        ? new ConnectionEncryption(handshake.Protocol, handshake.NegotiatedCipherSuite)
+        : null;
+
+    private static CancellationTokenRegistration RegisterShutdown(ConnectionContext connection, ClientConnection client)
+    {
+        var requested = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
+        return requested.Register(static state => ((ClientConnection)state!).CloseAfterFlush(ClosedReason.ServerShutdown), client);
+    }
+}

@@ -1,0 +1,67 @@
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Listeners;
+
+/// <summary>Keeps a listener from being kept busy by handshakes alone: refuses those of a second that are more than its limit.</summary>
+/// <param name="kind">Whose handshakes they are, as <see cref="HandshakeWatch"/> has it.</param>
+/// <param name="limit">Handshakes that may begin in a second, as it is now; 0 for any number.</param>
+/// <param name="time">Tells when a second is over.</param>
+/// <param name="logger">Is told once a second.</param>
+internal sealed partial class HandshakeLimit(string kind, Func<int> limit, TimeProvider time, ILogger<HandshakeLimit> logger)
+{
+    private static readonly TimeSpan Window = TimeSpan.FromSeconds(1);
+
+    private static readonly byte[] Refusal = [.. "-ERR 'Connection throttling is active. Please try again later.'\r\n"u8];
+
+    private readonly Lock _gate = new();
+    private long? _begin;
+    private int _count;
+
+    /// <summary>Goes before the handshake. Clients are told why they are refused; others expect nothing in the clear.</summary>
+    public ConnectionDelegate Before(ConnectionDelegate handshake) => async connection =>
+    {
+        if (TryBegin())
+        {
+            await handshake(connection);
+        }
+        else if (kind.Length == 0)
+        {
+            await connection.Transport.Output.WriteAsync(Refusal);
+        }
+    };
+
+    /// <summary>Counts a handshake; false if it is one too many.</summary>
+    internal bool TryBegin()
+    {
+        var max = limit();
+        if (max <= 0)
+        {
+            return true;
+        }
+
+        lock (_gate)
+        {
+            if (_begin is not { } begin || time.GetElapsedTime(begin) >= Window)
+            {
+                (_begin, _count) = (time.GetTimestamp(), 0);
+            }
+
+            if (++_count <= max)
+            {
+                return true;
+            }
+
+            if (_count > max + 1)
+            {
+                return false;
+            }
+        }
+
+        LogFull(kind, max);
+        return false;
+    }
+
+    [LoggerMessage(1323, LogLevel.Warning, "More than {Limit} TLS {Kind}handshakes in a second: the others of this second are refused")]
+    private partial void LogFull(string kind, int limit);
+}

@@ -1,0 +1,55 @@
+using System.Net;
+using Bayou.Grains.Interfaces;
+using Microsoft.AspNetCore.Connections;
+
+namespace Bayou.Gateway.Listeners;
+
+/// <summary>
+/// Greeting before the handshake with a client: it is told about the server in the clear, as it decides by that to begin with TLS. Clients that begin by
+/// themselves, and those that speak no TLS, are known by their first byte, where the options allow for them.
+/// </summary>
+internal sealed class TlsGreeting(ServerDescription description, CurrentSettings settings, ClientConnectionHandler handler, TimeProvider time)
+{
+    /// <summary>Every handshake begins with it, and no operation of a client does.</summary>
+    private const byte HandshakeRecord = 0x16;
+
+    /// <summary>Greets, and lets <paramref name="secure"/> do the handshake and go on with the connection.</summary>
+    public ConnectionDelegate Before(ConnectionDelegate secure) => connection => GreetAsync(connection, secure);
+
+    private async Task GreetAsync(ConnectionContext connection, ConnectionDelegate secure)
+    {
+        var options = settings.Options;
+        if (await IsHandshakeFirstAsync(connection, options.Tls!.HandshakeFirst))
+        {
+            await secure(connection);
+            return;
+        }
+
+        var greeting = description.Greet(connection.RemoteEndPoint as IPEndPoint);
+        connection.Features.Set(new GreetedClient(greeting));
+        await connection.Transport.Output.WriteAsync(greeting.Line);
+        var isPlain = options.AllowNonTls && await PeekAsync(connection, options.Tls.Timeout) != HandshakeRecord;
+        await (isPlain ? handler.OnConnectedAsync(connection) : secure(connection));
+    }
+
+    private async ValueTask<bool> IsHandshakeFirstAsync(ConnectionContext connection, TimeSpan? patience) =>
+        patience is { } limit && (limit == Timeout.InfiniteTimeSpan || await PeekAsync(connection, limit) is not null);
+
+    /// <summary>The first byte that a client sends, which is still to be read; null where none comes in time.</summary>
+    private async ValueTask<byte?> PeekAsync(ConnectionContext connection, TimeSpan patience)
+    {
+        var input = connection.Transport.Input;
+        using var over = new CancellationTokenSource(TimerRange.Fit(patience), time);
+        try
+        {
+            var buffer = (await input.ReadAsync(over.Token)).Buffer;
+            byte? first = buffer.IsEmpty ? null : buffer.FirstSpan[0];
+            input.AdvanceTo(buffer.Start);
+            return first;
+        }
+        catch (OperationCanceledException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using Bayou.Gateway.Tls;
+using Bayou.Grains.Interfaces;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Bayou.Gateway.Listeners;
+
+/// <summary>Has a listener of NATS connections speak TLS. The handshake is Kestrel's; each begins by the settings of its time.</summary>
+internal static class TlsListener
+{
+    /// <summary>As clients expect it: INFO in the clear, and the handshake next, unless the options say otherwise.</summary>
+    public static void UseTlsAfterInfo(this ListenOptions listener, TlsOptions options)
+    {
+        listener.Use(ActivatorUtilities.CreateInstance<TlsGreeting>(listener.ApplicationServices).Before);
+        listener.UseTls(options, "", static settings => settings.Tls!);
+    }
+
+    /// <summary>As browsers expect it: nothing comes before the handshake.</summary>
+    public static void UseTlsOfWebSockets(this ListenOptions listener, TlsOptions options) =>
+        listener.UseTls(options, "websocket ", static settings => settings.WebSocketTls!);
+
+    /// <summary>As other servers expect it: nothing comes before the handshake.</summary>
+    public static void UseTlsOfRoutes(this ListenOptions listener, TlsOptions options) =>
+        listener.UseTls(options, "route ", static settings => settings.RouteTls!);
+
+    /// <summary>As browsers expect it, too. Readers of the pages need no certificate, as with nats-server.</summary>
+    public static void UseTlsOfPages(this ListenOptions listener, TlsOptions options) =>
+        listener.UseTls(options, "monitoring ", static settings => settings.MonitoringTls!, HttpProtocols.Http1);
+
+    /// <param name="listener">The listener.</param>
+    /// <param name="options">How long a handshake may take.</param>
+    /// <param name="kind">Whose handshakes they are; see <see cref="HandshakeWatch"/>.</param>
+    /// <param name="handshake">How they go.</param>
+    /// <param name="protocols">The protocols to negotiate. None for NATS: its clients ask for none, and Kestrel would offer HTTP.</param>
+    private static void UseTls(
+        this ListenOptions listener, TlsOptions options, string kind, Func<GatewaySettings, TlsHandshake> handshake,
+        HttpProtocols protocols = HttpProtocols.None)
+    {
+        var settings = listener.ApplicationServices.GetRequiredService<CurrentSettings>();
+        var time = listener.ApplicationServices.GetRequiredService<TimeProvider>();
+        var limit = () => handshake(settings.Now).ConnectionRateLimit;
+        listener.Use(ActivatorUtilities.CreateInstance<HandshakeLimit>(listener.ApplicationServices, kind, limit).Before);
+        listener.Use(ActivatorUtilities.CreateInstance<HandshakeWatch>(listener.ApplicationServices, options, kind).Before);
+        listener.Use(secure => connection =>
+            handshake(settings.Now).HasChoice ? ReadHelloAsync(connection, secure, options.Timeout, time) : secure(connection));
+        listener.Protocols = protocols;
+        listener.UseHttps(new TlsHandshakeCallbackOptions
+        {
+            HandshakeTimeout = TimerRange.Fit(options.Timeout),
+            OnConnection = context =>
+            {
+                var current = handshake(settings.Now);
+                context.Connection.Features.Set(current);
+                return ValueTask.FromResult(HandshakeWatch.Begin(context.Connection, current, context.ClientHelloInfo.ServerName));
+            },
+        });
+        listener.Use(HandshakeWatch.Behind);
+    }
+
+    /// <summary>Reads what the choice of a certificate depends on: Kestrel tells the name of the host alone. Too late is no handshake.</summary>
+    private static async Task ReadHelloAsync(ConnectionContext connection, ConnectionDelegate secure, TimeSpan patience, TimeProvider time)
+    {
+        using var over = new CancellationTokenSource(TimerRange.Fit(patience), time);
+        try
+        {
+            connection.Features.Set(await ClientHello.PeekAsync(connection.Transport.Input, over.Token));
+        }
+        catch (OperationCanceledException)
+        {
+            return;
+        }
+
+        await secure(connection);
+    }
+}

@@ -1,0 +1,69 @@
+using System.Net;
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Operators;
+using Bayou.Gateway.Protocol;
+
+namespace Bayou.Gateway.Logins;
+
+/// <summary>Users that a service lets into configured accounts.</summary>
+internal sealed class CalloutUsers(GatewayOptions options, CalloutOptions callout)
+{
+    private readonly HashSet<string> _accounts =
+        new([AccountNames.Global, options.SystemAccount, .. options.Accounts.Select(static account => account.Name)], StringComparer.Ordinal);
+
+    /// <summary>Question about a client; null where the service has no say.</summary>
+    /// <param name="given">What the client gave.</param>
+    /// <param name="connect">The same with the user that it is here, by its certificate or because it gave nothing.</param>
+    /// <param name="accepted">The configured user that it is; null for none.</param>
+    public CalloutQuestion? FindQuestion(ConnectOptions given, ConnectOptions connect, LoginAttempt? accepted)
+    {
+        var name = (string.IsNullOrEmpty(connect.Login) ? given.Login : connect.Login) ?? "";
+        var isSpared = accepted is not null && accepted.Account != AccountNames.Global && callout.AllowedAccounts.Count > 0
+            && !callout.AllowedAccounts.Contains(accepted.Account);
+        return isSpared || callout.AuthUsers.Contains(name)
+            ? null
+            : new CalloutQuestion(callout.Account, callout.Issuer, callout.EncryptionKey, Complete(given, connect.User));
+    }
+
+    /// <summary>Finds out whether a user that the service has named may be one here. Who asked has checked the signatures.</summary>
+    public LoginAttempt Find(CalloutAnswer answer, Jwt<UserClaims> user, IPAddress? address, long now)
+    {
+        if (user.Issuer != callout.Issuer || user.Claims.IssuerAccount.Length > 0)
+        {
+            return new RefusedAttempt($"Wrong issuer for auth callout response, expected {callout.Issuer} got {user.Issuer}", ProtocolError.None);
+        }
+
+        if (!_accounts.Contains(user.Audience))
+        {
+            return new RefusedAttempt($"No valid account {GoQuote.Quote(Encoding.UTF8.GetBytes(user.Audience))} for auth callout response", ProtocolError.None);
+        }
+
+        var rights = user.Claims.WithOpenLimits();
+        if (!rights.AreValid)
+        {
+            return new RefusedAttempt("User JWT has invalid permissions");
+        }
+
+        if (new UserPlace(answer.Question.Client.IsWebSocket, address, now).Check(user, rights, accountEnd: 0, out var end) is { } refusal)
+        {
+            return refusal with { Account = user.Audience };
+        }
+
+        var permissions = user.Audience == callout.Account ? CalloutQuestion.Restrict(rights.ToPermissions()) : rights.ToPermissions();
+        return new AnsweredAttempt(user.Name)
+        {
+            Rules = permissions.AreUnrestricted ? null : new UserRules(permissions), Account = user.Audience, Limits = rights.ToLimits(), End = end,
+        };
+    }
+
+    /// <summary>A client that is a configured user without having said so has the name of that user here, and the guest also the password.</summary>
+    private ConnectOptions Complete(ConnectOptions given, string? name) => string.IsNullOrEmpty(name) ? given : given with
+    {
+        User = name,
+        Password = name == options.NoAuthUser && string.IsNullOrEmpty(given.Password)
+            ? options.Users.FirstOrDefault(user => user.Name == name)?.Password
+            : given.Password,
+    };
+}

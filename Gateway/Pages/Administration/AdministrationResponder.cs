@@ -1,0 +1,215 @@
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Bayou.Gateway.Monitoring;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>Common part of all pages and actions under <c>/bayou</c>: who may act, what a request has to be, and how an answer looks.</summary>
+internal sealed class AdministrationResponder(AdministrationAccess access)
+{
+    /// <summary>How pages are asked for: probes want the head only.</summary>
+    public static readonly string[] Reading = [HttpMethods.Get, HttpMethods.Head];
+
+    private const int MaxRequestBytes = 64 * 1024;
+
+    private static readonly JsonSerializerOptions Json = new()
+    {
+        WriteIndented = true,
+        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower) },
+    };
+
+    /// <summary>The properties that a request may have, as they are called in JSON.</summary>
+    public static IReadOnlyList<string> PropertiesOf(Type request) =>
+        [.. request.GetProperties().Where(static property => property.CanWrite)
+            .Select(static property => JsonNamingPolicy.SnakeCaseLower.ConvertName(property.Name))];
+
+    public static Task<AdminResult> Missing(string property) => Task.FromResult(new AdminResult
+    {
+        Outcome = AdminOutcome.Incomplete,
+        Message = $"The request lacks {property}.",
+        Allowed = [property],
+    });
+
+    /// <summary>Maps a page that anybody may read.</summary>
+    /// <param name="endpoints">Where.</param>
+    /// <param name="path">Its path.</param>
+    /// <param name="read">Gives what is shown; throws <see cref="MonitoringQueryException"/> if the query asks for what there is not.</param>
+    public static void MapPage<T>(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Task<T>> read) =>
+        endpoints.MapMethods(path, Reading, context =>
+            AnswerAsync(endpoints, context, async query => Answer(StatusCodes.Status200OK, await read(query))));
+
+    /// <summary>Maps a page that shows what clients sent, for those who may act.</summary>
+    public void MapContents(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Task<IResult>> read) =>
+        endpoints.MapMethods(path, Reading, async context =>
+        {
+            if (await IsRefusedAsync(context, isReading: true))
+            {
+                return;
+            }
+
+            // No other site's page gets at it, not even as its script or picture, and no browser keeps it.
+            var headers = context.Response.Headers;
+            headers.XContentTypeOptions = "nosniff";
+            headers["Cross-Origin-Resource-Policy"] = "same-origin";
+            headers.CacheControl = "no-store";
+            await AnswerAsync(endpoints, context, read);
+        });
+
+    /// <summary>Maps an action, for those who may act.</summary>
+    public void MapAction<TRequest>(IEndpointRouteBuilder endpoints, string path, Func<TRequest, Task<AdminResult>> act)
+        where TRequest : class, IActionRequest => endpoints.MapPost(path, async context =>
+        {
+            if (await IsRefusedAsync(context))
+            {
+                return;
+            }
+
+            TRequest? request;
+            try
+            {
+                request = await ReadAsync<TRequest>(context);
+            }
+            catch (Exception exception) when (exception is JsonException or BadHttpRequestException)
+            {
+                await WriteAsync(context, StatusCodes.Status400BadRequest, ActionReport.Failed(Explain(exception), PropertiesOf(typeof(TRequest))));
+                return;
+            }
+
+            if (request is null)
+            {
+                await WriteAsync(context, StatusCodes.Status415UnsupportedMediaType,
+                    ActionReport.Failed("The body must be JSON, with Content-Type: application/json.", []));
+                return;
+            }
+
+            var result = await act(request);
+            result = result.Outcome == AdminOutcome.Unavailable ? result with { Message = WithCause(endpoints, result.Message) } : result;
+            await WriteAsync(context, StatusOf(result.Outcome), ActionReport.Of(result, request.DryRun));
+        });
+
+    /// <summary>Maps a file, for those who may act. <paramref name="write"/> writes it to the stream that it is given.</summary>
+    public void MapFile(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Stream, CancellationToken, Task> write) =>
+        endpoints.MapPost(path, async context =>
+        {
+            if (await IsRefusedAsync(context))
+            {
+                return;
+            }
+
+            try
+            {
+                context.Response.ContentType = "application/octet-stream";
+                await write(context.Request.Query, context.Response.Body, context.RequestAborted);
+            }
+            catch (MonitoringQueryException exception)
+            {
+                await WriteAsync(context, StatusCodes.Status400BadRequest, ActionReport.Failed(exception.Message, []));
+            }
+            catch (Exception exception) when (exception is OrleansException or TimeoutException or IOException or OperationCanceledException)
+            {
+                if (context.Response.HasStarted)
+                {
+                    // Abort the response, so that the client does not take a partial file for a complete one.
+                    context.Abort();
+                    return;
+                }
+
+                await Unreadable(endpoints, exception).ExecuteAsync(context);
+            }
+        });
+
+    public static IResult Answer<T>(int statusCode, T content) =>
+        Results.Text(Encoding.UTF8.GetBytes(JsonSerializer.Serialize(content, Json) + "\n"), "application/json", statusCode);
+
+    public static IResult NotFound(string reason) => Answer(StatusCodes.Status404NotFound, ActionReport.Failed(reason, []));
+
+    private static async Task AnswerAsync(IEndpointRouteBuilder endpoints, HttpContext context, Func<IQueryCollection, Task<IResult>> read)
+    {
+        IResult answer;
+        try
+        {
+            answer = await read(context.Request.Query);
+        }
+        catch (MonitoringQueryException exception)
+        {
+            answer = Answer(StatusCodes.Status400BadRequest, ActionReport.Failed(exception.Message, []));
+        }
+        catch (Exception exception) when (exception is OrleansException or TimeoutException or IOException)
+        {
+            answer = Unreadable(endpoints, exception);
+        }
+
+        await answer.ExecuteAsync(context);
+    }
+
+    private static IResult Unreadable(IEndpointRouteBuilder endpoints, Exception exception) => Answer(
+        StatusCodes.Status503ServiceUnavailable,
+        ActionReport.Failed(WithCause(endpoints, $"Not to be read now: {(exception is TimeoutException ? "No answer in time." : exception.Message)}"), []));
+
+    /// <summary>Servers that are down are the usual cause. Only the first line is kept, since Orleans puts whole stacks into some messages.</summary>
+    private static string WithCause(IEndpointRouteBuilder endpoints, string message) =>
+        (endpoints.ServiceProvider.GetService<IClusterAdministration>()?.Absent is { } absent ? $"{absent}. " : "") + message.Split('\r', '\n')[0];
+
+    private async Task<bool> IsRefusedAsync(HttpContext context, bool isReading = false)
+    {
+        var headers = context.Request.Headers;
+        var dashboard = context.Features.Get<DashboardConnection>() is null ? null : $"{context.Request.Scheme}://{context.Request.Host}";
+        var refusal = access.Refuse(context.Connection.RemoteIpAddress, headers.Origin, headers.Authorization, dashboard)
+            ?? (isReading && dashboard is null ? AdministrationAccess.RefuseReading(context.Connection.RemoteIpAddress, context.Request.Host.Host) : null);
+        if (refusal is null)
+        {
+            return false;
+        }
+
+        await WriteAsync(context, refusal.StatusCode, ActionReport.Failed(refusal.Reason, []));
+        return true;
+    }
+
+    private static string Explain(Exception exception) => exception switch
+    {
+        JsonException { Path: ['$', '.', .. var property] } => $"There is no property {property}, or its value is of the wrong type.",
+        BadHttpRequestException { StatusCode: StatusCodes.Status413PayloadTooLarge } => $"The body is longer than {MaxRequestBytes} bytes.",
+        _ => "The body is no JSON object of the allowed properties.",
+    };
+
+    /// <summary>Null for what does not say that it is JSON.</summary>
+    private static async Task<TRequest?> ReadAsync<TRequest>(HttpContext context)
+        where TRequest : class
+    {
+        if (!context.Request.HasJsonContentType())
+        {
+            return null;
+        }
+
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
+        {
+            limit.MaxRequestBodySize = MaxRequestBytes;
+        }
+
+        return await JsonSerializer.DeserializeAsync<TRequest>(context.Request.Body, Json, context.RequestAborted)
+            ?? throw new JsonException("it is null");
+    }
+
+    private static int StatusOf(AdminOutcome outcome) => outcome switch
+    {
+        AdminOutcome.Done or AdminOutcome.Unchanged => StatusCodes.Status200OK,
+        AdminOutcome.Incomplete => StatusCodes.Status400BadRequest,
+        AdminOutcome.NotFound => StatusCodes.Status404NotFound,
+        AdminOutcome.Refused => StatusCodes.Status409Conflict,
+        _ => StatusCodes.Status503ServiceUnavailable,
+    };
+
+    private static Task WriteAsync<T>(HttpContext context, int statusCode, T content) => Answer(statusCode, content).ExecuteAsync(context);
+}

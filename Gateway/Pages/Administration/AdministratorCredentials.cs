@@ -1,0 +1,81 @@
+using System.Net.Http.Headers;
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Authorization;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>
+/// Credentials of administrators over HTTP: the user and password, or the token, that clients give in CONNECT. Of several users those are administrators who
+/// may do everything as clients, too.
+/// </summary>
+public sealed class AdministratorCredentials(GatewayOptions options)
+{
+    /// <summary>Whether requests from other machines must give credentials. This can be true even if no administrator is configured.</summary>
+    public bool Exist => options.IsLoginRequired;
+
+    /// <summary>Whether the options define at least one administrator: a single user, a token, or a listed user who qualifies.</summary>
+    public static bool AnybodyHas(GatewayOptions options) =>
+        options is { User: not null } or { AuthToken: not null } || options.Users.Any(user => CanGive(options, user));
+
+    /// <summary>
+    /// Whether an <c>Authorization</c> header has them: as <c>Basic</c>, or the token as <c>Bearer</c>. A browser can only ask for a user and a
+    /// password, so the token may also be the password of any user.
+    /// </summary>
+    public bool AreIn(string? authorization)
+    {
+        if (!AuthenticationHeaderValue.TryParse(authorization, out var header) || header.Parameter is not { } parameter)
+        {
+            return false;
+        }
+
+        if (header.Scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase))
+        {
+            return TryReadBasic(parameter, out var name, out var password)
+                && SecretsOf(name).Any(secret => Secret.IsSame(secret, password));
+        }
+
+        return options is { User: null, AuthToken: { } token } && header.Scheme.Equals("Bearer", StringComparison.OrdinalIgnoreCase)
+            && Secret.IsSame(token, parameter);
+    }
+
+    /// <summary>Secrets that an administrator of this name may give.</summary>
+    private IEnumerable<string> SecretsOf(string name)
+    {
+        if (options.AuthToken is { } token)
+        {
+            yield return token;
+        }
+        else if (options.User == name)
+        {
+            yield return options.Password ?? "";
+        }
+
+        foreach (var user in options.Users.Where(user => user.Name == name && CanGive(options, user)))
+        {
+            yield return user.Password!;
+        }
+    }
+
+    /// <summary>
+    /// Whether a user without restrictions is an administrator, which takes a password: nothing is signed over HTTP, and no certificate is asked for. What a
+    /// tenant may do is to do with the tenant alone.
+    /// </summary>
+    private static bool CanGive(GatewayOptions options, GatewayUser user) =>
+        user is { IsKey: false, Password.Length: > 0, Permissions.AreUnrestricted: true }
+        && (user.Account == AccountNames.Global || user.Account == options.SystemAccount);
+
+    private static bool TryReadBasic(string parameter, out string name, out string password)
+    {
+        (name, password) = ("", "");
+        var bytes = new byte[parameter.Length];
+        if (!Convert.TryFromBase64String(parameter, bytes, out var count))
+        {
+            return false;
+        }
+
+        var parts = Encoding.UTF8.GetString(bytes, 0, count).Split(':', 2);
+        (name, password) = (parts[0], parts.ElementAtOrDefault(1) ?? "");
+        return parts.Length == 2;
+    }
+}

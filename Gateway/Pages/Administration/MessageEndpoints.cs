@@ -1,0 +1,67 @@
+using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>Pages with the messages of a channel. Contents are no part of any log.</summary>
+internal sealed class MessageEndpoints(IMessageAdministration administration, ServerIdentity identity, TimeProvider time)
+{
+    /// <summary>Maps <c>GET /bayou/messages</c> and <c>GET /bayou/messages/payload</c>.</summary>
+    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
+    {
+        responder.MapContents(endpoints, "/bayou/messages", ReadAsync);
+        responder.MapContents(endpoints, "/bayou/messages/payload", ReadPayloadAsync);
+    }
+
+    private async Task<IResult> ReadAsync(IQueryCollection query)
+    {
+        var channel = query.Require("channel");
+        var selection = new MessageSelection
+        {
+            From = SequenceOf(query, "from"),
+            Before = SequenceOf(query, "before"),
+            Since = TimeOf(query),
+            Limit = query.GetContentsLimit(),
+            MaxPayloadBytes = AdministrationQuery.MaxShownBytes,
+        };
+        if (await administration.ReadAsync(channel, selection) is not { } page)
+        {
+            return AdministrationResponder.NotFound($"There is no channel {channel}.");
+        }
+
+        return AdministrationResponder.Answer(StatusCodes.Status200OK, new MessagesReport
+        {
+            ServerId = identity.Id,
+            Now = GoFormat.Time(time.GetUtcNow()),
+            Channel = channel,
+            FirstSeq = page.FirstSequence,
+            LastSeq = page.LastSequence,
+            Count = page.Messages.Count,
+            Messages = [.. page.Messages.Select(MessageReport.Of)],
+        });
+    }
+
+    private async Task<IResult> ReadPayloadAsync(IQueryCollection query)
+    {
+        var channel = query.Require("channel");
+        var sequence = SequenceOf(query, "sequence") ?? throw new MonitoringQueryException("The request lacks sequence");
+        var page = await administration.ReadAsync(channel, new MessageSelection { From = sequence, Before = sequence + 1, Limit = 1 });
+        return page is { Messages: [{ Payload: { } payload }] }
+            ? Results.Bytes(payload, "application/octet-stream", $"message-{sequence}")
+            : AdministrationResponder.NotFound($"Channel {channel} has no message {sequence}, or none that can be read.");
+    }
+
+    private static ulong? SequenceOf(IQueryCollection query, string name) => string.IsNullOrEmpty(query[name]) ? null : query.GetUlong(name);
+
+    private static DateTimeOffset? TimeOf(IQueryCollection query)
+    {
+        string? text = query["since"];
+        return string.IsNullOrEmpty(text) ? null
+            : AdministrationQuery.TryReadTime(text, out var time) ? time
+            : throw new MonitoringQueryException($"\"{text}\" is no time such as 2026-01-31T14:00Z");
+    }
+}

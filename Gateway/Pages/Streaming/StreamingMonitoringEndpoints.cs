@@ -1,0 +1,55 @@
+using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Bayou.Gateway.Pages.Streaming;
+
+/// <summary>The pages under <c>/streaming</c> on the monitoring port.</summary>
+public static class StreamingMonitoringEndpoints
+{
+    /// <summary>
+    /// Maps <c>/streaming</c>, <c>/streaming/serverz</c>, <c>storez</c>, <c>clientsz</c>, <c>channelsz</c> and <c>isFTActive</c>
+    /// as NATS Streaming has them. Paths are exact, which ASP.NET's routing is not about case and a last slash; so everything
+    /// below <c>/streaming</c> goes to one place that compares them itself.
+    /// </summary>
+    public static IEndpointRouteBuilder MapStreamingMonitoring(this IEndpointRouteBuilder endpoints)
+    {
+        var grains = endpoints.ServiceProvider.GetRequiredService<IGrainFactory>();
+        var pages = ActivatorUtilities.CreateInstance<StreamingPages>(endpoints.ServiceProvider, () => FindMonitoring(grains));
+        endpoints.Map("/streaming/{**page}", pages.AnswerAsync);
+        return endpoints;
+    }
+
+    /// <summary>Maps what a server says that stands by for the one that has the channels: that it does.</summary>
+    public static IEndpointRouteBuilder MapStandbyMonitoring(this IEndpointRouteBuilder endpoints)
+    {
+        var head = ActivatorUtilities.CreateInstance<PageHead>(endpoints.ServiceProvider);
+        endpoints.Map("/streaming/isFTActive", static context => StreamingPages.AnswerFaultToleranceAsync(context, isActive: false));
+        endpoints.Map("/streaming/serverz", context => StreamingAnswer.PageAsync(context, new ServerReport
+        {
+            ClusterId = head.ClusterId,
+            ServerId = head.ServerId,
+            Version = ServerIdentity.BayouVersion,
+            Go = ServerIdentity.Runtime,
+            State = "FT_STANDBY",
+            Now = head.NowText,
+            StartTime = GoFormat.Time(head.StartTime.Utc),
+            Uptime = GoFormat.Uptime(head.Now - head.StartTime),
+        }));
+        return endpoints;
+    }
+
+    private static IMonitoringGrain FindMonitoring(IGrainFactory grains)
+    {
+        try
+        {
+            return grains.GetGrain<IMonitoringGrain>(0);
+        }
+        catch (ArgumentException exception)
+        {
+            throw new SiloUnavailableException("A gateway by itself knows no grains before it has reached a silo.", exception);
+        }
+    }
+}

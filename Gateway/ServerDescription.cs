@@ -1,0 +1,141 @@
+using System.Buffers.Text;
+using System.Net;
+using System.Security.Cryptography;
+using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routes;
+
+namespace Bayou.Gateway;
+
+/// <summary>Description of this server and its cluster for clients: when they connect, and again when it has changed.</summary>
+internal sealed class ServerDescription
+{
+    private const int NonceBytes = 11;
+
+    private readonly CurrentSettings _settings;
+    private readonly ServerIdentity _identity;
+    private readonly AdvertisedAddresses _addresses;
+    private readonly ConnectionRegistry _registry;
+    private readonly ClientUrls _urls;
+    private readonly RouteMesh? _mesh;
+    private long _version;
+    private volatile bool _isLameDuck;
+
+    public ServerDescription(
+        CurrentSettings settings,
+        ServerIdentity identity,
+        AdvertisedAddresses addresses,
+        ConnectionRegistry registry,
+        ClientUrls urls,
+        RouteMesh? mesh)
+    {
+        _settings = settings;
+        _identity = identity;
+        _addresses = addresses;
+        _registry = registry;
+        _urls = urls;
+        _mesh = mesh;
+        urls.Changed += Announce;
+        if (urls.WebSockets is { } webSockets)
+        {
+            webSockets.Changed += Announce;
+        }
+    }
+
+    /// <summary>Grows with each change.</summary>
+    public long Version => Interlocked.Read(ref _version);
+
+    /// <summary>The first INFO line for a client at this address, and what is to be remembered of it.</summary>
+    /// <param name="address">The client's.</param>
+    /// <param name="isEncrypted">Whether it has done with its handshake already.</param>
+    /// <param name="isWebSocket">Whether it speaks WebSocket, and so has other addresses to go to.</param>
+    public Greeting Greet(IPEndPoint? address, bool isEncrypted = false, bool isWebSocket = false)
+    {
+        var id = _registry.NextId();
+        var version = Version;
+        var nonce = _settings.Now.Authenticators.For(isWebSocket).TakesSignatures ? Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(NonceBytes)) : null;
+        return new Greeting(id, version, nonce, LineFor(id, address, nonce, _settings.Options.MaxPayloadBytes, isEncrypted, isWebSocket));
+    }
+
+    private byte[] LineFor(
+        ConnectionId id, IPEndPoint? address, string? nonce, int maxPayloadBytes, bool isEncrypted, bool isWebSocket, bool isSentAway = false)
+    {
+        var settings = _settings.Now;
+        var tls = isWebSocket ? settings.Options.WebSocket.Tls : settings.Options.Tls;
+        var mayBePlain = !isWebSocket && !isEncrypted && settings.Options.AllowNonTls;
+        var advertised = isWebSocket ? _addresses.WebSocket : _addresses.Client;
+        return new ServerInfo
+        {
+            ServerId = _identity.Id,
+            ServerName = _identity.Name,
+            Version = ServerIdentity.NatsVersion,
+            BayouVersion = ServerIdentity.BayouVersion,
+            Runtime = ServerIdentity.Runtime,
+            Host = advertised.Host,
+            Port = advertised.Port,
+            Headers = !settings.Options.NoHeaderSupport,
+            AuthRequired = settings.Authenticators.For(isWebSocket).IsAskedFor,
+            TlsRequired = tls is not null && !mayBePlain,
+            TlsAvailable = tls is not null && (mayBePlain || isWebSocket),
+            TlsVerify = tls is { AsksForCertificate: true },
+            MaxPayloadBytes = maxPayloadBytes,
+            HasJetStream = settings.Options.JetStream.IsEnabled,
+            Domain = settings.Options.JetStream is { IsEnabled: true, Domain: { } domain } ? domain : null,
+            ClientId = id.Value,
+            ClientIp = address?.Address.ToString(),
+            Nonce = nonce,
+            Cluster = _mesh?.ClusterName,
+            IsClusterDynamic = _mesh is { IsClusterNameDynamic: true },
+            ConnectUrls = _mesh is null || settings.Options.Cluster!.NoAdvertise ? null
+                : (isWebSocket ? _urls.WebSockets : _urls)?.All,
+            IsLameDuck = _isLameDuck || isSentAway,
+        }.ToLine();
+    }
+
+    /// <summary>Tells every client that can take it, and those that have just connected as soon as they can.</summary>
+    public void Announce()
+    {
+        Interlocked.Increment(ref _version);
+        foreach (var client in _registry.Open)
+        {
+            Update(client);
+        }
+    }
+
+    /// <summary>Tells one client if it can take it and does not know yet.</summary>
+    public void Update(ClientConnection client)
+    {
+        if (client.TryLearn(Version))
+        {
+            Describe(client, isSentAway: false);
+        }
+    }
+
+    /// <summary>Asks one client to go elsewhere. False where it does not understand that, or cannot be told yet.</summary>
+    public bool SendAway(ClientConnection client)
+    {
+        if (!client.TakesInfo)
+        {
+            return false;
+        }
+
+        Describe(client, isSentAway: true);
+        return true;
+    }
+
+    /// <summary>Asks clients to go elsewhere.</summary>
+    public void EnterLameDuck()
+    {
+        _isLameDuck = true;
+        _urls.WithdrawOwn();
+        _urls.WebSockets?.WithdrawOwn();
+        Announce();
+    }
+
+    private void Describe(ClientConnection client, bool isSentAway)
+    {
+        var maxPayloadBytes = client.LimitPayload(_settings.Options.MaxPayloadBytes);
+        client.Send(LineFor(
+            client.Id, client.RemoteEndPoint, nonce: null, maxPayloadBytes, client.Encryption is not null, client.IsWebSocket, isSentAway));
+    }
+}

@@ -1,0 +1,106 @@
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Stan;
+
+/// <summary>
+/// Keeps the gateway registered. While the registration is current every session that ends is announced here before anybody relies
+/// on its end; when it became current again after a gap, <c>onRegained</c> is called first, since what was announced meanwhile is not
+/// known.
+/// </summary>
+internal sealed class GatewayRegistration(
+    GatewayId id, Func<IGatewayRegistryGrain> registry, Action onRegained, TimeProvider time, ILogger logger) : IDisposable
+{
+    /// <summary>Failures in a row that are worth a line in the log.</summary>
+    private const int QuietFailures = 10;
+
+    /// <summary>Several times within the registry's lease.</summary>
+    private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(1);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private Task _renewing = Task.CompletedTask;
+    private volatile IGatewayObserver? _gateway;
+    private long _currentUntil = long.MinValue;
+    private long _renewed;
+    private int _failures;
+
+    public bool IsCurrent => time.GetTimestamp() < Volatile.Read(ref _currentUntil);
+
+    /// <summary>The registry answers: of the last two renewals one has gone through.</summary>
+    public bool IsAnswered => IsCurrent && time.GetElapsedTime(Volatile.Read(ref _renewed)) < 2.5 * RenewInterval;
+
+    /// <summary>Registers, and renews until <see cref="StopAsync"/>. A later call puts another reference in the place of <paramref name="gateway"/>.</summary>
+    public async Task StartAsync(IGatewayObserver gateway)
+    {
+        _gateway = gateway;
+        await LeaderCalls.RetryAsync(time, RegisterAsync);
+        if (_renewing.IsCompleted)
+        {
+            _renewing = RenewAsync(_stopping.Token);
+        }
+    }
+
+    public async Task StopAsync()
+    {
+        await _stopping.CancelAsync();
+        await _renewing;
+        Volatile.Write(ref _currentUntil, long.MinValue);
+        try
+        {
+            await registry().UnregisterAsync(id);
+        }
+        catch (Exception exception) when (exception is OrleansException or TimeoutException or ObjectDisposedException)
+        {
+            // The silo went down before us, as after a failed start. The registration then expires with its lease, so there is nothing to report.
+        }
+    }
+
+    public void Dispose() => _stopping.Dispose();
+
+    private async Task RegisterAsync()
+    {
+        var asked = time.GetTimestamp();
+        var lease = await registry().RegisterAsync(id, _gateway!);
+        if (!IsCurrent)
+        {
+            onRegained();
+        }
+
+        Volatile.Write(ref _renewed, time.GetTimestamp());
+        Volatile.Write(ref _currentUntil, asked + (long)(lease.TotalSeconds * time.TimestampFrequency));
+    }
+
+    private async Task RenewAsync(CancellationToken stopping)
+    {
+        using var timer = new PeriodicTimer(RenewInterval, time);
+        try
+        {
+            while (await timer.WaitForNextTickAsync(stopping))
+            {
+                await RenewOnceAsync();
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The gateway stops.
+        }
+    }
+
+    private async Task RenewOnceAsync()
+    {
+        try
+        {
+            await RegisterAsync();
+            _failures = 0;
+        }
+        catch (Exception exception)
+        {
+            // Whatever it was, the renewals must go on. A failover ends within a few of them, and is no news.
+            if (++_failures == QuietFailures)
+            {
+                StreamingLog.RegistrationFailed(logger, exception);
+            }
+        }
+    }
+}

@@ -1,0 +1,320 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Stan.Partitioning;
+using Bayou.Gateway.Stan.Wire;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records.Encryption;
+using Google.Protobuf;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Stan;
+
+/// <summary>
+/// The streaming side of a gateway: listens on the STAN subjects, as one more subscriber of core NATS, and turns requests into
+/// grain calls. Requests for something new wait while the server starts. From then on they are heard only while it can serve: else clients get no-responders at
+/// once instead of silence. Each account has sessions and channels of its own, which it notices once a client of it comes.
+/// </summary>
+public sealed class StanGateway : ILocalGateway, IDisposable
+{
+    private readonly StanSubjects _subjects;
+    private readonly IGrainFactory _grains;
+    private readonly ChannelClient _channels;
+    private readonly StreamingTraffic _traffic;
+    private readonly PublishBacklog _backlog;
+    private readonly TimeProvider _time;
+    private readonly ILogger<StanGateway> _logger;
+    private readonly Partition? _partition;
+    private readonly AckPrefix? _acks;
+    private readonly AckCollectors _ackCollectors;
+
+    /// <summary>An answer comes at once; only a very old NATS server does not say that there is none.</summary>
+    private static readonly TimeSpan DiscoveryTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly AccountTable _accounts;
+    private readonly ConditionalWeakTable<Account, StanAccount> _served = [];
+    private readonly SubjectRouter _router;
+    private readonly PayloadCipher? _cipher;
+    private readonly bool _takesWildcards;
+    private readonly StreamingService _service;
+    private readonly GatewayObserver _observer;
+    private readonly GatewayRegistration _registration;
+    private readonly Dictionary<string, AckInbox> _adopted = new(StringComparer.Ordinal);
+    private IGatewayObserver? _reference;
+    private volatile bool _isReady;
+
+    /// <summary>
+    /// With a <paramref name="partition"/> the gateway answers the clients of all servers, for its own channels only. With a <paramref name="cipher"/> payloads
+    /// are encrypted here, so the grains and the store never see them in plain text.
+    /// </summary>
+    internal StanGateway(
+        StreamingOptions options,
+        StreamingService service,
+        AccountTable accounts,
+        IGrainFactory grains,
+        ChannelClient channels,
+        StreamingTraffic traffic,
+        PublishBacklog backlog,
+        TimeProvider time,
+        ILogger<StanGateway> logger,
+        Partition? partition = null,
+        PayloadCipher? cipher = null)
+    {
+        _partition = partition;
+        _accounts = accounts;
+        _router = accounts.Global.Router;
+
+        // Of a group of servers that share a directory this one serves the clients of all.
+        var servesOthers = options.FaultToleranceGroup.Length > 0;
+        _acks = partition?.Acks ?? (_router.HasUplink || servesOthers ? new AckPrefix("bayou." + options.ClusterId) : null);
+        _cipher = cipher;
+        _takesWildcards = options.WildcardSubscriptions;
+        _service = service;
+        _subjects = new StanSubjects(options.ClusterId, options.DiscoverPrefix);
+        _grains = grains;
+        _channels = channels;
+        _traffic = traffic;
+        _backlog = backlog;
+        _time = time;
+        _logger = logger;
+        _ackCollectors = new AckCollectors(channels, _service.Serving, logger);
+        Id = NewId();
+
+        // Looked up with each call: a gateway by itself knows no grains before it has reached a silo.
+        _registration = new GatewayRegistration(Id, () => grains.GetGrain<IGatewayRegistryGrain>(0), ForgetSessions, time, logger);
+
+        // Orleans holds observers weakly: this field is what keeps ours.
+        _observer = new GatewayObserver(Find);
+        Find(ChannelKey.Global);
+    }
+
+    /// <summary>This run of the gateway.</summary>
+    public GatewayId Id { get; }
+
+    /// <summary>Clients have been served.</summary>
+    public bool HasServed => _service.Serving.IsCompleted;
+
+    /// <summary>The grains know this gateway, and answered a moment ago.</summary>
+    public bool IsRegistered => _registration.IsAnswered;
+
+    /// <inheritdoc cref="StreamingService.IsStarting"/>
+    public bool IsStarting => _service.IsStarting;
+
+    /// <summary>Clients are served: the grains can be called, and the cluster is within reach.</summary>
+    public bool IsServing => _service.IsServing;
+
+    /// <summary>Whether clients are within reach: not, where they are those of a NATS system that this server is cut off from.</summary>
+    public bool ReachesClients => _router.ReachesClients;
+
+    IGatewayObserver? ILocalGateway.Current => _isReady && ReachesClients ? _observer : null;
+
+    IDeliveryWriter ILocalGateway.Open(ChannelName channel, string inbox) => Find(channel).Deliveries.Open(channel, inbox);
+
+    void ILocalGateway.ExpectAcks(ChannelName channel, AckInbox inbox)
+    {
+        foreach (var subject in SubjectsOf(inbox))
+        {
+            Find(channel).Router.Expect(subject);
+        }
+    }
+
+    void ILocalGateway.ForgetAcks(ChannelName channel, AckInbox inbox)
+    {
+        foreach (var subject in SubjectsOf(inbox))
+        {
+            Find(channel).Router.Forget(subject);
+        }
+    }
+
+    /// <summary>Whether another server could answer the same clients: they are those of a NATS system.</summary>
+    public bool SharesClients => _router.HasUplink;
+
+    /// <summary>
+    /// Whether another server already answers for this cluster id in the NATS system that this server is a client of. Call before <see cref="Offer()"/>.
+    /// </summary>
+    public async Task<bool> IsTakenAsync() =>
+        ReachesClients && SharesClients && await _observer.RequestAsync(_subjects.Discover, DiscoveryTimeout) == RequestOutcome.Replied;
+
+    /// <summary>Makes this gateway known to the grains, so that subscriptions can deliver through it. Once for each silo of this process.</summary>
+    public Task RegisterAsync()
+    {
+        _isReady = true;
+        _reference = _grains.CreateObjectReference<IGatewayObserver>(_observer);
+        return _registration.StartAsync(_reference);
+    }
+
+    /// <summary>
+    /// Takes what clients send whose session is open: they may have come here from a server that was lost, before this one can serve.
+    /// Publishes and acks wait until it can.
+    /// </summary>
+    public void Accept() => _accounts.Serve(
+        account => Accept(Find(account)),
+        account =>
+        {
+            Leave(account);
+            Find(account).Requests.StopListening();
+        });
+
+    /// <summary>Takes requests for something new, too. They wait until this server can serve.</summary>
+    public void Offer() => _accounts.Serve(account => Offer(Find(account)), Leave);
+
+    /// <summary>
+    /// Takes acks on inboxes that another server gave to clients whose sessions were brought here from it. Before <see cref="Serve"/>.
+    /// </summary>
+    public void Adopt(IReadOnlyDictionary<string, AckInbox> inboxes)
+    {
+        foreach (var (subject, inbox) in inboxes)
+        {
+            _adopted.Add(subject, inbox);
+            _service.Keep(subject, new AckSubscriber(_ackCollectors, _logger, StanKeys.Global, inbox));
+        }
+    }
+
+    /// <summary>Begins to serve clients, first those that wait.</summary>
+    public void Serve() => _service.Begin();
+
+    /// <summary>Ceases to serve; requests from here on get no-responders.</summary>
+    public void StopListening() => _service.End();
+
+    /// <summary>
+    /// The cluster is out of reach: what needs it gets no-responders at once, and requests under way get an error.
+    /// </summary>
+    public void Withdraw() => _service.Withdraw();
+
+    /// <summary>The cluster is within reach again.</summary>
+    public void Restore() => _service.Restore();
+
+    /// <summary>Ceases to serve, and lets the registration lapse.</summary>
+    public async Task StopAsync()
+    {
+        StopListening();
+        await (_reference is null ? Task.CompletedTask : _registration.StopAsync());
+    }
+
+    public void Dispose() => _registration.Dispose();
+
+    /// <summary>
+    /// The subjects on which a member may acknowledge from anywhere, as far as no pattern finds them: a client that subscribed by wildcard has one ack inbox
+    /// for all channels.
+    /// </summary>
+    private IEnumerable<byte[]> SubjectsOf(AckInbox inbox) =>
+        _acks is not null ? []
+        : _takesWildcards ? [Encoding.UTF8.GetBytes(inbox.ToString()), Encoding.UTF8.GetBytes(AckInbox.OfWildcard(inbox.Secret).ToString())]
+        : [Encoding.UTF8.GetBytes(inbox.ToString())];
+
+    private StanAccount Find(ChannelName channel) => Find(ChannelKey.Parse(channel.Value).Account);
+
+    private StanAccount Find(string account) => Find(account == ChannelKey.Global ? _accounts.Global : _accounts.GetOrAdd(account));
+
+    private StanAccount Find(Account account) => _served.GetOrAdd(account, static (known, self) => self.Open(known), this);
+
+    private void Leave(Account account) => _service.Leave(account.Router);
+
+    private StanAccount Open(Account account)
+    {
+        var router = account.Router;
+        var keys = new StanKeys(account.Name);
+        var replies = new InternalPublishers(router);
+        return new StanAccount(
+            keys,
+            router,
+            new SessionCache(_grains, () => _registration.IsCurrent, _time, keys) { Patience = _partition is null ? TimeSpan.Zero : Partition.Patience },
+            replies,
+            new StanDeliveries(replies, _traffic, _time, _logger, new StoredPayloads(_cipher)),
+            new InboxRequests(Id, replies, router, _time));
+    }
+
+    private void ForgetSessions()
+    {
+        foreach (var (_, account) in _served)
+        {
+            account.Sessions.Clear();
+        }
+    }
+
+    private void Accept(StanAccount account)
+    {
+        account.Requests.Listen();
+        var session = CreateSessionRequests(account);
+        var rights = new PublishRights(_subjects.PublishPrefix);
+        var channels = new ChannelPublishers(_channels, _backlog, account.Replies, new StanPubAcks(_logger), _logger, _cipher, account.Keys.Prefix);
+        var publishes = new PublishSubscriber(rights, account.Sessions, account.Replies, channels, _backlog, _service, _traffic, _logger, _partition);
+        if (_partition is { } partition)
+        {
+            ListenFor(partition, publishes, account.Router);
+        }
+        else
+        {
+            // Stays subscribed while the cluster is out of reach. Clients wait only for a pub ack: a no-responders status tells them nothing, an error in the
+            // ack does. Also, a channel may have a majority where the cluster has none.
+            _service.Keep(_subjects.PublishPrefix + ".>", publishes, router: account.Router);
+        }
+
+        if (_acks is { } acks)
+        {
+            _service.Keep(acks.Subject, new AckSubscriber(_ackCollectors, _logger, account.Keys, prefixLength: acks.Length), router: account.Router);
+        }
+        else
+        {
+            // Foreign servers are asked for them subject by subject.
+            _service.Keep(
+                "_INBOX.*", new AckSubscriber(_ackCollectors, _logger, account.Keys), AckInbox.Matches, InterestScope.Expected, account.Router);
+        }
+
+        // An error would end the client for good, and it counts silence: without the cluster pings are answered as long as nothing is known against it.
+        _service.Keep(_subjects.Pings, Requests(account, session.PingAsync, refusal: null), router: account.Router);
+    }
+
+    private void Offer(StanAccount account)
+    {
+        var session = CreateSessionRequests(account);
+        var subscription = new SubscriptionRequests(_subjects, account.Sessions, _grains, _adopted, _time, _partition, _acks, _takesWildcards);
+        Add(_subjects.Close, session.CloseAsync, static error => new CloseResponse { Error = error }, afterPublishes: true);
+        Add(_subjects.Subscribe, subscription.SubscribeAsync, RefuseSubscription);
+        Add(_subjects.Unsubscribe, subscription.UnsubscribeAsync, RefuseSubscription, afterPublishes: true);
+        Add(_subjects.SubscriptionClose, subscription.CloseAsync, RefuseSubscription, afterPublishes: true);
+        Add(_subjects.Discover, session.ConnectAsync, static error => new ConnectResponse { Error = error });
+
+        void Add(string subject, Func<StreamingRequest, Task> handle, Func<string, IMessage> refusal, bool afterPublishes = false) =>
+            _service.Offer(subject, Requests(account, handle, refusal, afterPublishes), router: account.Router);
+    }
+
+    private static SubscriptionResponse RefuseSubscription(string error) => new() { Error = error };
+
+    private SessionRequests CreateSessionRequests(StanAccount account) =>
+        new(_subjects, account.Sessions, account.Replies, _grains, _service.Serving, _time, _logger);
+
+    private RequestSubscriber Requests(
+        StanAccount account, Func<StreamingRequest, Task> handle, Func<string, IMessage>? refusal, bool afterPublishes = false) =>
+        new(_service, account.Replies, handle, refusal, afterPublishes, _logger);
+
+    private static GatewayId NewId()
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(ulong)];
+        RandomNumberGenerator.Fill(bytes);
+        return new GatewayId(BinaryPrimitives.ReadUInt64LittleEndian(bytes));
+    }
+
+    /// <summary>
+    /// Subscribes only to the partition's own channels, so that a publisher to a channel that no server serves gets no-responders from core NATS.
+    /// </summary>
+    private void ListenFor(Partition partition, PublishSubscriber publishes, SubjectRouter router)
+    {
+        var prefixLength = _subjects.PublishPrefix.Length + 1;
+        for (var i = 0; i < partition.Channels.Count; i++)
+        {
+            var place = i;
+            _service.Offer(
+                $"{_subjects.PublishPrefix}.{partition.Channels[place]}",
+                publishes,
+                subject => partition.PlaceOf(Encoding.UTF8.GetString(subject[prefixLength..])) == place,
+                router: router);
+        }
+    }
+}

@@ -1,0 +1,21 @@
+using System.Diagnostics.Metrics;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Monitoring;
+
+namespace Bayou.Gateway.Stan;
+
+/// <summary>Metrics of the messages that pass this gateway on their way to and from channels. docs/TELEMETRY.md lists them.</summary>
+public sealed class StanMetrics
+{
+    internal StanMetrics(IMeterFactory meters, StreamingTraffic traffic, PublishBacklog backlog)
+    {
+        var meter = meters.Create(GatewayMetrics.MeterName);
+        meter.CreateObservableCounter("bayou.gateway.publishes", () => traffic.PublishedCount, "{message}", "Publishes to channels.");
+        meter.CreateObservableCounter(
+            "bayou.gateway.deliveries", () => traffic.DeliveredCount, "{message}",
+            "Messages of channels that were sent to subscribers, redeliveries included.");
+        meter.CreateObservableCounter(
+            "bayou.gateway.publishes.refused", () => backlog.RefusedCount, "{message}",
+            "Publishes to channels and streams that were refused, whether their client waited for an answer or not.");
+    }
+}

@@ -1,0 +1,43 @@
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Grains.Interfaces;
+
+/// <summary>
+/// The channels that have a replica in this process. A gateway beside it publishes here instead of through the channel's grain: the
+/// grain would only pass the batch on to the leader, each grain call costs several changes of thread, and the replica knows of a
+/// new leader before Orleans does. Order, limits and fencing are the leader's business on either way.
+/// </summary>
+public interface IChannelPorts
+{
+    /// <summary>Whether there may be any.</summary>
+    bool HasReplicas => true;
+
+    /// <summary>The channel, or null where its grain has to be asked: it does not exist yet, or has no replica here.</summary>
+    IChannelPort? Find(ChannelName channel);
+
+    /// <summary>
+    /// Has a channel come into being if there is none. Calls that follow each other are decided in their order, so that of many new channels the last ones
+    /// find no room. Null where the channel is there, or where it is for its grain to find out; else why there is none.
+    /// </summary>
+    Task<PublishResult?> CreateAsync(ChannelName channel);
+
+    /// <summary>
+    /// Calls <paramref name="next"/> once a subscription was sent what it can be sent for now of the messages up to <paramref name="sequence"/>, which
+    /// are being committed; calls follow each other in their order. False where the subscription is not delivered from this process.
+    /// </summary>
+    bool TryFollow(SubscriptionId subscription, ulong sequence, Action next);
+
+    /// <summary>Takes acks to the silo that leads their channel; false where the subscription's grain has to be asked.</summary>
+    Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks);
+
+    /// <summary>Takes acks to a consumer without a grain; false if they may not have reached it.</summary>
+    Task<bool> TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) => Task.FromResult(false);
+
+    /// <summary>Takes a batch to a channel that has no replica here, when its grain cannot; null if no server that has a replica leads it.</summary>
+    Task<PublishResult?> TryForwardAsync(ChannelName channel, BatchBytes batch) => Task.FromResult<PublishResult?>(null);
+
+    /// <summary>The same for acks to a subscription; false if they may not have reached it.</summary>
+    Task<bool> TryForwardAsync(SubscriptionId subscription, AckBatch acks) => Task.FromResult(false);
+}

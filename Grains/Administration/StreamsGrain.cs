@@ -1,0 +1,173 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Metadata;
+using Bayou.Grains.Replicas;
+using Bayou.Replication;
+using Microsoft.Extensions.Hosting;
+using Orleans.Concurrency;
+
+namespace Bayou.Grains.Administration;
+
+/// <summary>The streams as the metadata have them on this silo.</summary>
+[Reentrant]
+[StatelessWorker(1)]
+public sealed class StreamsGrain(
+    ReplicaHost host, IGrainFactory grains, StreamingOptions options, TimeProvider time, IHostApplicationLifetime application) : Grain, IStreamsGrain
+{
+    /// <summary>How long a watcher waits for news: it asks again, and a connection that is lost is noticed.</summary>
+    private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+
+    public async Task<StreamChange> CreateAsync(StreamSettings stream)
+    {
+        if (await FindAsync(stream.Name) is { } existing)
+        {
+            return new StreamChange(StreamOutcome.Exists, existing);
+        }
+
+        return await ChangeAsync(stream, stream.IsCapturing ? CreateStreamAsync : created => host.CreateChannelAsync(new ChannelName(created.Channel)));
+    }
+
+    public Task<StreamChange> UpdateAsync(StreamSettings stream) => ChangeAsync(stream, host.UpdateStreamAsync);
+
+    public async Task<StreamChange> DeleteAsync(string name)
+    {
+        if (await FindAsync(name) is not { } stream)
+        {
+            return new StreamChange(StreamOutcome.NotFound);
+        }
+
+        var channel = new ChannelName(stream.Channel);
+        if (host.Registry.PlacementOf(channel) is { } placement)
+        {
+            await grains.GetChannel(stream.Channel).DeleteAsync(placement.Group.Value, withReceivers: true, dryRun: false);
+            await WaitUntilAsync(() => host.Registry.PlacementOf(channel)?.Group != placement.Group);
+        }
+
+        return new StreamChange(StreamOutcome.Done, stream);
+    }
+
+    public async Task<StreamSettings?> FindAsync(string name)
+    {
+        try
+        {
+            await host.Metadata.PassBarrierAsync();
+        }
+        catch (ReplicaUnavailableException exception) when (host.Metadata.Replica.ReachesMajority)
+        {
+            // The caller asks again: an election is under way.
+            throw new LeaderMovedException("The metadata have no leader now.", exception);
+        }
+
+        return Find(name);
+    }
+
+    public Task<StreamSettings[]> ListAsync() => Task.FromResult(All().OrderBy(static stream => stream.Name, StringComparer.Ordinal).ToArray());
+
+    public async Task<StreamNews> WatchAsync(ulong version, int count, int wantedLevel = 0)
+    {
+        var isRaised = wantedLevel > host.Level && await host.RequireLevelAsync(wantedLevel) is null;
+        if (count < 0)
+        {
+            await host.Metadata.PassBarrierAsync();
+        }
+
+        // A server that stops would wait for those who watch.
+        var stopping = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var registration = application.ApplicationStopping.Register(() => stopping.TrySetResult());
+        var begun = time.GetTimestamp();
+        while (true)
+        {
+            var changed = host.Registry.Changed;
+            var streams = host.Registry.Placements.Select(static placement => placement.Value.Stream).OfType<StreamSettings>().ToList();
+            var news = streams.Where(stream => stream.Version > version).ToArray();
+            if (isRaised || news.Length > 0 || streams.Count != count || time.GetElapsedTime(begun) >= WatchTime || stopping.Task.IsCompleted)
+            {
+                var isComplete = news.Length == 0 && streams.Count != count;
+
+                // Completes the pending WhenAny. Else the task for the next change, which may never come, would keep it in memory.
+                stopping.TrySetResult();
+                return new StreamNews(
+                    streams.Select(static stream => stream.Version).Append(version).Max(), isComplete ? [.. streams] : news, isComplete, streams.Count,
+                    host.Services.Peers.Current.Silos.Count, host.Level);
+            }
+
+            await Task.WhenAny(changed, stopping.Task).EndsWithinAsync(WatchTime, time);
+        }
+    }
+
+    private async Task<MetadataResult> CreateStreamAsync(StreamSettings stream)
+    {
+        if (options.EncryptionKey.Length > 0)
+        {
+            // Before the first message. During an upgrade the stream is created anyway, and gateways ask for the level again.
+            await host.RequireLevelAsync(FormatLevels.EncryptedHeaders);
+        }
+
+        return await host.CreateStreamAsync(stream);
+    }
+
+    private async Task<StreamChange> ChangeAsync(StreamSettings stream, Func<StreamSettings, Task<MetadataResult>> change)
+    {
+        try
+        {
+            if (await host.RequireLevelAsync(FormatLevels.Streams) is { } obstacle)
+            {
+                return new StreamChange(StreamOutcome.Unavailable, Reason: obstacle);
+            }
+
+            var result = await change(stream);
+            if (result.Error is { } error)
+            {
+                return new StreamChange(StreamOutcome.Unavailable, Reason: error);
+            }
+
+            if (result.StreamOutcome != StreamOutcome.Done)
+            {
+                return new StreamChange(result.StreamOutcome, Find(result.Stream));
+            }
+
+            await host.Registry.WaitForAsync(new ChannelName(StreamChannels.ChannelOf(stream)), result.Group, Patience);
+            await host.Metadata.PassBarrierAsync();
+            return new StreamChange(StreamOutcome.Done, Find(stream.Name));
+        }
+        catch (ReplicaUnavailableException exception)
+        {
+            return new StreamChange(StreamOutcome.Unavailable, Reason: exception.Message);
+        }
+    }
+
+    private async Task WaitUntilAsync(Func<bool> isDone)
+    {
+        var begun = time.GetTimestamp();
+        while (!isDone() && time.GetElapsedTime(begun) < Patience)
+        {
+            var changed = host.Registry.Changed;
+            if (!isDone())
+            {
+                await changed.EndsWithinAsync(Patience, time);
+            }
+        }
+    }
+
+    private StreamSettings? Find(string name) =>
+        host.Registry.PlacementOf(new ChannelName(StreamChannels.ChannelOf(name)))?.Stream
+        ?? host.Registry.Placements.Select(static placement => placement.Value.Stream).FirstOrDefault(stream => stream?.Name == name)
+        ?? OfChannels(channel => StreamChannels.Of(channel) == name).FirstOrDefault();
+
+    private IEnumerable<StreamSettings> All() => host.Registry.Placements
+        .Select(static placement => placement.Value.Stream)
+        .OfType<StreamSettings>()
+        .Concat(OfChannels(static _ => true))
+        .DistinctBy(static stream => stream.Name);
+
+    /// <summary>Channels of NATS Streaming as streams. The older of two whose names come to the same one has it.</summary>
+    private IEnumerable<StreamSettings> OfChannels(Func<string, bool> isWanted) => host.Registry.Placements
+        .Where(placement => placement.Value.Stream is null && isWanted(placement.Key.Value))
+        .OrderBy(static placement => placement.Value.Group)
+        .Select(placement => StreamChannels.Of(
+            placement.Key.Value, ChannelLimitsResolver.Resolve(options, placement.Key.Value), placement.Value.Replicas.Count, version: 0));
+}

@@ -1,0 +1,507 @@
+using System.Collections.Concurrent;
+using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Streams;
+using Bayou.Replication;
+using Bayou.Storage.Subjects;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>The consumers of one channel for as long as this silo leads it.</summary>
+internal sealed partial class ChannelConsumers(ChannelReplica channel, IDeliveryPort port, ReplicaServices services, ILogger logger)
+{
+    /// <summary>
+    /// A volatile consumer that has existed this long belongs to a client that watches for new messages, not to one that only reads the stored ones.
+    /// </summary>
+    private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>A consumer with this many unread bytes will not finish in a moment, either.</summary>
+    private const long LongReadBytes = 64 * 1024;
+
+    /// <summary>Deliveries that a volatile consumer has behind it under another leader: more than any client has counted.</summary>
+    private const ulong OutOfTurn = 1UL << 40;
+
+    /// <summary>For so long the interest of a consumer's client may be on its way here.</summary>
+    private static readonly TimeSpan InterestPatience = TimeSpan.FromMilliseconds(500);
+
+    private static readonly TimeSpan InterestPause = TimeSpan.FromMilliseconds(5);
+
+    private readonly ConcurrentDictionary<string, Lazy<Task<ConsumerDelivery?>>> _deliveries = new(StringComparer.Ordinal);
+
+    /// <summary>The newest message that an earlier leader can have sent.</summary>
+    private readonly Task<ulong> _inherited = channel.QueryAsync(static machine => machine.LastSequence);
+
+    /// <summary>Those that end with the reign.</summary>
+    private readonly ConcurrentDictionary<string, ConsumerDelivery> _volatile = new(StringComparer.Ordinal);
+
+    private volatile OrderedNames? _names;
+    private int _change;
+    private volatile bool _isOver;
+    private volatile bool _isClosed;
+
+    /// <summary>Consumers that end with the reign.</summary>
+    public int VolatileCount => _volatile.Count;
+
+    /// <summary>Whether any of the consumers has a receiver waiting for messages. Any thread.</summary>
+    public bool HaveReceivers => Running.Any(static delivery => delivery.HasReceivers);
+
+    private IEnumerable<ConsumerDelivery> Running => _deliveries.Values
+        .Select(static lazy => lazy is { IsValueCreated: true, Value: { IsCompletedSuccessfully: true, Result: { } delivery } } ? delivery : null)
+        .OfType<ConsumerDelivery>();
+
+    /// <summary>Has those go on that do not wait for a client to ask.</summary>
+    public async Task ResumeAsync()
+    {
+        try
+        {
+            foreach (var name in await channel.QueryAsync(static machine => machine.Consumers
+                .Where(static consumer => consumer.Consumer is { Address.Length: > 0 } or { InactiveThreshold: > 0 })
+                .Select(static consumer => consumer.DurableName)
+                .ToList()))
+            {
+                (await FindAsync(name))?.Resume();
+            }
+        }
+        catch (ReplicaUnavailableException)
+        {
+            // The reign is over already, and the next leader resumes them.
+        }
+        catch (Exception exception)
+        {
+            LogNotResumed(exception, channel.Name.Value);
+        }
+    }
+
+    /// <summary>A consumer's delivery, which begins if it had not; null if there is no such consumer.</summary>
+    public async Task<ConsumerDelivery?> FindAsync(string name)
+    {
+        var lazy = _deliveries.GetOrAdd(name, static (added, self) => new(() => self.OpenAsync(added)), this);
+        ConsumerDelivery? delivery = null;
+        try
+        {
+            delivery = await lazy.Value;
+            if (_isOver)
+            {
+                // Leadership ended while this delivery was being opened, so it may not have been stopped with the others.
+                delivery?.Stop(ReceiverNotice.LeadershipChange);
+            }
+            else if (_isClosed && delivery is not null)
+            {
+                await delivery.CloseAsync();
+            }
+
+            return delivery;
+        }
+        finally
+        {
+            if (delivery is null)
+            {
+                // Do not cache the miss: the consumer may exist at the next call.
+                _deliveries.TryRemove(new(name, lazy));
+            }
+        }
+    }
+
+    /// <summary>Creates a consumer or changes one. One call at a time for a channel, so that what was read still holds when the proposal is applied.</summary>
+    public async Task<ConsumerChange> PutAsync(ConsumerSettings settings, ConsumerIntent intent)
+    {
+        if (await FindAsync(settings.Name) is { } existing)
+        {
+            var isSame = existing.Settings.Config.AsSpan().SequenceEqual(settings.Config);
+            if (!isSame && (intent == ConsumerIntent.Create || await HasOtherListenerAsync(existing, settings.Address)))
+            {
+                return new ConsumerChange(ConsumerOutcome.Exists, await existing.InspectAsync());
+            }
+
+            if (!isSame)
+            {
+                await ChangeAsync(existing, settings with { Created = existing.Settings.Created });
+            }
+
+            return new ConsumerChange(ConsumerOutcome.Done, await existing.InspectAsync());
+        }
+
+        if (intent == ConsumerIntent.Update)
+        {
+            return new ConsumerChange(ConsumerOutcome.NotFound);
+        }
+
+        var count = await channel.QueryAsync(static machine => machine.LastingConsumerCount) + VolatileCount;
+        if ((channel.Limits.MaxSubscriptions > 0 && count >= channel.Limits.MaxSubscriptions) || channel.Room?.AllowsConsumer(count) == false)
+        {
+            return new ConsumerChange(ConsumerOutcome.TooMany);
+        }
+
+        if (channel.Stream?.Retention == StreamRetention.WorkQueue && await IsTakenAsync(settings.Filters))
+        {
+            return new ConsumerChange(ConsumerOutcome.FiltersTaken);
+        }
+
+        if (settings.TakesOver.Length > 0)
+        {
+            if (await PositionOfAsync(settings.TakesOver) is not { } position)
+            {
+                return new ConsumerChange(ConsumerOutcome.Unavailable, Reason: $"there is no durable \"{settings.TakesOver}\"");
+            }
+
+            settings = settings with { Start = ConsumerStart.Sequence, StartAfter = position };
+        }
+
+        var created = await CreateAsync(settings);
+
+        // Clients take from the answer how many messages there were before the first one came.
+        var figures = await created.InspectAsync();
+        created.Resume();
+        return new ConsumerChange(ConsumerOutcome.Done, figures);
+    }
+
+    /// <summary>False if there is none.</summary>
+    public async Task<bool> DeleteAsync(string name)
+    {
+        if (await FindAsync(name) is not { } delivery)
+        {
+            return false;
+        }
+
+        if (await NumberOfAsync(name) is { } number)
+        {
+            await channel.ProposeAsync(new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = number } });
+        }
+
+        delivery.Stop(ReceiverNotice.ConsumerDeleted);
+        _deliveries.TryRemove(name, out _);
+        _volatile.TryRemove(name, out _);
+        ForgetNames();
+        return true;
+    }
+
+    /// <summary>Describes all consumers, or the one of a name.</summary>
+    public async Task<ConsumerFigures[]> InspectAsync(string? name)
+    {
+        var figures = new List<ConsumerFigures>();
+        foreach (var one in name is null ? (await ListAsync()).Select(static settings => settings.Name) : [name])
+        {
+            if (await FindAsync(one) is { } delivery)
+            {
+                figures.Add(await delivery.InspectAsync());
+            }
+        }
+
+        return [.. figures];
+    }
+
+    /// <inheritdoc cref="ConsumerDelivery.CloseAsync"/>
+    public Task CloseAsync()
+    {
+        _isClosed = true;
+        return Task.WhenAll(Running.Select(static delivery => delivery.CloseAsync()));
+    }
+
+    /// <summary>Describes so many behind the first ones, in the order of their names; with how many there are.</summary>
+    public async Task<(int Count, ConsumerFigures[] Page)> InspectAsync(int offset, int limit)
+    {
+        var names = await ListNamesAsync();
+        var figures = new List<ConsumerFigures>();
+        foreach (var name in names.Skip(offset).Take(limit))
+        {
+            figures.AddRange(await InspectAsync(name));
+        }
+
+        return (names.Length, [.. figures]);
+    }
+
+    /// <summary>Ends the consumers here; the new leader of the channel resumes them from the log.</summary>
+    public void End()
+    {
+        _isOver = true;
+        foreach (var delivery in Running)
+        {
+            delivery.Stop(channel.IsEnded ? ReceiverNotice.ConsumerDeleted : ReceiverNotice.LeadershipChange);
+        }
+    }
+
+    /// <summary>The same before there is a new leader: completed when the log has all acks that were taken.</summary>
+    public Task LeaveAsync()
+    {
+        _isOver = true;
+        return Task.WhenAll(Running.Select(static delivery => delivery.LeaveAsync()));
+    }
+
+    /// <summary>Whether another consumer of a work queue wants some of these messages.</summary>
+    private Task<bool> IsTakenAsync(string[] filters) =>
+        channel.QueryStreamAsync(stream => stream.Interest?.IsTaken(SubjectFilter.Of(filters) ?? SubjectFilter.All) == true);
+
+    private async Task<List<ConsumerSettings>> ListAsync()
+    {
+        var all = await channel.QueryAsync(static machine => machine.Consumers
+            .Select(static consumer => ConsumerCodec.ToSettings(consumer.Consumer!, consumer.DurableName)).ToList());
+        all.AddRange(_volatile.Values.Select(static delivery => delivery.Settings));
+        return [.. all.DistinctBy(static settings => settings.Name)];
+    }
+
+    /// <summary>All names in their order, into which they are put once for a client that reads page by page.</summary>
+    private async Task<string[]> ListNamesAsync()
+    {
+        var change = Volatile.Read(ref _change);
+        if (_names is { } known && known.Change == change)
+        {
+            return known.Names;
+        }
+
+        var names = await channel.QueryAsync(static machine => machine.Consumers.Select(static consumer => consumer.DurableName).ToList());
+        string[] all = [.. names.Union(_volatile.Keys, StringComparer.Ordinal).Order(StringComparer.Ordinal)];
+        _names = new OrderedNames(all, change);
+        return all;
+    }
+
+    private void ForgetNames()
+    {
+        Interlocked.Increment(ref _change);
+        _names = null;
+    }
+
+    /// <summary>The message up to which a durable of NATS Streaming has acknowledged all; null if there is none of this name.</summary>
+    private Task<ulong?> PositionOfAsync(string durable) => channel.QueryAsync(machine => machine.Subscriptions
+        .Where(subscription => subscription.IsDurable && $"{OwnerOf(subscription)}/{subscription.DurableName}" == durable)
+        .Select(static subscription => (ulong?)subscription.FirstUnacknowledged - 1)
+        .FirstOrDefault());
+
+    /// <summary>The client or queue group of a durable, as clients of the account name it.</summary>
+    private static string OwnerOf(SubscriptionState subscription) =>
+        subscription.IsQueueGroup ? subscription.QueueGroup : ChannelKey.Parse(subscription.Client.Value).Name;
+
+    /// <summary>
+    /// Whether a client subscribes to the current address of a consumer that is to get another address. The client subscribed before it created the consumer,
+    /// but this silo may hear of that a little later, as when it has only just become the leader.
+    /// </summary>
+    private async Task<bool> HasOtherListenerAsync(ConsumerDelivery delivery, string address)
+    {
+        if (delivery.Settings.Address.Length == 0 || delivery.Settings.Address == address)
+        {
+            return false;
+        }
+
+        while (!(await delivery.InspectAsync()).IsBound)
+        {
+            if (delivery.Age >= InterestPatience)
+            {
+                return false;
+            }
+
+            await Task.Delay(InterestPause, services.Time);
+        }
+
+        return true;
+    }
+
+    private Task<ulong?> NumberOfAsync(string name) => channel.QueryAsync(machine => machine.FindConsumer(name)?.Number);
+
+    private async Task<ConsumerDelivery> CreateAsync(ConsumerSettings settings)
+    {
+        // Where messages stay for those who want them, everybody has to be known to the next leader, too.
+        settings = settings with { IsVolatile = settings.IsVolatile && channel.Stream?.Retention is null or StreamRetention.Limits };
+        var origin = await FindOriginAsync(settings);
+        ulong? number = null;
+        if (!settings.IsVolatile)
+        {
+            number = await channel.QueryAsync(static machine => machine.NextNumber);
+            await channel.ProposeSubscriptionAsync(new SubscriptionRecord
+            {
+                Number = number.Value,
+                DurableName = settings.Name,
+                LastSent = origin.After,
+                ReservedTo = origin.After,
+                Deliveries = settings.StartDeliveries,
+                Consumer = ConsumerCodec.ToRecord(settings, origin.Newest?.Until ?? 0),
+            });
+        }
+
+        var delivery = await BeginAsync(settings, origin, number);
+        _deliveries[settings.Name] = new(Task.FromResult<ConsumerDelivery?>(delivery));
+        ForgetNames();
+        if (settings is { IsVolatile: true, Address.Length: > 0 } && channel.Stream is not null)
+        {
+            services.Scheduler.RunLong(() => NoteAsync(delivery));
+        }
+
+        return delivery;
+    }
+
+    /// <summary>
+    /// Records in the log a volatile consumer whose client watches or reads much, though not its position. The next leader sends the client the newest message,
+    /// out of turn, and the client recreates the consumer at once; otherwise it would wait for missing heartbeats.
+    /// </summary>
+    private async Task NoteAsync(ConsumerDelivery delivery)
+    {
+        var unread = (await delivery.InspectAsync()).PendingCount;
+        if (unread * (double)channel.StoredBytes / Math.Max(1, channel.MessageCount) < LongReadBytes)
+        {
+            await Task.Delay(WatchTime, services.Time);
+        }
+
+        try
+        {
+            if (!_isOver && IsRunning(delivery))
+            {
+                await channel.ProposeSubscriptionAsync(new SubscriptionRecord
+                {
+                    DurableName = delivery.Settings.Name,
+                    LastSent = long.MaxValue,
+                    Deliveries = OutOfTurn,
+                    Consumer = ConsumerCodec.ToRecord(delivery.Settings, newestUntil: 0),
+                });
+                if (!IsRunning(delivery))
+                {
+                    await DeleteAsync(delivery.Settings.Name);
+                }
+            }
+        }
+        catch (ReplicaUnavailableException)
+        {
+            // Another silo leads: his client has to notice by itself.
+        }
+    }
+
+    private void NoteVolatility(ConsumerDelivery delivery, ConsumerSettings settings)
+    {
+        if (settings.IsVolatile)
+        {
+            _volatile[settings.Name] = delivery;
+        }
+        else
+        {
+            _volatile.TryRemove(settings.Name, out _);
+        }
+    }
+
+    private bool IsRunning(ConsumerDelivery delivery) => _volatile.TryGetValue(delivery.Settings.Name, out var running) && running == delivery;
+
+    private async Task ChangeAsync(ConsumerDelivery delivery, ConsumerSettings settings)
+    {
+        if (await NumberOfAsync(settings.Name) is { } number)
+        {
+            await channel.ProposeAsync(new ChannelCommand
+            {
+                ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = ConsumerCodec.ToRecord(settings, delivery.NewestUntil) },
+            });
+        }
+
+        if (!delivery.Settings.Filters.SequenceEqual(settings.Filters))
+        {
+            delivery.Select(await CountMatchesAsync(settings), await NewestAsync(settings, delivery.NewestUntil));
+        }
+
+        delivery.Resume(settings);
+        NoteVolatility(delivery, settings);
+    }
+
+    private async Task<ConsumerDelivery?> OpenAsync(string name)
+    {
+        var (state, record, number) = await channel.QueryAsync(machine =>
+            machine.FindConsumer(name) is { } found
+                ? (SubscriptionSnapshot.Of(found), found.Consumer, found.Number)
+                : default);
+        if (state is null)
+        {
+            return null;
+        }
+
+        state = state with { ReservedTo = Math.Min(state.ReservedTo, await _inherited) };
+        var settings = ConsumerCodec.ToSettings(record!, name);
+        if (settings.IsVolatile)
+        {
+            var origin = await FindOriginAsync(settings with { Start = ConsumerStart.Last });
+            return await BeginAsync(settings, origin with { State = state with { LastSent = origin.After } }, number: null);
+        }
+
+        var newest = record!.NewestUntil > state.LastSent ? await NewestAsync(settings, record.NewestUntil) : null;
+        return await BeginAsync(settings, new ConsumerOrigin(state.LastSent, state, newest, await CountMatchesAsync(settings)), number);
+    }
+
+    private async Task<ConsumerDelivery> BeginAsync(ConsumerSettings settings, ConsumerOrigin origin, ulong? number)
+    {
+        var turns = new SerialTurns(services.Scheduler, OnFailed);
+        var delivery = await turns.RunAsync(() => Task.FromResult(new ConsumerDelivery(
+            channel, settings, origin, number, (consumer, inbox) => port.Open(channel.Name, consumer, inbox), turns, services.Time, OnFailed)
+        {
+            Abandoned = () => services.Scheduler.RunLong(() => EndAbandonedAsync(settings.Name)),
+            GivenUp = (sequence, deliveries) => port.GiveUp(settings, sequence, deliveries),
+            Sampled = acknowledged => port.Sample(settings, acknowledged),
+        }));
+        NoteVolatility(delivery, settings);
+        return delivery;
+
+        void OnFailed(Exception exception) => LogFailed(exception, settings.Name, channel.Name.Value);
+    }
+
+    private async Task EndAbandonedAsync(string name)
+    {
+        try
+        {
+            await DeleteAsync(name);
+        }
+        catch (ReplicaUnavailableException)
+        {
+            // Another silo leads the channel, and will find it abandoned as well.
+        }
+    }
+
+    private async Task<ConsumerOrigin> FindOriginAsync(ConsumerSettings settings)
+    {
+        var matches = await CountMatchesAsync(settings);
+        var (first, last) = (channel.FirstSequence, channel.LastSequence);
+        var newest = settings.Start is ConsumerStart.LastPerSubject or ConsumerStart.Last ? await NewestAsync(settings, last) : null;
+        var after = settings.Start switch
+        {
+            ConsumerStart.New => last,
+            ConsumerStart.Last => newest?.Sequences is [.., var latest] ? latest - 1 : last,
+            ConsumerStart.LastPerSubject => newest?.Sequences is [var oldest, ..] ? oldest - 1 : last,
+            ConsumerStart.Time => channel.TryFindByTime(settings.StartTime, out var found) ? found - 1 : last,
+            _ => Math.Min(settings.StartAfter, last),
+        };
+        return new ConsumerOrigin(Math.Max(after, first - 1), State: null, settings.Start == ConsumerStart.LastPerSubject ? newest : null, matches);
+    }
+
+    /// <summary>The newest message of each subject that a consumer gets, up to one. A channel of NATS Streaming has one subject.</summary>
+    private async Task<NewestMessages> NewestAsync(ConsumerSettings settings, ulong until)
+    {
+        if (channel.Stream is null)
+        {
+            return new(channel.CountAfter(0) > 0 && channel.LastSequence <= until ? [channel.LastSequence] : [], until);
+        }
+
+        return await channel.QueryStreamAsync(stream =>
+        {
+            var newest = new List<ulong>();
+            var subjects = stream.Subjects.Subjects(SubjectFilter.Of(settings.Filters) ?? SubjectFilter.All);
+            while (subjects.MoveNext())
+            {
+                if (subjects.NewestSequence <= until)
+                {
+                    newest.Add(subjects.NewestSequence);
+                }
+            }
+
+            newest.Sort();
+            return new NewestMessages([.. newest], until);
+        });
+    }
+
+    private async Task<MatchCount?> CountMatchesAsync(ConsumerSettings settings) =>
+        SubjectFilter.Of(settings.Filters) is not { } filter ? null
+        : channel.Stream is not null ? await channel.CountMatchesAsync(filter)
+        : filter.Matches(channel.Subjects.Default) ? null
+        : new MatchCount(filter, static _ => { });
+
+    /// <summary>The names of all consumers in their order, as they were after a change.</summary>
+    private sealed record OrderedNames(string[] Names, int Change);
+
+    [LoggerMessage(2006, LogLevel.Error, "Delivery to consumer {Consumer} of channel {Channel} failed")]
+    private partial void LogFailed(Exception exception, string consumer, string channel);
+
+    [LoggerMessage(2007, LogLevel.Error, "Resuming the consumers of channel {Channel} failed")]
+    private partial void LogNotResumed(Exception exception, string channel);
+}

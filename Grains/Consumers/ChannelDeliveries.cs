@@ -1,0 +1,210 @@
+using System.Collections.Concurrent;
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Replication;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>The deliveries of one channel for as long as this silo leads it.</summary>
+internal sealed partial class ChannelDeliveries(
+    ChannelReplica channel, DeliveryWays ways, IPublishPort channels, ReplicaServices services, ILogger logger)
+{
+    private readonly ConcurrentDictionary<ulong, Lazy<Task<SubscriptionDelivery?>>> _deliveries = new();
+    private IDisposable? _listening;
+
+    private IEnumerable<SubscriptionDelivery> Running => _deliveries.Keys.Select(Find).OfType<SubscriptionDelivery>();
+
+    /// <summary>Those that are none of NATS Streaming's.</summary>
+    public ChannelConsumers Consumers { get; } = new(channel, ways.Port, services, logger);
+
+    /// <summary>The newest message that an earlier leader can have sent.</summary>
+    private Task<ulong> _inherited = Task.FromResult(ulong.MaxValue);
+    private Action _onEnded = static () => { };
+    private volatile bool _isOver;
+
+    /// <summary>
+    /// Resumes every subscription that has members; <paramref name="onEnded"/> is called when the reign is over. On the channel's worker.
+    /// </summary>
+    public void Begin(Action onEnded)
+    {
+        _onEnded = onEnded;
+        _listening = channel.ListenForEnd(End);
+        channel.Replica.Leaving = LeaveAsync;
+        channel.HasReceivers = () => Consumers.HaveReceivers;
+        _inherited = channel.QueryAsync(static machine => machine.LastSequence);
+        _ = ResumeAsync();
+        _ = Consumers.ResumeAsync();
+    }
+
+    /// <summary>The delivery of a subscription; null if there is none. It begins if it had not.</summary>
+    public async Task<SubscriptionDelivery?> FindAsync(ulong number)
+    {
+        var lazy = _deliveries.GetOrAdd(number, static (added, self) => new(() => self.OpenAsync(added)), this);
+        SubscriptionDelivery? delivery = null;
+        try
+        {
+            delivery = await lazy.Value;
+            if (_isOver)
+            {
+                // Leadership ended while this delivery was being opened, so it may not have been stopped with the others.
+                delivery?.Stop();
+            }
+
+            return delivery;
+        }
+        finally
+        {
+            if (delivery is null)
+            {
+                // Do not cache the miss: the subscription may exist at the next call.
+                _deliveries.TryRemove(new(number, lazy));
+            }
+        }
+    }
+
+    /// <summary>The delivery of a subscription; null if it has not begun. Any thread.</summary>
+    public SubscriptionDelivery? Find(ulong number) =>
+        _deliveries.TryGetValue(number, out var lazy) && lazy is { IsValueCreated: true, Value: { IsCompletedSuccessfully: true, Result: { } delivery } }
+            ? delivery
+            : null;
+
+    /// <summary>Takes acks for the subscription that has a member of their secret, if there is one.</summary>
+    public async Task AcknowledgeAsync(AckBatch acks)
+    {
+        if (await channel.QueryAsync(machine => machine.FindSubscription(acks.Secret)?.Number) is { } number)
+        {
+            (await FindAsync(number))?.Acknowledge(acks);
+        }
+    }
+
+    public async Task RefreshAsync(ulong number)
+    {
+        if (await FindAsync(number) is not { } delivery)
+        {
+            return;
+        }
+
+        var state = await ReadAsync(number);
+        await delivery.RefreshAsync(state);
+        if (state is null)
+        {
+            _deliveries.TryRemove(number, out _);
+        }
+    }
+
+    /// <summary>Changes in the log how far a subscription is; before, its delivery ends, and then one begins from what the log says.</summary>
+    public async Task MoveAsync(ulong number, Func<Task> change)
+    {
+        // Until that is done it stays in its place: for acks that come meanwhile another one would begin.
+        if (await FindAsync(number) is { } delivery)
+        {
+            await delivery.StopAsync();
+        }
+
+        try
+        {
+            await change();
+        }
+        finally
+        {
+            _deliveries.TryRemove(number, out _);
+            if (!_isOver)
+            {
+                await ResumeAsync(number);
+            }
+        }
+    }
+
+    private async Task ResumeAsync()
+    {
+        try
+        {
+            var numbers = await channel.QueryAsync(WithMembers);
+            foreach (var number in numbers)
+            {
+                await ResumeAsync(number);
+            }
+
+            LogResumed(numbers.Count, channel.Name);
+        }
+        catch (Exception exception)
+        {
+            LogNotResumed(exception, channel.Name);
+        }
+    }
+
+    private async Task ResumeAsync(ulong number)
+    {
+        try
+        {
+            (await FindAsync(number))?.Resume();
+        }
+        catch (Exception exception)
+        {
+            // The others are to go on.
+            LogFailed(exception, new SubscriptionId(channel.Group, number));
+        }
+    }
+
+    private async Task<SubscriptionDelivery?> OpenAsync(ulong number)
+    {
+        if (await ReadAsync(number) is not { } state)
+        {
+            return null;
+        }
+
+        state = state with { ReservedTo = Math.Min(state.ReservedTo, await _inherited) };
+        var id = new SubscriptionId(channel.Group, number);
+        var turns = new SerialTurns(services.Scheduler, exception => LogFailed(exception, id));
+        var letters = channel.Policy.MaxDeliveries > 0 ? new DeadLetters(id, state, channel, channels, services, logger) : null;
+        return await turns.RunAsync(() => Task.FromResult(new SubscriptionDelivery(
+            id, channel, state, ways, letters, turns, services.Time, exception => LogFailed(exception, id))));
+    }
+
+    /// <summary>Ends the deliveries although no other silo takes over: completed when the log has all acks that they took. Any thread.</summary>
+    public async Task EndAsync() => await await channel.Replica.QueryAsync(LeaveAsync);
+
+    /// <summary>The same, before another silo leads the channel. On the channel's worker.</summary>
+    private Task LeaveAsync()
+    {
+        EndReign();
+        return Task.WhenAll([Consumers.LeaveAsync(), .. Running.Select(static delivery => delivery.LeaveAsync())]);
+    }
+
+    /// <summary>Ends the deliveries here; the new leader of the channel resumes them from the log. On the channel's worker.</summary>
+    private void End()
+    {
+        EndReign();
+        Consumers.End();
+        foreach (var delivery in Running)
+        {
+            delivery.Stop();
+        }
+    }
+
+    private void EndReign()
+    {
+        _isOver = true;
+        _listening?.Dispose();
+        channel.HasReceivers = static () => false;
+        channel.Replica.Leaving = static () => Task.CompletedTask;
+        _onEnded();
+    }
+
+    private Task<SubscriptionSnapshot?> ReadAsync(ulong number) =>
+        channel.QueryAsync(machine => SubscriptionSnapshot.Of(machine.Find(number)));
+
+    private static List<ulong> WithMembers(ChannelStateMachine machine) =>
+        [.. machine.Subscriptions.Where(subscription => subscription.Members.Count > 0).Select(subscription => subscription.Number)];
+
+    [LoggerMessage(2001, LogLevel.Error, "Delivery to subscription {Subscription} failed")]
+    private partial void LogFailed(Exception exception, SubscriptionId subscription);
+
+    [LoggerMessage(2004, LogLevel.Error, "Resuming the subscriptions of channel {Channel} failed")]
+    private partial void LogNotResumed(Exception exception, ChannelName channel);
+
+    [LoggerMessage(2003, LogLevel.Debug, "Resumed {Count} subscriptions of channel {Channel}")]
+    private partial void LogResumed(int count, ChannelName channel);
+}

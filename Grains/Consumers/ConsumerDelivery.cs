@@ -1,0 +1,610 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Streams;
+using Bayou.Records;
+using Bayou.Replication;
+using Bayou.Storage;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>
+/// Gives a consumer's messages to those who ask for them, or to its address, beside the leader of the channel, and brings its progress into the channel's log.
+/// It ends with the leader's reign; the next leader goes on from what the log knows. Everything runs in its turns, which the public methods queue.
+/// </summary>
+internal sealed class ConsumerDelivery : IDisposable
+{
+    /// <summary>So much is written before others get their turn.</summary>
+    private const int TargetBytes = 64 * 1024;
+
+    /// <summary>The largest message where a stream has no limit of its own: nats-server's default.</summary>
+    private const int DefaultBurstBytes = 1024 * 1024;
+
+    /// <summary>
+    /// A message that was given up is not acknowledged, so that retention keeps it. Where acks remove nothing, that matters only if the retention changes
+    /// later, and a client that never acknowledges must not fill the memory: so many of the newest are remembered there.
+    /// </summary>
+    private const int MaxGivenUp = 1000;
+
+    /// <summary>How often to check whether messages that were given up have been deleted from the channel.</summary>
+    private static readonly long TidyPause = TimeSpan.FromSeconds(1).Ticks;
+
+    private readonly ChannelReplica _channel;
+    private WantedMessages _selection;
+    private readonly RecordReader _reader;
+    private readonly ConsumerPlan _plan;
+    private readonly ProgressReporter? _progress;
+    private readonly LeaseCheck _lease;
+    private readonly ITurns _turns;
+    private readonly TimeProvider _time;
+    private readonly Action<Exception> _onFailed;
+    private readonly ITimer _timer;
+    private IDisposable? _listening;
+    private readonly ConsumerReceivers _receivers;
+    private readonly long _origin;
+    private MatchCount? _matches;
+    private int _wakeQueued;
+
+    /// <summary>Whether the consumer has no receivers, so that new messages need not wake it.</summary>
+    private volatile bool _isAlone;
+    private long _lastUse;
+
+    /// <summary>Up to here there was nothing more for those who asked.</summary>
+    private ulong _searchedTo;
+
+    /// <summary>Null where messages go as fast as they are read.</summary>
+    private DeliveryPace? _pace;
+
+    /// <summary>The next message waits until then.</summary>
+    private long? _nextAt;
+    private int _samples;
+
+    /// <summary>The server is stopping: pull requests are no longer kept waiting.</summary>
+    private bool _isClosed;
+    private long _lastDeliveryTime;
+    private long _lastAckTime;
+    private ulong _goneCount;
+    private long _tidiesAt;
+    private bool _isStopped;
+
+    /// <param name="channel">The channel.</param>
+    /// <param name="settings">What the consumer is.</param>
+    /// <param name="start">Where it begins, and what it gets.</param>
+    /// <param name="number">Its number in the log; null for one that is not there.</param>
+    /// <param name="open">Opens the way to a receiver.</param>
+    /// <param name="turns">Its turns.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="onFailed">Is told of what went wrong.</param>
+    public ConsumerDelivery(
+        ChannelReplica channel, ConsumerSettings settings, ConsumerOrigin start, ulong? number, Func<ConsumerSettings, string, IReceiverWriter> open,
+        ITurns turns, TimeProvider time, Action<Exception> onFailed)
+    {
+        _channel = channel;
+        _turns = turns;
+        _time = time;
+        _onFailed = onFailed;
+        _origin = time.GetTimestamp();
+        _matches = start.Matches;
+        Settings = settings;
+        NewestUntil = start.Newest?.Until ?? 0;
+        _selection = new WantedMessages(channel, start.Matches?.Filter, start.Matches, start.Newest);
+        _reader = new RecordReader(channel.OpenScan());
+        _plan = new ConsumerPlan(settings, start.State, start.After, Now) { Selection = _selection };
+        _progress = number is { } logged ? new ProgressReporter(logged, channel, _plan, _plan.LastSent, turns, time, Pump, onFailed) : null;
+        _receivers = new ConsumerReceivers(settings, open, Pump, onFailed);
+        _lease = new LeaseCheck(channel, Pump, onFailed);
+        _timer = time.CreateTimer(_ => turns.Post(Pump), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _listening = Listen(start.Matches);
+        _lastUse = Now;
+        _pace = PaceOf(settings);
+        if (start.State is not null)
+        {
+            _receivers.BeginPush(Now);
+        }
+    }
+
+    /// <summary>The consumer has been unused for as long as its inactive threshold allows. Called once, in its turns.</summary>
+    public Action Abandoned { get; set; } = static () => { };
+
+    /// <summary>A message was given out as often as it may be. Called in its turns.</summary>
+    public Action<ulong, uint> GivenUp { get; set; } = static (_, _) => { };
+
+    /// <summary>A message was acknowledged, and the consumer is to tell. Called in its turns.</summary>
+    public Action<AcknowledgedDelivery> Sampled { get; set; } = static _ => { };
+
+    public ConsumerSettings Settings { get; private set; }
+
+    /// <summary>Up to here it gets the newest message of each subject alone.</summary>
+    public ulong NewestUntil { get; }
+
+    /// <summary>For how long it has been here.</summary>
+    public TimeSpan Age => _time.GetElapsedTime(_origin);
+
+    /// <summary>Whether a receiver waits for the consumer's messages. Any thread.</summary>
+    public bool HasReceivers => _receivers.Count > 0;
+
+    private long Now => _time.GetElapsedTime(_origin).Ticks + 1;
+
+    /// <summary>Whether the consumer is told which messages it wants.</summary>
+    private bool HasIndex => _matches is not null && _channel.Stream is not null;
+
+    /// <summary>Begins to work, or goes on with other settings.</summary>
+    public void Resume(ConsumerSettings? settings = null) => _turns.Post(() =>
+    {
+        if (settings is not null)
+        {
+            _pace = settings.BytesPerSecond == Settings.BytesPerSecond ? _pace : PaceOf(settings);
+            Settings = settings;
+            _plan.Change(settings);
+            _receivers.Change(settings);
+        }
+
+        if (!_isStopped)
+        {
+            _receivers.BeginPush(Now);
+            Pump();
+        }
+    });
+
+    /// <summary>From here on it gets what these are, or all messages, and <paramref name="newest"/> before.</summary>
+    public void Select(MatchCount? matches, NewestMessages? newest) => _turns.Post(() =>
+    {
+        if (_isStopped)
+        {
+            matches?.Release();
+            return;
+        }
+
+        // Others that it wants from here on may lie behind the last one that it got, and it has passed them.
+        Pass(_searchedTo);
+        _matches?.Release();
+        _selection.Dispose();
+        _listening?.Dispose();
+        _listening = Listen(matches);
+        (_matches, _selection) = (matches, new WantedMessages(_channel, matches?.Filter, matches, newest));
+        _plan.Selection = _selection;
+    });
+
+    /// <summary>A client asks for messages. Whatever becomes of that it is told at its inbox.</summary>
+    /// <exception cref="ReplicaUnavailableException">The consumer is another silo's by now, or gone.</exception>
+    public Task<bool> PullAsync(PullOrder order) => _turns.RunAsync(() =>
+    {
+        RequireRunning();
+        KeepInUse();
+        _receivers.Add(order, Now);
+        if (_isClosed)
+        {
+            _receivers.Clear(ReceiverNotice.ServerShutdown);
+        }
+
+        Pump();
+        return Task.FromResult(true);
+    });
+
+    /// <summary>Takes acks; completed when they are in the log, if <paramref name="isConfirmed"/>. False where it needs none.</summary>
+    public Task<bool> AcknowledgeAsync(IReadOnlyList<ConsumerAck> acks, bool isConfirmed) => _turns.RunAsync(async () =>
+    {
+        RequireRunning();
+        KeepInUse();
+        foreach (var ack in acks)
+        {
+            Note(ack);
+            if (ack.Sequence > _plan.LastSent && ack.Sequence <= Math.Min(_plan.MaybeSent, _channel.LastSequence) && Settings.Acks != ConsumerAcks.None)
+            {
+                Inherit(ack.Sequence);
+            }
+
+            if (_plan.Take(ack, Now) is { } done)
+            {
+                Acknowledge(done);
+            }
+        }
+
+        Pump();
+        if (isConfirmed && _progress is { } progress && !await progress.ReportAsync())
+        {
+            throw ProposalQueue.NotLeader(leader: null);
+        }
+
+        return Settings.Acks != ConsumerAcks.None;
+    });
+
+    /// <summary>How far it is.</summary>
+    public Task<ConsumerFigures> InspectAsync() => _turns.RunAsync(() =>
+    {
+        ForgetGone();
+        _receivers.LookAtAll(Now);
+        return Task.FromResult(new ConsumerFigures
+        {
+            Settings = Settings,
+            DeliveryCount = _plan.Deliveries,
+            LastDelivered = _plan.LastSent,
+            LastDeliveryTime = _lastDeliveryTime,
+            AckFloorCount = _plan.AckFloor.Deliveries,
+            AckFloor = _plan.AckFloor.Sequence,
+            IsBeforeFirstAck = _plan.IsBeforeFirstAck,
+            FirstGivenUp = _plan.Failed.GivenUp.FirstOrDefault(),
+            LastAckTime = _lastAckTime,
+            AckPendingCount = _plan.PendingCount,
+            RedeliveredCount = _plan.RedeliveredCount,
+            WaitingCount = _receivers.RequestCount,
+            PendingCount = CountPending(_plan.LastSent),
+            IsBound = _receivers.IsBound,
+        });
+    });
+
+    /// <summary>Tells everybody who waits for messages, now or later, that the server stops. Acks are taken until the end.</summary>
+    public Task CloseAsync() => _turns.RunAsync(() =>
+    {
+        _isClosed = true;
+        _receivers.Clear(ReceiverNotice.ServerShutdown);
+        return Task.FromResult(true);
+    });
+
+    /// <summary>Delivers nothing more; waiting receivers are told why.</summary>
+    public void Stop(ReceiverNotice reason) => _turns.Post(() =>
+    {
+        if (!_isStopped)
+        {
+            _receivers.Clear(reason);
+            Dispose();
+        }
+    });
+
+    /// <summary>Makes way for another leader: waiting receivers are told. Completed when the log has all acks that were taken.</summary>
+    public Task LeaveAsync() => _turns.RunAsync(async () =>
+    {
+        if (!_isStopped)
+        {
+            _receivers.Clear(ReceiverNotice.LeadershipChange);
+            StopSending();
+            await (_progress?.EndAsync() ?? Task.CompletedTask);
+        }
+
+        return true;
+    });
+
+    /// <summary>Ends the delivery without telling its receivers. In its turns.</summary>
+    public void Dispose()
+    {
+        StopSending();
+        _progress?.Stop();
+    }
+
+    private void StopSending()
+    {
+        _isStopped = true;
+        _listening?.Dispose();
+        _timer.Dispose();
+        _selection.Dispose();
+        _reader.Dispose();
+        _matches?.Release();
+        _receivers.Clear(reason: null);
+    }
+
+    private void RequireRunning()
+    {
+        if (_isStopped)
+        {
+            throw ProposalQueue.NotLeader(leader: null);
+        }
+    }
+
+    /// <summary>Marks the consumer, and with it its channel, as in use now.</summary>
+    private void KeepInUse()
+    {
+        _lastUse = Now;
+        _channel.NoteUse();
+    }
+
+    /// <summary>Has itself woken by messages that it wants: those of other subjects, and what happens to other consumers, cost it nothing.</summary>
+    private IDisposable? Listen(MatchCount? matches)
+    {
+        if (matches is not null && _channel.Stream is not null)
+        {
+            matches.Changed = Wake;
+            return null;
+        }
+
+        return _channel.Listen(Wake);
+    }
+
+    /// <summary>Called by the replica's worker when messages came or went: queues one turn, however often that is before it runs.</summary>
+    private void Wake()
+    {
+        if (!_isAlone && Interlocked.Exchange(ref _wakeQueued, 1) == 0)
+        {
+            _turns.Post(() =>
+            {
+                Volatile.Write(ref _wakeQueued, 0);
+                Pump();
+            });
+        }
+    }
+
+    private void Pump()
+    {
+        if (_isStopped)
+        {
+            return;
+        }
+
+        var now = Now;
+        _nextAt = null;
+        foreach (var sequence in _plan.Expire(now))
+        {
+            GivenUp(sequence, _plan.Failed.CountOf(sequence));
+        }
+
+        while (_plan.Failed.GivenUp.Count > MaxGivenUp && !_channel.RemovesAcknowledged)
+        {
+            End(_plan.Failed.GivenUp.First());
+        }
+
+        if (!_plan.HasRoom || (_plan.Failed.GivenUp.Count > 0 && now >= _tidiesAt))
+        {
+            ForgetGone();
+            _tidiesAt = now + TidyPause;
+        }
+
+        _receivers.Attend(now, _plan.Deliveries, _plan.LastSent);
+        NoteUse(now);
+        _plan.HasReceivers = _receivers.Count > 0;
+        _isAlone = _receivers.Count == 0;
+
+        // From here on either this turn sees a new message, or the thread that stored the message sees that a receiver waits.
+        Interlocked.MemoryBarrier();
+        try
+        {
+            if (_receivers.Count > 0 && _lease.IsSureToLead())
+            {
+                Write(now);
+                DismissHasty();
+            }
+        }
+        catch (UnreadableException exception)
+        {
+            // It is tried again with the next turn, since it may be mended.
+            _onFailed(exception);
+        }
+        finally
+        {
+            _receivers.Flush();
+        }
+
+        _progress?.ReserveIfDue();
+        _progress?.NoteSent();
+        Schedule();
+    }
+
+    private void NoteUse(long now)
+    {
+        if (_receivers.Count > 0)
+        {
+            KeepInUse();
+        }
+        else if (Settings.InactiveThreshold > TimeSpan.Zero && now - _lastUse >= Settings.InactiveThreshold.Ticks)
+        {
+            Abandoned();
+        }
+    }
+
+    private void Write(long now)
+    {
+        var bytes = 0;
+        while (bytes < TargetBytes && _receivers.Count > 0 && _plan.TryPeekAgain(out var again))
+        {
+            if (HasToWait(again, now) || !TryWrite(again, now, ref bytes))
+            {
+                break;
+            }
+        }
+
+        while (bytes < TargetBytes && _receivers.Count > 0 && _plan.HasRoom && _nextAt is null)
+        {
+            var last = _channel.LastSequence;
+            if (!_selection.TryFindNext(_plan.LastSent, last, out var sequence))
+            {
+                // Where messages are found without looking, what lies between them is no news for the log.
+                Pass(HasIndex ? 0 : last);
+                _searchedTo = last;
+                break;
+            }
+
+            Pass(sequence - 1);
+            if (_progress?.Reserved < sequence || HasToWait(sequence, now) || !TryWrite(sequence, now, ref bytes))
+            {
+                break;
+            }
+
+            PassOlder();
+        }
+
+        if (bytes >= TargetBytes)
+        {
+            _turns.Post(Pump);
+        }
+    }
+
+    private bool HasToWait(ulong sequence, long now)
+    {
+        if (_pace is { } pace && _reader.TryRead(sequence, out var record) && pace.DueAt(StoredAt(record), SizeOf(record)) is var due && due > now)
+        {
+            _nextAt = due;
+        }
+
+        return _nextAt is not null;
+    }
+
+    /// <summary>Gives a message to the next receiver that has room; false if there is no such receiver.</summary>
+    private bool TryWrite(ulong sequence, long now, ref int bytes)
+    {
+        if (_channel.IsDeleted(sequence) || !_reader.TryRead(sequence, out var record))
+        {
+            Pass(sequence);
+            End(sequence);
+            return true;
+        }
+
+        var numbers = new DeliveryNumbers(_plan.DeliveriesOf(sequence), _plan.Deliveries + 1, CountPending(Math.Max(sequence, _plan.LastSent)));
+        if (!_receivers.TryGive(record, numbers, now))
+        {
+            return false;
+        }
+
+        bytes += SizeOf(record);
+        _pace?.OnSent(StoredAt(record), SizeOf(record), now);
+        _lastDeliveryTime = UnixTime.ToNanoseconds(_time.GetUtcNow());
+        if (_plan.Send(sequence, now))
+        {
+            _progress?.Acknowledge(new SequenceRange(sequence, sequence));
+        }
+
+        return true;
+    }
+
+    /// <summary>
+    /// An earlier leader has sent everything up to a message: a client has it. It counts as sent, so that the log can know what of that is acknowledged.
+    /// What is not goes out again.
+    /// </summary>
+    private void Inherit(ulong last)
+    {
+        while (_selection.TryFindNext(_plan.LastSent, last, out var sequence))
+        {
+            Pass(sequence - 1);
+            _plan.Inherit(sequence);
+        }
+
+        Pass(last);
+    }
+
+    private DeliveryPace? PaceOf(ConsumerSettings settings) => settings is { BytesPerSecond: <= 0, IsPaced: false } ? null : new DeliveryPace(
+        settings.IsPaced, settings.BytesPerSecond, _channel.Stream is { MaxMessageBytes: > 0 and var largest } ? largest : DefaultBurstBytes, Now);
+
+    /// <summary>Null for a message that goes out again, which waits for no other.</summary>
+    private long? StoredAt(in Record message) => message.Sequence > _plan.LastSent ? message.Timestamp : null;
+
+    /// <summary>With what goes along with it.</summary>
+    private static int SizeOf(in Record message) => message.Subject.Length + message.Headers.Length + message.Payload.Length + 64;
+
+    private void Note(in ConsumerAck ack)
+    {
+        if (ack.Meaning is AckMeaning.Done or AckMeaning.Ended)
+        {
+            _lastAckTime = UnixTime.ToNanoseconds(_time.GetUtcNow());
+        }
+
+        if (ack.Meaning == AckMeaning.Done && Settings is { SampledAcks: > 0, Acks: ConsumerAcks.Explicit }
+            && _plan.FindDelivery(ack.Sequence, Now) is { } delivery)
+        {
+            _samples += Math.Min(Settings.SampledAcks, 100);
+            if (_samples >= 100)
+            {
+                _samples -= 100;
+                Sampled(delivery);
+            }
+        }
+    }
+
+    /// <summary>An ack of all messages up to one does not hold for those that were given up.</summary>
+    private void Acknowledge(SequenceRange range)
+    {
+        foreach (var sequence in range.First < range.Last && _plan.Failed.GivenUp.Count > 0 ? _plan.Failed.GivenUp : [])
+        {
+            if (sequence >= range.First && sequence <= range.Last)
+            {
+                _progress?.Acknowledge(range with { Last = sequence - 1 });
+                range = range with { First = sequence + 1 };
+            }
+        }
+
+        _progress?.Acknowledge(range);
+    }
+
+    /// <summary>Treats a message as acknowledged: it is no longer pending, and is not delivered again.</summary>
+    private void End(ulong sequence)
+    {
+        _plan.End(sequence);
+        _progress?.Acknowledge(new SequenceRange(sequence, sequence));
+    }
+
+    /// <summary>Messages that were taken out of the channel while clients had them leave room for others.</summary>
+    private void ForgetGone()
+    {
+        var count = _channel.LastSequence - _channel.CountAfter(0);
+        if (count != _goneCount)
+        {
+            _goneCount = count;
+            _plan.FindUnacknowledged(_channel.IsDeleted).ForEach(End);
+        }
+    }
+
+    /// <summary>Passes over the messages up to here, which are not wanted.</summary>
+    private void Pass(ulong sequence)
+    {
+        if (sequence > _plan.LastSent)
+        {
+            _progress?.Acknowledge(new SequenceRange(_plan.LastSent + 1, sequence));
+            _plan.PassTo(sequence);
+        }
+    }
+
+    /// <summary>Behind the last one that was the newest of its subject it gets all that come, whatever their subjects may be by then.</summary>
+    private void PassOlder()
+    {
+        var after = _plan.LastSent;
+        if (after < NewestUntil && _selection.CountNewest(ref after) == 0)
+        {
+            Pass(after);
+        }
+    }
+
+    /// <summary>Messages that it has yet to be given after this one. It is exact: clients wait for the last one.</summary>
+    private ulong CountPending(ulong after)
+    {
+        var newest = _selection.CountNewest(ref after);
+        after = Math.Max(after, _channel.FirstSequence - 1);
+        return (ulong)newest + (_matches?.CountAfter(after) ?? _channel.CountAfter(after));
+    }
+
+    /// <summary>Tells those who want what there is that there is no more.</summary>
+    private void DismissHasty()
+    {
+        if (_receivers.HasHasty() && !_plan.TryPeekAgain(out _) && !_selection.TryFindNext(_plan.LastSent, _channel.LastSequence, out _))
+        {
+            _receivers.DismissHasty();
+        }
+    }
+
+    private void Schedule()
+    {
+        if (_isStopped)
+        {
+            return;
+        }
+
+        var due = Math.Min(Math.Min(_plan.NextDeadline ?? long.MaxValue, _nextAt ?? long.MaxValue), _receivers.NextDue());
+        if (_receivers.Count == 0 && Settings.InactiveThreshold > TimeSpan.Zero)
+        {
+            due = Math.Min(due, _lastUse + Settings.InactiveThreshold.Ticks);
+        }
+
+        if (_lease.IsDenied)
+        {
+            due = Math.Min(due, Now + LeaseCheck.Pause.Ticks);
+        }
+
+        if (due < long.MaxValue)
+        {
+            _timer.Change(
+                TimeSpan.FromTicks(Math.Clamp(due - Now, TimeSpan.TicksPerMillisecond, TimeSpan.FromDays(1).Ticks)), Timeout.InfiniteTimeSpan);
+        }
+    }
+}
+
+/// <summary>Where a consumer begins.</summary>
+/// <param name="After">Behind this message.</param>
+/// <param name="State">What the log knows of it; null for a new one.</param>
+/// <param name="Newest">Before anything else it gets these; null for no such rule.</param>
+/// <param name="Matches">Which messages it gets; null for all.</param>
+internal sealed record ConsumerOrigin(ulong After, SubscriptionSnapshot? State, NewestMessages? Newest, MatchCount? Matches);

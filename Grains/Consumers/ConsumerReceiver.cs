@@ -1,0 +1,102 @@
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>
+/// A destination for a consumer's messages: a client's pull request, or the address that they are pushed to. Used in the turns of the delivery.
+/// </summary>
+internal sealed class ConsumerReceiver
+{
+    /// <summary>When nothing is due for a receiver.</summary>
+    public const long Never = long.MaxValue;
+
+    /// <summary>Bytes that it still takes; null for any number.</summary>
+    private long? _restBytes;
+
+    public ConsumerReceiver(IReceiverWriter writer, PullOrder? order, long now)
+    {
+        Place = new LinkedListNode<ConsumerReceiver>(this);
+        (Writer, Order, HeardAt) = (writer, order, now);
+        _restBytes = order is { MaxBytes: > 0 } ? order.MaxBytes : null;
+        Rest = order?.Batch ?? int.MaxValue;
+        ExpiresAt = order is { Expires: var expires } && expires > TimeSpan.Zero ? now + expires.Ticks : Never;
+    }
+
+    /// <summary>Its place among those that are in the same state.</summary>
+    public LinkedListNode<ConsumerReceiver> Place { get; }
+
+    public IReceiverWriter Writer { get; }
+
+    /// <summary>Null for an address.</summary>
+    public PullOrder? Order { get; }
+
+    /// <summary>Messages that it still takes.</summary>
+    public int Rest { get; private set; }
+
+    /// <summary>When it was told something last.</summary>
+    public long HeardAt { get; private set; }
+
+    /// <summary>When it waits no longer; the largest number of all for never.</summary>
+    public long ExpiresAt { get; }
+
+    public bool HasDeadline => ExpiresAt < Never;
+
+    /// <summary>Since when the receiver's inbox has had no subscriber; null if it had one at the last check.</summary>
+    public long? AbsentSince { get; set; }
+
+    /// <summary>When to check again whether the inbox has a subscriber.</summary>
+    public long LooksAt { get; set; }
+
+    /// <summary>When there is something to see to, at the earliest.</summary>
+    public long DueAt { get; set; } = Never;
+
+    /// <summary>Something was written to it since it was flushed last.</summary>
+    public bool IsTouched { get; private set; }
+
+    /// <summary>Whether the receiver has no room now.</summary>
+    public bool IsBusy { get; set; }
+
+    public bool HasSome => Rest < Order?.Batch;
+
+    /// <summary>Whether the receiver leaves when there is nothing more for it now. With a deadline it waits for a first message until then.</summary>
+    public bool IsHasty => Order is { HasToWait: false } && !IsBusy && (HasSome || !HasDeadline);
+
+    /// <summary>Whether it got all the messages that it wanted, and has room for more bytes.</summary>
+    public bool HasBytesLeft => Rest == 0 && _restBytes > 0;
+
+    public bool HasRoomFor(in Record message, in DeliveryNumbers numbers) => _restBytes is not { } rest || Writer.SizeOf(message, numbers) <= rest;
+
+    /// <summary>Writes a message to the receiver; false if its inbox has no subscriber any more.</summary>
+    public bool TryWrite(in Record message, in DeliveryNumbers numbers, long now)
+    {
+        if (!Writer.TryWrite(message, numbers))
+        {
+            return false;
+        }
+
+        (IsTouched, HeardAt, AbsentSince) = (true, now, null);
+        _restBytes = _restBytes is { } rest ? rest - Writer.SizeOf(message, numbers) : null;
+        Rest = Order is null ? Rest : _restBytes == 0 ? 0 : Rest - 1;
+        return true;
+    }
+
+    public void Beat(ulong number, ulong sequence, long now)
+    {
+        Writer.Beat(number, sequence);
+        (IsTouched, HeardAt) = (true, now);
+    }
+
+    public void Tell(ReceiverNotice notice)
+    {
+        Writer.Tell(notice, Order is null ? 0 : Rest, _restBytes ?? 0);
+        IsTouched = true;
+    }
+
+    /// <summary>Sends what was written. Completed when the receiver has room for more.</summary>
+    public ValueTask FlushAsync()
+    {
+        IsTouched = false;
+        return Writer.FlushAsync();
+    }
+}

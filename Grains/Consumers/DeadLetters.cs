@@ -1,0 +1,181 @@
+using System.Text;
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
+using Bayou.Replication;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>
+/// Sees to the end of what a subscription gave up. Where the channel's policy names a dead-letter channel, that gets a copy first, as it is stored, and
+/// nothing has ended before the copy is durable. At least once: a new leader copies again what it does not know to have ended, under the same message id.
+/// Runs in the subscription's turns, one call at a time.
+/// </summary>
+internal sealed partial class DeadLetters(
+    SubscriptionId id, SubscriptionSnapshot subscription, ChannelReplica channel, IPublishPort port, ReplicaServices services, ILogger logger)
+{
+    /// <summary>Copies travel in batches of about this size, as publishes do.</summary>
+    private const int TargetBytes = 64 * 1024;
+
+    /// <summary>Length at which the description of the origin is cut: names of durables and queue groups may be of any length.</summary>
+    private const int MaxOriginLength = 4096;
+
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
+
+    /// <summary>Between two lines of the log about what was given up.</summary>
+    private static readonly TimeSpan ReportPause = TimeSpan.FromMinutes(1);
+
+    private readonly string _name = NameOf(subscription);
+    private TimeSpan _pause = FirstPause;
+    private Copies? _copies;
+    private ulong _origin;
+    private ulong _lastNumber;
+    private int _unreported;
+    private long _nextReport;
+
+    /// <summary>
+    /// Ends some of what was given up, and returns it. Nothing, after a pause that grows, if the dead-letter channel did not take it: the caller tries again.
+    /// </summary>
+    public async Task<IReadOnlyCollection<ulong>> EndAsync(FailedDeliveries failed)
+    {
+        if (channel.Policy.DeadLetters is not { } target)
+        {
+            return Report([.. failed.GivenUp]);
+        }
+
+        try
+        {
+            _copies ??= Copy(failed);
+            var result = _copies.Batch.IsEmpty ? default : await port.PublishAsync(target, new BatchBytes(_copies.Batch.ToArray()));
+            if (result.Error is null)
+            {
+                var ended = _copies.Sequences;
+                (_copies, _pause) = (null, FirstPause);
+                return Report(ended);
+            }
+
+            if (result.Retry == PublishRetry.No)
+            {
+                // It is not there, and its number is used up. Otherwise it may be there, which the same number would tell.
+                _copies = null;
+            }
+
+            if (_pause == FirstPause)
+            {
+                LogNotTaken(target, _name, channel.Name, result.Error);
+            }
+        }
+        catch (Exception exception)
+        {
+            // A segment that cannot be read may be mended.
+            if (_pause == FirstPause)
+            {
+                LogFailed(exception, target, _name, channel.Name);
+            }
+        }
+
+        await Task.Delay(_pause, services.Time);
+        _pause = _pause * 2 < LongestPause ? _pause * 2 : LongestPause;
+        return [];
+    }
+
+    private static string NameOf(SubscriptionSnapshot subscription)
+    {
+        var parts = new List<string>();
+        if (!subscription.IsQueueGroup)
+        {
+            parts.Add($"client={ChannelKey.Parse(subscription.Client.Value).Name}");
+        }
+
+        if (subscription.DurableName.Length > 0)
+        {
+            parts.Add($"durable={Uri.EscapeDataString(subscription.DurableName)}");
+        }
+
+        if (subscription.IsQueueGroup)
+        {
+            parts.Add($"queue={Uri.EscapeDataString(subscription.QueueGroup)}");
+        }
+
+        return string.Join('&', parts);
+    }
+
+    /// <summary>Copies the oldest messages, as many as a batch takes. What is gone from the channel meanwhile has no copy, and ends with the others.</summary>
+    private Copies Copy(FailedDeliveries failed)
+    {
+        var builder = new RecordBatchBuilder();
+        var sequences = new List<ulong>();
+        using var reader = channel.OpenReader();
+        RecordBatch? batch = null;
+        foreach (var sequence in failed.GivenUp)
+        {
+            if (builder.Length >= TargetBytes)
+            {
+                break;
+            }
+
+            if (batch is not { } last || last.LastSequence < sequence)
+            {
+                reader.Seek(sequence);
+                batch = reader.TryRead(out var next) ? next : null;
+            }
+
+            sequences.Add(sequence);
+            if (batch is { } found)
+            {
+                Copy(found, sequence, failed.CountOf(sequence), builder);
+            }
+        }
+
+        return new Copies(sequences, builder.Count == 0 ? default : builder.Build(Origin(), ++_lastNumber));
+    }
+
+    private void Copy(in RecordBatch batch, ulong sequence, uint deliveries, RecordBatchBuilder builder)
+    {
+        foreach (var record in batch)
+        {
+            if (record.Sequence == sequence && !record.IsSkipped && !channel.IsDeleted(sequence))
+            {
+                var origin = $"{Uri.EscapeDataString(ChannelKey.Parse(channel.Name.Value).Name)}?sequence={sequence}&deliveries={deliveries}&{_name}";
+                builder.AddAsIs(
+                    subject: [], replyTo: Encoding.ASCII.GetBytes(origin[..Math.Min(origin.Length, MaxOriginLength)]),
+                    messageId: Encoding.ASCII.GetBytes($"{id}/{sequence}"), headers: [], record.Payload, record.IsEncrypted);
+            }
+        }
+    }
+
+    /// <summary>Under which the dead-letter channel knows these batches. Drawn when it is needed, which is never for most subscriptions.</summary>
+    private ulong Origin() => _origin = _origin != 0 ? _origin : (ulong)services.Random.NextInt64(1, long.MaxValue);
+
+    private IReadOnlyCollection<ulong> Report(IReadOnlyCollection<ulong> ended)
+    {
+        channel.GivenUp.Add(ended.Count);
+        _unreported += ended.Count;
+        if (services.Now >= _nextReport)
+        {
+            LogGivenUp(ended.Last(), channel.Name, _name, channel.Policy.MaxDeliveries, _unreported);
+            (_unreported, _nextReport) = (0, services.Now + ReportPause.Ticks);
+        }
+
+        return ended;
+    }
+
+    [LoggerMessage(2011, LogLevel.Warning,
+        "Message {Sequence} of channel {Channel} was given up for subscription {Subscription} after {Deliveries} deliveries (max_deliveries); given up "
+            + "since the last such line: {Count}")]
+    private partial void LogGivenUp(ulong sequence, ChannelName channel, string subscription, int deliveries, int count);
+
+    [LoggerMessage(2012, LogLevel.Warning,
+        "Dead-letter channel {Target} refused a message of subscription {Subscription}, channel {Channel}; retrying: {Error}")]
+    private partial void LogNotTaken(ChannelName target, string subscription, ChannelName channel, string error);
+
+    [LoggerMessage(2013, LogLevel.Error,
+        "Copying a message of subscription {Subscription}, channel {Channel}, to dead-letter channel {Target} failed, retrying")]
+    private partial void LogFailed(Exception exception, ChannelName target, string subscription, ChannelName channel);
+
+    /// <summary>Copies on their way to the dead-letter channel, which must not change before their result is known.</summary>
+    private sealed record Copies(IReadOnlyList<ulong> Sequences, ReadOnlyMemory<byte> Batch);
+}

@@ -1,0 +1,85 @@
+using Bayou.Records;
+using Bayou.Storage;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>
+/// Says how far the messages of a channel are old enough for one subscription (<c>delivery_delay</c>). It walks ahead of the deliveries, batch by
+/// batch, as each has one time, and no further than it is asked. Time is an argument, in Unix nanoseconds as in the batches.
+/// </summary>
+internal sealed class DeliveryDelay : IDisposable
+{
+    /// <summary>How soon to look again at a message that cannot be read.</summary>
+    private static readonly TimeSpan RepairPause = TimeSpan.FromSeconds(1);
+
+    private readonly IBatchReader _reader;
+    private readonly long _delay;
+    private RecordBatch? _next;
+    private ulong _last;
+
+    /// <summary>Begins behind the message <paramref name="after"/>.</summary>
+    public DeliveryDelay(IBatchReader reader, TimeSpan delay, ulong after)
+    {
+        _reader = reader;
+        _delay = delay.Ticks * 100;
+        _last = after;
+        _reader.Seek(after + 1);
+    }
+
+    /// <summary>How long from the last call on until the next message may be delivered; null where there was none in reach.</summary>
+    public TimeSpan? UntilNext { get; private set; }
+
+    /// <summary>The newest message that may be delivered now, up to <paramref name="limit"/>, which must be in the channel.</summary>
+    public ulong Reach(ulong limit, long now)
+    {
+        UntilNext = null;
+        while (_last < limit && UntilNext is null)
+        {
+            if (TryPeek(out var batch))
+            {
+                Pass(batch, now);
+            }
+            else
+            {
+                UntilNext = RepairPause;
+            }
+        }
+
+        return Math.Min(_last, limit);
+    }
+
+    public void Dispose() => _reader.Dispose();
+
+    private void Pass(in RecordBatch batch, long now)
+    {
+        var rest = batch.Timestamp + _delay - now;
+        if (rest > 0)
+        {
+            UntilNext = TimeSpan.FromTicks((rest / 100) + 1);
+        }
+        else
+        {
+            _last = batch.LastSequence;
+            _next = null;
+        }
+    }
+
+    private bool TryPeek(out RecordBatch batch)
+    {
+        try
+        {
+            if (_next is null && _reader.TryRead(out var next))
+            {
+                _next = next;
+            }
+        }
+        catch (UnreadableException)
+        {
+            // The log has taken note of damage, and it is being mended.
+            _reader.Seek(_last + 1);
+        }
+
+        batch = _next.GetValueOrDefault();
+        return _next is not null;
+    }
+}

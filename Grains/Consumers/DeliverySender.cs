@@ -1,0 +1,124 @@
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
+using Bayou.Storage;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>
+/// Sends messages of a channel to one receiver, as they are stored. Sequences without a message, or with one that <paramref name="isDeleted"/>, are dropped.
+/// No batch is kept once the next one is read.
+/// </summary>
+internal sealed class DeliverySender(IBatchReader reader, Func<ulong, bool> isDeleted, IDeliveryWriter writer) : IDisposable
+{
+    /// <summary>So much goes out before the receiver is asked for room: enough to pay for the question, little enough to interleave with others.</summary>
+    private const int TargetBytes = 48 * 1024;
+
+    /// <summary>Bytes that a message counts beside its content.</summary>
+    private const int OverheadBytes = 28;
+
+    private RecordBatch? _batch;
+    private int _sentBytes;
+    private bool _isRefused;
+
+    /// <summary>Sends what is next, and waits until there is room for more; null if there is nothing.</summary>
+    public async ValueTask<DeliveryOutcome?> SendAsync(IOutgoing outgoing) => TryWrite(outgoing) ? await writer.FlushAsync() : null;
+
+    public void Dispose() => reader.Dispose();
+
+    private bool TryWrite(IOutgoing outgoing)
+    {
+        (_sentBytes, _isRefused) = (0, false);
+        try
+        {
+            while (_sentBytes < TargetBytes && !_isRefused && outgoing.TryPeek(out var sequence, out _))
+            {
+                if (TryLocate(sequence, out var batch))
+                {
+                    WriteFrom(batch, outgoing);
+                }
+                else
+                {
+                    outgoing.Drop();
+                }
+            }
+        }
+        catch (UnreadableException) when (_sentBytes > 0)
+        {
+            // What was written is on its way. The next call comes to the same place, with nothing under way, and says so.
+        }
+
+        return _sentBytes > 0 || _isRefused;
+    }
+
+    private void WriteFrom(in RecordBatch batch, IOutgoing outgoing)
+    {
+        foreach (var record in batch)
+        {
+            if (!outgoing.TryPeek(out var sequence, out var redeliveryCount) || sequence < record.Sequence)
+            {
+                return;
+            }
+
+            if (record.Sequence < sequence)
+            {
+                continue;
+            }
+
+            if (record.IsSkipped || isDeleted(sequence))
+            {
+                outgoing.Drop();
+                continue;
+            }
+
+            _isRefused = !writer.TryWrite(record, redeliveryCount);
+            if (_isRefused)
+            {
+                return;
+            }
+
+            outgoing.Take();
+            _sentBytes += OverheadBytes + record.ReplyTo.Length + record.Payload.Length;
+            if (_sentBytes >= TargetBytes)
+            {
+                return;
+            }
+        }
+    }
+
+    private bool TryLocate(ulong sequence, out RecordBatch batch)
+    {
+        if (_batch is { } current && current.BaseSequence <= sequence && sequence <= current.LastSequence)
+        {
+            batch = current;
+            return true;
+        }
+
+        if (_batch is not { } previous || sequence != previous.LastSequence + 1)
+        {
+            reader.Seek(sequence);
+        }
+
+        _batch = null;
+        if (!reader.TryRead(out batch) || batch.BaseSequence > sequence || batch.LastSequence < sequence)
+        {
+            return false;
+        }
+
+        _batch = batch;
+        return true;
+    }
+}
+
+/// <summary>Messages for a receiver, one sequence after the other.</summary>
+internal interface IOutgoing
+{
+    /// <summary>The next one; it stays next until it is taken or dropped.</summary>
+    bool TryPeek(out ulong sequence, out uint redeliveryCount);
+
+    /// <summary>Its message is on the way.</summary>
+    void Take();
+
+    /// <summary>Drops the message, which does not exist.</summary>
+    void Drop();
+}

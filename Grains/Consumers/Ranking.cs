@@ -1,0 +1,107 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>
+/// Items by a number that each has, such as the time when it is due, and the lowest first. An item whose number changes is added again: <c>isCurrent</c> says
+/// whether a number still holds. What is outdated goes when its turn comes, or when there is as much of it as of the rest.
+/// </summary>
+internal sealed class Ranking<T>(Func<T, long, bool> isCurrent)
+{
+    private const int LeastLimit = 64;
+
+    /// <summary>A binary heap: no item has a lower number than the one above it.</summary>
+    private readonly List<(long Number, T Item)> _heap = [];
+    private int _limit = LeastLimit;
+
+    /// <summary>No item has a lower number than this; the largest of all if there is none.</summary>
+    public long Bound => _heap.Count > 0 ? _heap[0].Number : long.MaxValue;
+
+    public void Add(T item, long number)
+    {
+        if (_heap.Count >= _limit)
+        {
+            Tidy();
+        }
+
+        var place = _heap.Count;
+        _heap.Add((number, item));
+        while (place > 0 && _heap[(place - 1) / 2] is var above && above.Number > number)
+        {
+            _heap[place] = above;
+            place = (place - 1) / 2;
+        }
+
+        _heap[place] = (number, item);
+    }
+
+    /// <summary>The first item, and its number.</summary>
+    public bool TryPeek(out long number, [MaybeNullWhen(false)] out T item)
+    {
+        while (_heap.Count > 0)
+        {
+            (number, item) = _heap[0];
+            if (isCurrent(item, number))
+            {
+                return true;
+            }
+
+            RemoveFirst();
+        }
+
+        (number, item) = (long.MaxValue, default);
+        return false;
+    }
+
+    /// <summary>Takes the first item out, if its number is not above a limit.</summary>
+    public bool TryTake(long limit, [MaybeNullWhen(false)] out T item)
+    {
+        if (Bound <= limit && TryPeek(out var number, out item) && number <= limit)
+        {
+            RemoveFirst();
+            return true;
+        }
+
+        item = default;
+        return false;
+    }
+
+    private void RemoveFirst()
+    {
+        var last = _heap[^1];
+        _heap.RemoveAt(_heap.Count - 1);
+        if (_heap.Count > 0)
+        {
+            Sink(0, last);
+        }
+    }
+
+    /// <summary>Puts an entry at a place, or below it.</summary>
+    private void Sink(int place, (long Number, T Item) entry)
+    {
+        for (var below = (2 * place) + 1; below < _heap.Count; below = (2 * place) + 1)
+        {
+            below += below + 1 < _heap.Count && _heap[below + 1].Number < _heap[below].Number ? 1 : 0;
+            if (_heap[below].Number >= entry.Number)
+            {
+                break;
+            }
+
+            _heap[place] = _heap[below];
+            place = below;
+        }
+
+        _heap[place] = entry;
+    }
+
+    private void Tidy()
+    {
+        _heap.RemoveAll(entry => !isCurrent(entry.Item, entry.Number));
+        for (var place = (_heap.Count / 2) - 1; place >= 0; place--)
+        {
+            Sink(place, _heap[place]);
+        }
+
+        _limit = Math.Max(LeastLimit, 2 * _heap.Count);
+    }
+}

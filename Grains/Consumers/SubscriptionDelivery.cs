@@ -1,0 +1,586 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Wire;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
+using Bayou.Replication;
+using Bayou.Replication.Peers;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>
+/// Delivers one subscription, or queue group, beside the leader of its channel: drives a <see cref="DeliveryPlan"/> with commits,
+/// acks and deadlines, pushes what is planned, and reports progress to the channel's log. It ends with the leader's reign; the next
+/// leader begins a new one from what the log knows. Nothing is pushed while there may be one already: its client would get it from both, and
+/// once without the flag of a redelivery. Everything runs in its turns, which the public methods queue; between awaits a
+/// turn is undisturbed.
+/// </summary>
+internal sealed class SubscriptionDelivery
+{
+    /// <summary>Timers wait for less than fifty days. To look too early does no harm.</summary>
+    private static readonly TimeSpan LongestPause = TimeSpan.FromDays(1);
+
+    /// <summary>Its gateway says sooner than this that a new member's client was told, or is lost.</summary>
+    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(10);
+
+    private readonly SubscriptionId _id;
+    private readonly ChannelReplica _channel;
+    private readonly DeliveryWays _ways;
+    private readonly ITurns _turns;
+    private readonly TimeProvider _time;
+    private readonly Action<Exception> _onFailed;
+    private readonly Dictionary<MemberId, MemberPush> _pushes = [];
+
+    /// <summary>The same by the secrets that the acks of their members bear.</summary>
+    private readonly Dictionary<ulong, MemberPush> _acknowledging = [];
+    private readonly ProgressReporter _progress;
+    private readonly LeaseCheck _lease;
+    private readonly DeadLetters? _deadLetters;
+    private readonly ITimer _deadlineTimer;
+    private readonly long _origin;
+    private readonly DeliveryPlan _plan;
+    private readonly Lock _acks = new();
+
+    /// <summary>Null where messages are delivered at once.</summary>
+    private readonly DeliveryDelay? _delay;
+
+    /// <summary>Acknowledged before their turn came, as an earlier leader had sent them.</summary>
+    private readonly RangeSet _early = new();
+
+    /// <summary>Callbacks that wait until messages have been sent.</summary>
+    private readonly Queue<(ulong Sequence, Action Next)> _followers = new();
+
+    /// <summary>Null without members: a closed durable costs a publish nothing.</summary>
+    private IDisposable? _listening;
+    private long? _nextDue;
+    private int _wakeQueued;
+    private bool _isEndingGivenUp;
+    private bool _isStopped;
+
+    /// <summary>Acks are for the next leader.</summary>
+    private bool _isOver;
+
+    /// <summary>
+    /// Begins where the log says; <paramref name="onFailed"/> is told when messages cannot be read. Without <paramref name="deadLetters"/> nothing is given up.
+    /// </summary>
+    public SubscriptionDelivery(
+        SubscriptionId id, ChannelReplica channel, SubscriptionSnapshot state, DeliveryWays ways, DeadLetters? deadLetters, ITurns turns, TimeProvider time,
+        Action<Exception> onFailed)
+    {
+        _id = id;
+        _channel = channel;
+        _ways = ways;
+        _deadLetters = deadLetters;
+        _turns = turns;
+        _time = time;
+        _onFailed = onFailed;
+        _origin = time.GetTimestamp();
+        _plan = new DeliveryPlan(state.IsQueueGroup, channel.Policy, state.Failed);
+
+        _delay = channel.Policy.DeliveryDelay > TimeSpan.Zero ? new DeliveryDelay(channel.OpenReader(), channel.Policy.DeliveryDelay, state.LastSent) : null;
+
+        // What was reserved, and is there and due, may have been sent by an earlier leader: it goes out as redelivered. No more of it than the members take at
+        // a time is in their hands; the rest does not come all at once.
+        var maybeSent = Math.Max(state.LastSent, DueUpTo(Math.Min(state.ReservedTo, channel.LastSequence)));
+        var inHand = Math.Min(maybeSent, state.LastSent + state.InHand(channel.Policy.IsSingleActive));
+        _plan.Restore(inHand, inHand > state.LastSent ? [.. state.Pending, new(state.LastSent + 1, inHand)] : state.Pending, maybeSent);
+        _progress = new ProgressReporter(id.Number, channel, _plan, state.LastSent, turns, time, Pump, onFailed);
+        _lease = new LeaseCheck(channel, OnLeaseChecked, onFailed);
+        _deadlineTimer = time.CreateTimer(_ => turns.Post(Pump), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        TakeMembers(state.Members);
+    }
+
+    private long Now => _time.GetElapsedTime(_origin).Ticks + 1;
+
+    /// <summary>Members came or went; null when the subscription is gone.</summary>
+    public Task RefreshAsync(SubscriptionSnapshot? state) => _turns.RunAsync(() =>
+    {
+        if (state is null)
+        {
+            EndNow();
+        }
+        else if (!_isStopped)
+        {
+            TakeMembers(state.Members);
+            Pump();
+            if (state.Members.Count == 0 && _progress.Reserved > _plan.LastSent)
+            {
+                // Give up the reservation, so that a client that resumes, maybe under another leader, does not get unsent messages flagged as redelivered.
+                _ = _progress.FlushAsync();
+            }
+        }
+
+        return Task.FromResult(true);
+    });
+
+    /// <summary>The member's client has been told of its subscription.</summary>
+    public void Start(MemberId member) => _turns.Post(() =>
+    {
+        if (_pushes.TryGetValue(member, out var push))
+        {
+            _plan.Start(push.Member);
+            Pump();
+        }
+    });
+
+    /// <summary>Every member's client was told of its subscription long ago.</summary>
+    public void Resume() => _turns.Post(() =>
+    {
+        foreach (var member in _plan.Members)
+        {
+            _plan.Start(member);
+        }
+
+        Pump();
+    });
+
+    /// <summary>Takes acks, which came from another silo that has a replica of the channel, or from none.</summary>
+    /// <exception cref="ReplicaUnavailableException">The reign is over, or about to be.</exception>
+    public void Acknowledge(AckBatch acks, SiloNumber from = default)
+    {
+        // What is taken gets its turn before the one that ends the delivery.
+        lock (_acks)
+        {
+            if (_isOver)
+            {
+                throw ProposalQueue.NotLeader(leader: null);
+            }
+
+            _turns.Post(() => AcknowledgeNow(acks, from));
+        }
+    }
+
+    /// <inheritdoc cref="Interfaces.IChannelPorts.TryFollow"/>
+    public void Follow(ulong sequence, Action next) => _turns.Post(() =>
+    {
+        _followers.Enqueue((sequence, next));
+        Pump();
+    });
+
+    /// <summary>Completed when everything acknowledged so far is in the log.</summary>
+    public Task FlushAsync() => _turns.RunAsync(async () =>
+    {
+        if (!_isStopped)
+        {
+            await _progress.FlushAsync();
+        }
+
+        return true;
+    });
+
+    /// <summary>A client answers its heartbeats, or does not.</summary>
+    public void SetClientHealth(ClientId client, bool answers) => _turns.Post(() =>
+    {
+        _plan.SetHealth(client, answers);
+        Pump();
+    });
+
+    /// <summary>How far it is.</summary>
+    public Task<SubscriptionFigures> InspectAsync() => _turns.RunAsync(() => Task.FromResult(new SubscriptionFigures(
+        _plan.LastSent,
+        _plan.PendingCount,
+        [.. _plan.Members.Select(member => new MemberFigures(member.Id, member.LastSent, member.PendingCount, member.IsStalled))])));
+
+    /// <summary>The same as <see cref="Stop"/>; once it is completed nothing more of this delivery is proposed to the log.</summary>
+    public Task StopAsync() => _turns.RunAsync(() =>
+    {
+        EndNow();
+        return Task.FromResult(true);
+    });
+
+    /// <summary>The reign is over: delivers nothing more. What is under way comes to its end by itself.</summary>
+    public void Stop()
+    {
+        lock (_acks)
+        {
+            _isOver = true;
+            _turns.Post(EndNow);
+        }
+    }
+
+    /// <summary>The same before another silo leads: completed when the log has all acks that were taken.</summary>
+    public Task LeaveAsync()
+    {
+        lock (_acks)
+        {
+            _isOver = true;
+            return _turns.RunAsync(async () =>
+            {
+                if (!_isStopped)
+                {
+                    StopSending();
+                    await _progress.EndAsync();
+                }
+
+                return true;
+            });
+        }
+    }
+
+    /// <summary>Takes acks in. Acks that bear no member's secret are ignored: they come from a client that guessed an inbox.</summary>
+    private void AcknowledgeNow(AckBatch acks, SiloNumber from)
+    {
+        if (_isStopped || !_acknowledging.TryGetValue(acks.Secret, out var push))
+        {
+            return;
+        }
+
+        push.Follow(from, acks.Ranges, Now);
+
+        foreach (var range in acks.Ranges)
+        {
+            if (range.First <= range.Last && range.First <= _plan.LastSent)
+            {
+                End(range with { Last = Math.Min(range.Last, _plan.LastSent) });
+            }
+
+            _early.Add(new SequenceRange(Math.Max(range.First, _plan.LastSent + 1), Math.Min(range.Last, _plan.MaybeSent)));
+        }
+
+        Pump();
+    }
+
+    /// <summary>Messages that are not delivered any more, as they were acknowledged or given up.</summary>
+    private void End(SequenceRange range)
+    {
+        _plan.Acknowledge(range);
+        _progress.Acknowledge(range);
+    }
+
+    /// <summary>Goes on for as long as there is something that was given up; deliveries go on beside it.</summary>
+    private async Task EndGivenUpAsync(DeadLetters letters)
+    {
+        _isEndingGivenUp = true;
+        try
+        {
+            while (!_isStopped && _plan.Failed.GivenUp.Count > 0 && _lease.IsSureToLead())
+            {
+                foreach (var sequence in await letters.EndAsync(_plan.Failed))
+                {
+                    End(new SequenceRange(sequence, sequence));
+                }
+
+                Pump();
+            }
+        }
+        catch (Exception exception)
+        {
+            // No caller awaits this task, so its failure is reported here.
+            _onFailed(exception);
+        }
+
+        _isEndingGivenUp = false;
+    }
+
+    private void EndNow()
+    {
+        if (!_isStopped)
+        {
+            StopSending();
+            _progress.Stop();
+        }
+    }
+
+    private void StopSending()
+    {
+        _isStopped = true;
+        LetFollow();
+        _deadlineTimer.Dispose();
+        _delay?.Dispose();
+        TakeMembers([]);
+    }
+
+    private void TakeMembers(IReadOnlyList<MemberState> members)
+    {
+        if (members.Count > 0)
+        {
+            _listening ??= _channel.Listen(Wake);
+        }
+        else
+        {
+            _listening?.Dispose();
+            _listening = null;
+        }
+
+        foreach (var member in members)
+        {
+            if (!_pushes.ContainsKey(member.Id))
+            {
+                var planned = new PlannedMember(member) { StartsBy = Now + StartPatience.Ticks };
+                _plan.AddMember(planned);
+                _ways.Port.ExpectAcks(_channel.Name, member.AckInboxOf(_id.Group, _id.Number));
+                var writer = _ways.Port.Open(_channel.Name, member.Inbox);
+                var push = new MemberPush(planned, _channel.OpenScan(), _channel.IsDeleted, writer, OnMissing);
+                _pushes.Add(member.Id, push);
+                _acknowledging[member.AckSecret] = push;
+            }
+        }
+
+        if (_pushes.Count == members.Count)
+        {
+            return;
+        }
+
+        HashSet<MemberId> present = [.. members.Select(static member => member.Id)];
+        foreach (var push in _pushes.Values.Where(push => !present.Contains(push.Member.Id)).ToList())
+        {
+            _plan.RemoveMember(push.Member);
+            _ways.Port.ForgetAcks(_channel.Name, push.Member.State.AckInboxOf(_id.Group, _id.Number));
+            _pushes.Remove(push.Member.Id);
+            _acknowledging.Remove(push.Member.State.AckSecret);
+            if (!push.IsUnderWay)
+            {
+                push.Dispose();
+            }
+        }
+    }
+
+    /// <summary>A message that was to be sent is gone: there is room for another one.</summary>
+    private void OnMissing(ulong sequence)
+    {
+        _progress.Acknowledge(new SequenceRange(sequence, sequence));
+        Wake();
+    }
+
+    /// <summary>Called by the replica's worker when messages came or went: queues one turn, however often that is before it runs.</summary>
+    private void Wake()
+    {
+        if (Interlocked.Exchange(ref _wakeQueued, 1) == 0)
+        {
+            _turns.Post(OnWake);
+        }
+    }
+
+    private void OnWake()
+    {
+        Volatile.Write(ref _wakeQueued, 0);
+        Pump();
+    }
+
+    private void Pump()
+    {
+        if (_isStopped)
+        {
+            LetFollow();
+            return;
+        }
+
+        var now = Now;
+        _plan.WakeMembers(now);
+        _plan.Expire(now, _channel.FirstSequence);
+        Assign();
+        while (_pushes.Count > 0 && _lease.IsSureToLead() && _plan.TryTakeReady(out var member))
+        {
+            if (_pushes[member.Id] is { IsUnderWay: false } push)
+            {
+                _ = PushAsync(push);
+            }
+        }
+
+        if (_deadLetters is { } letters && _plan.Failed.GivenUp.Count > 0 && !_isEndingGivenUp)
+        {
+            _ = EndGivenUpAsync(letters);
+        }
+
+        _progress.NoteSent();
+        LetFollow();
+        ScheduleDeadline();
+    }
+
+    /// <summary>
+    /// Calls those who waited for messages that have been sent. It is worth waiting for a reservation, and for the start of the only member that could take
+    /// them: they come soon, and the message goes out then. Members without room may need their acks to make some.
+    /// </summary>
+    private void LetFollow()
+    {
+        while (_followers.TryPeek(out var first))
+        {
+            if (!_isStopped && !_plan.HasFreeMember && _plan.HasUnstartedMember)
+            {
+                return;
+            }
+
+            if (!_isStopped && _progress.Reserved < first.Sequence && !_progress.Reserving.IsCompleted && _plan.HasFreeMember)
+            {
+                _ = LetFollowAsync(_progress.Reserving);
+                return;
+            }
+
+            _followers.Dequeue();
+            first.Next();
+        }
+    }
+
+    /// <summary>Calls the waiting callbacks once the reservation is over, even if it failed: nothing else would call them then.</summary>
+    private async Task LetFollowAsync(Task reserving)
+    {
+        await reserving;
+        LetFollow();
+    }
+
+    /// <summary>Plans what is there, as far as it is reserved, and sees to the next reservation before this one is used up.</summary>
+    private void Assign()
+    {
+        if (_isStopped)
+        {
+            return;
+        }
+
+        do
+        {
+            _plan.Assign(_channel.FirstSequence, DueUpTo(Math.Min(_channel.LastSequence, _progress.Reserved)));
+        }
+        while (EndEarly());
+
+        _progress.ReserveIfDue();
+    }
+
+    /// <summary>Ends what was acknowledged early and has had its turn now; false if there was nothing.</summary>
+    private bool EndEarly()
+    {
+        if (_early.Ranges is not [var range, ..] || range.First > _plan.LastSent)
+        {
+            return false;
+        }
+
+        var reached = range with { Last = Math.Min(range.Last, _plan.LastSent) };
+        _early.Remove(reached);
+        End(reached);
+        return true;
+    }
+
+    /// <summary>The newest message up to <paramref name="limit"/> that may be delivered by now; it notes when there will be another.</summary>
+    private ulong DueUpTo(ulong limit)
+    {
+        if (_delay is null)
+        {
+            return limit;
+        }
+
+        var last = _delay.Reach(limit, UnixTime.ToNanoseconds(_time.GetUtcNow()));
+        _nextDue = _delay.UntilNext is { } rest ? Now + rest.Ticks : null;
+        return last;
+    }
+
+    private async Task PushAsync(MemberPush push)
+    {
+        push.IsUnderWay = true;
+        try
+        {
+            while (!_isStopped && push.Member.ParkedUntil is null && _lease.IsSureToLead()
+                && await (push.Home == SiloNumber.None ? TryDeliverAsync(push) : TryRelayAsync(push)))
+            {
+                Assign();
+            }
+        }
+        catch (Exception exception)
+        {
+            // A segment that cannot be read stops this subscription, loudly; the others go on. It is tried again, since it may be mended.
+            _onFailed(exception);
+            _plan.Return(push.Member, push.Sequences, Now);
+        }
+        finally
+        {
+            push.IsUnderWay = false;
+            _plan.EndPush(push.Member);
+            if (!_pushes.ContainsKey(push.Member.Id))
+            {
+                push.Dispose();
+            }
+        }
+
+        ScheduleDeadline();
+    }
+
+    /// <summary>Sends from here what is planned; false if there is nothing.</summary>
+    private async Task<bool> TryDeliverAsync(MemberPush push)
+    {
+        if (await push.SendAsync(_plan, Now) is not { } outcome)
+        {
+            return false;
+        }
+
+        Take(push, outcome);
+        return true;
+    }
+
+    /// <summary>Has the member's home send what is planned; false if there is nothing.</summary>
+    private async Task<bool> TryRelayAsync(MemberPush push)
+    {
+        if (!_ways.Link.Reaches(push.Home))
+        {
+            push.ComeBack(Now);
+            return await TryDeliverAsync(push);
+        }
+
+        // First the other silo's clock and then whether this one leads, so that it did lead when that clock showed this.
+        var order = new Relay { Group = _channel.Group.Value, Inbox = push.Member.State.Inbox, Echo = _ways.Link.EchoFor(push.Home) };
+        if (!_lease.IsSureToLead() || !push.TryFill(_plan, Now, order))
+        {
+            return false;
+        }
+
+        Take(push, await _ways.Link.RelayAsync(push.Home, order));
+        return true;
+    }
+
+    private void Take(MemberPush push, Relayed relayed)
+    {
+        foreach (var sequence in relayed.Missing)
+        {
+            End(new SequenceRange(sequence, sequence));
+        }
+
+        if (relayed.Count == push.Sequences.Count)
+        {
+            push.OnRelayed();
+            _plan.Delivered(push.Member);
+            return;
+        }
+
+        // The rest goes out from here. Where the member is now, its next ack tells.
+        push.ComeBack(Now);
+        _plan.Return(push.Member, [.. push.Sequences.Skip((int)relayed.Count)], relayed.IsLost);
+    }
+
+    private void Take(MemberPush push, DeliveryOutcome outcome)
+    {
+        if (outcome == DeliveryOutcome.Delivered)
+        {
+            _plan.Delivered(push.Member);
+            return;
+        }
+
+        _plan.Return(push.Member, push.Sequences, Now, mayHaveArrived: outcome == DeliveryOutcome.GatewayLost);
+        Wake();
+    }
+
+    private void OnLeaseChecked()
+    {
+        if (_lease.IsDenied)
+        {
+            ScheduleDeadline();
+        }
+        else
+        {
+            Pump();
+        }
+    }
+
+    private void ScheduleDeadline()
+    {
+        var deadline = Math.Min(_plan.NextDeadline ?? long.MaxValue, _nextDue ?? long.MaxValue);
+        if (_lease.IsDenied)
+        {
+            deadline = Math.Min(deadline, Now + LeaseCheck.Pause.Ticks);
+        }
+
+        if (!_isStopped && deadline < long.MaxValue)
+        {
+            _deadlineTimer.Change(TimeSpan.FromTicks(Math.Clamp(deadline - Now, TimeSpan.TicksPerMillisecond, LongestPause.Ticks)), Timeout.InfiniteTimeSpan);
+        }
+    }
+}
+
+/// <summary>The ways from a subscription to its members: from here through a gateway, or from the replica beside the member's gateway.</summary>
+internal sealed record DeliveryWays(IDeliveryPort Port, SubscriptionLink Link);

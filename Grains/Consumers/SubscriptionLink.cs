@@ -1,0 +1,261 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Wire;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Links;
+using Bayou.Records;
+using Bayou.Replication;
+using Bayou.Replication.Peers;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>
+/// Frames between silos about subscriptions, over the links between the replicas. Acks go to the silo that leads their channel. From them that silo learns
+/// where a subscriber's gateway is, and if there is a replica beside it, has messages sent from there, so that many subscribers do not weigh on the leader
+/// alone.
+/// </summary>
+internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry channels, Func<GroupId, ReplicaWorker> workerOf)
+{
+    private static readonly TimeSpan AckPatience = TimeSpan.FromSeconds(2);
+
+    /// <summary>An order is repeated several times within this while no answer comes.</summary>
+    private static readonly TimeSpan OrderMemory = TimeSpan.FromSeconds(2);
+
+    /// <summary>More than a gateway waits for room in a connection.</summary>
+    private static readonly TimeSpan RelayPatience = TimeSpan.FromSeconds(15);
+
+    private readonly OpenRequests<bool> _acks = new(services.Time, AckPatience, services.Peers.Current.FirstRequest, lost: false);
+    private readonly OpenRequests<Relayed> _relays =
+        new(services.Time, RelayPatience, services.Peers.Current.FirstRequest, lost: new Relayed { IsLost = true });
+
+    private readonly RecentOrders _orders = new(OrderMemory);
+
+    /// <summary>Handles the requests that reach this silo; null until the silo begins to deliver.</summary>
+    public ISubscriptionServer? Server { get; set; }
+
+    /// <summary>Takes acks to where their subscription is served; false if that is not known here, or has changed. Any thread.</summary>
+    public Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks)
+    {
+        if (channels.Find(subscription.Group) is not { } channel || Server is not { } server)
+        {
+            return Task.FromResult(false);
+        }
+
+        if (channel.IsLeading)
+        {
+            return server.TryAcknowledgeAsync(subscription, acks, SiloNumber.None);
+        }
+
+        return AskLeader(channel, channel.RemoteLeader, new SubscriptionWord { Acks = Encode(subscription, acks) });
+    }
+
+    /// <summary>The same where this silo has no replica of the channel.</summary>
+    public Task<bool> TryForwardAsync(SubscriptionId subscription, AckBatch acks) =>
+        AskCandidatesAsync(subscription.Group, new SubscriptionWord { Acks = Encode(subscription, acks) }, level: 0);
+
+    /// <summary>Takes acks to a consumer; false if they may not have reached it. Any thread.</summary>
+    public Task<bool> TryAcknowledgeAsync(GroupId group, string consumer, ConsumerAck[] acks, bool isConfirmed)
+    {
+        var channel = channels.Find(group);
+        if (channel is { IsLeading: true })
+        {
+            return Server?.TryAcknowledgeAsync(group, consumer, acks, isConfirmed) ?? Task.FromResult(false);
+        }
+
+        var word = new SubscriptionWord
+        {
+            StreamAcks = new StreamAcks { Group = group.Value, Consumer = consumer, IsConfirmed = isConfirmed, Acks = { acks.Select(ToWire) } },
+        };
+        return channel is null ? AskCandidatesAsync(group, word, FormatLevels.LinkedAcks)
+            : channel.RemoteLeader is var leader && services.Level.KnownBy(leader) >= FormatLevels.LinkedAcks ? AskLeader(channel, leader, word)
+            : Task.FromResult(false);
+    }
+
+    /// <summary>Acks for a subscription, as they are sent.</summary>
+    public static Acks Encode(SubscriptionId subscription, AckBatch acks)
+    {
+        var content = new Acks { Group = subscription.Group.Value, Subscription = subscription.Number, Secret = acks.Secret };
+        foreach (var range in acks.Ranges)
+        {
+            content.Bounds.Add(range.First);
+            content.Bounds.Add(range.Last);
+        }
+
+        return content;
+    }
+
+    /// <summary>Reverses <see cref="Encode"/>.</summary>
+    public static AckBatch Decode(Acks acks)
+    {
+        var ranges = new SequenceRange[acks.Bounds.Count / 2];
+        for (var i = 0; i < ranges.Length; i++)
+        {
+            ranges[i] = new SequenceRange(acks.Bounds[2 * i], acks.Bounds[(2 * i) + 1]);
+        }
+
+        return new AckBatch(acks.Secret, ranges);
+    }
+
+    /// <inheritdoc cref="Interfaces.IChannelPorts.TryFollow"/>
+    public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next)
+    {
+        if (channels.Find(subscription.Group) is not { IsLeading: true } channel || Server?.Find(subscription) is not { } delivery)
+        {
+            return false;
+        }
+
+        // Publishers are answered before the subscriptions hear of the commit, both on the worker.
+        channel.Replica.Post(new WorkerAction(_ => delivery.Follow(sequence, next)));
+        return true;
+    }
+
+    /// <summary>Whether a silo is there to be asked.</summary>
+    public bool Reaches(SiloNumber silo) => services.Liveness.IsAlive(silo);
+
+    /// <summary>When another silo said the latest that was heard of it, by its clock. What is known to hold after this is asked holds since then.</summary>
+    public long EchoFor(SiloNumber silo) => services.Liveness.EchoFor(silo);
+
+    /// <summary>Has another silo send messages of a channel that is led here; what became of them.</summary>
+    public Task<Relayed> RelayAsync(SiloNumber target, Relay order)
+    {
+        var (request, answer) = _relays.Add(
+            () => services.Liveness.IsDead(target),
+            number => Say(target, new GroupId(order.Group), new SubscriptionWord { Request = number, Relay = new Relay(order) { IsRepeated = true } }));
+        Say(target, new GroupId(order.Group), new SubscriptionWord { Request = request, Relay = order });
+        return answer;
+    }
+
+    /// <summary>Another silo says something. Any thread.</summary>
+    public void OnWord(SiloNumber from, SubscriptionWord word)
+    {
+        services.Liveness.OnSent(from, word.Sent);
+        switch (word.WordCase)
+        {
+            case SubscriptionWord.WordOneofCase.Acks:
+                _ = AnswerAsync(from, word.Request, word.Acks);
+                break;
+            case SubscriptionWord.WordOneofCase.StreamAcks:
+                _ = AnswerAsync(from, word.Request, word.StreamAcks);
+                break;
+            case SubscriptionWord.WordOneofCase.AcksTaken:
+                _acks.Answer(word.Request, word.AcksTaken.IsTaken);
+                break;
+            case SubscriptionWord.WordOneofCase.Relay when word.Relay.IsRepeated:
+                AnswerAgain(from, word.Request, word.Relay);
+                break;
+            case SubscriptionWord.WordOneofCase.Relay when _orders.TryBegin(from, word.Request, services.Now):
+                // It may have to read from the disk.
+                services.Scheduler.RunLong(() => AnswerAsync(from, word.Request, word.Relay));
+                break;
+            case SubscriptionWord.WordOneofCase.Relayed:
+                _relays.Answer(word.Request, word.Relayed);
+                break;
+        }
+    }
+
+    /// <summary>Gives up forwarded acks and relay orders that the other silo will no longer answer.</summary>
+    public void Tick()
+    {
+        _acks.Tick();
+        _relays.Tick();
+    }
+
+    private static StreamAcks.Types.Ack ToWire(ConsumerAck ack) =>
+        new() { Sequence = ack.Sequence, Meaning = (uint)ack.Meaning, DelayTicks = ack.Delay.Ticks, Deliveries = ack.Deliveries };
+
+    private static ConsumerAck FromWire(StreamAcks.Types.Ack ack) => new(ack.Sequence, (AckMeaning)ack.Meaning, new TimeSpan(ack.DelayTicks), ack.Deliveries);
+
+    private Task<bool> AskLeader(ChannelReplica channel, SiloNumber leader, SubscriptionWord word)
+    {
+        if (leader == SiloNumber.None)
+        {
+            return Task.FromResult(false);
+        }
+
+        (word.Request, var answer) = _acks.Add(() => channel.RemoteLeader != leader);
+        Say(leader, channel.Group, word);
+        return answer;
+    }
+
+    /// <summary>Offers acks to one silo after the other, of those that know a format level.</summary>
+    private async Task<bool> AskCandidatesAsync(GroupId group, SubscriptionWord word, int level)
+    {
+        foreach (var silo in channels.RemoteCandidates(group).Where(silo => services.Level.KnownBy(silo) >= level))
+        {
+            var (request, answer) = _acks.Add(() => !Reaches(silo));
+            Say(silo, group, new SubscriptionWord(word) { Request = request });
+            if (await answer)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private async Task AnswerAsync(SiloNumber from, ulong request, StreamAcks acks)
+    {
+        var group = new GroupId(acks.Group);
+        var isTaken = Server is { } server && await server.TryAcknowledgeAsync(group, acks.Consumer, [.. acks.Acks.Select(FromWire)], acks.IsConfirmed);
+        Say(from, group, new SubscriptionWord { Request = request, AcksTaken = new AcksTaken { IsTaken = isTaken } });
+    }
+
+    private async Task AnswerAsync(SiloNumber from, ulong request, Acks acks)
+    {
+        var group = new GroupId(acks.Group);
+        var isTaken = Server is { } server
+            && await server.TryAcknowledgeAsync(new SubscriptionId(group, acks.Subscription), Decode(acks), from);
+        Say(from, group, new SubscriptionWord { Request = request, AcksTaken = new AcksTaken { IsTaken = isTaken } });
+    }
+
+    private async Task AnswerAsync(SiloNumber from, ulong request, Relay order)
+    {
+        var relayed = Server is { } server ? await server.RelayAsync(from, order) : new Relayed();
+        _orders.End(from, request, relayed);
+        Say(from, new GroupId(order.Group), new SubscriptionWord { Request = request, Relayed = relayed });
+    }
+
+    /// <summary>
+    /// Answers a leader that asks again about an order. An unknown order never arrived, or was carried out too long ago: the leader has to assume that its
+    /// messages were sent.
+    /// </summary>
+    private void AnswerAgain(SiloNumber from, ulong request, Relay order)
+    {
+        if (!_orders.TryFind(from, request, out var relayed))
+        {
+            relayed = new Relayed { IsLost = true };
+        }
+
+        if (relayed is not null)
+        {
+            Say(from, new GroupId(order.Group), new SubscriptionWord { Request = request, Relayed = relayed });
+        }
+    }
+
+    private void Say(SiloNumber target, GroupId group, SubscriptionWord word)
+    {
+        word.Sent = services.Now;
+        workerOf(group).Post(new WorkerAction(worker => worker.Outbox.Add(target, PeerLane.Append, ChannelWord.Subscription, word)));
+    }
+}
+
+/// <summary>Requests between silos about subscriptions. No call throws.</summary>
+internal interface ISubscriptionServer
+{
+    /// <summary>Takes acks for a subscription that is served here; false if it is not. They came from another silo's gateway, or from none.</summary>
+    Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks, SiloNumber from);
+
+    /// <summary>Takes acks for a consumer that is served here; false if it is not.</summary>
+    Task<bool> TryAcknowledgeAsync(GroupId channel, string consumer, ConsumerAck[] acks, bool isConfirmed);
+
+    /// <summary>A delivery that is under way here; null if there is none.</summary>
+    SubscriptionDelivery? Find(SubscriptionId subscription);
+
+    /// <summary>Tells clients who wait for messages of a consumer that this silo stops, as far as no other has taken over from it.</summary>
+    Task CloseAsync();
+
+    /// <summary>Sends messages to a subscriber because the silo that leads their channel says so.</summary>
+    Task<Relayed> RelayAsync(SiloNumber from, Relay order);
+}

@@ -1,0 +1,33 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>State of a subscription in its channel's log at one moment, copied so that it may be read on any thread.</summary>
+internal sealed record SubscriptionSnapshot(
+    string DurableName, string QueueGroup, ClientId Client, ulong LastSent, ulong ReservedTo, IReadOnlyList<SequenceRange> Pending,
+    IReadOnlyDictionary<ulong, uint> Failed, IReadOnlyList<MemberState> Members)
+{
+    /// <summary>Deliveries of a consumer so far.</summary>
+    public ulong Deliveries { get; init; }
+
+    public bool IsQueueGroup => QueueGroup.Length > 0;
+
+    /// <summary>How many messages beyond <see cref="LastSent"/> the members may have in their hands, one of them or all.</summary>
+    public ulong InHand(bool isSingleActive)
+    {
+        var limits = Members.Select(static member => (long)member.MaxInFlight).DefaultIfEmpty();
+        var pending = Pending.Sum(static range => (long)(range.Last - range.First) + 1);
+        return (ulong)Math.Max(0, (isSingleActive ? limits.Max() : limits.Sum()) - pending);
+    }
+
+    public static SubscriptionSnapshot? Of(SubscriptionState? state) => state is null
+        ? null
+        : new(
+            state.DurableName, state.QueueGroup, state.Client, state.LastSent, state.ReservedTo, [.. state.Pending.Ranges],
+            new Dictionary<ulong, uint>(state.Failed), [.. state.Members])
+        {
+            Deliveries = state.Deliveries,
+        };
+}

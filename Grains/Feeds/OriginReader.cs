@@ -1,0 +1,49 @@
+using System.Text;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+
+namespace Bayou.Grains.Feeds;
+
+/// <summary>Reads the messages of another stream, wherever it is led, and says which subjects they are to have here.</summary>
+internal sealed class OriginReader(string stream, StreamOrigin origin, IGrainFactory grains, TimeProvider time, Action<OriginFigures> report)
+{
+    private readonly string[] _filters = origin.Filters;
+
+    private readonly SubjectTransform[] _transforms =
+        [.. origin.Mappings.Where(static mapping => mapping.Destination.Length > 0).Select(static mapping => SubjectTransform.Of(mapping))];
+
+    private string? _channel;
+
+    public StreamOrigin Origin => origin;
+
+    /// <summary>Reads the next messages; empty after some seconds without a message. Everything up to <paramref name="after"/> is stored here.</summary>
+    /// <exception cref="InvalidOperationException">There is no such stream.</exception>
+    public async Task<StreamExcerpt> ReadAsync(ulong after, long since)
+    {
+        _channel ??= (await grains.GetGrain<IStreamsGrain>(0).FindAsync(origin.KeyBeside(stream)))?.Channel;
+        var excerpt = _channel is null ? null : await grains.GetStream(_channel).CopyAsync(new ExcerptRequest(after, since, _filters, origin.CopierOf(stream)));
+        if (excerpt is null)
+        {
+            report(new OriginFigures(IsMissing: true));
+            throw new InvalidOperationException($"There is no stream {origin.Name}.");
+        }
+
+        report(new OriginFigures(excerpt.PendingCount, UnixTime.ToNanoseconds(time.GetUtcNow())));
+        return excerpt;
+    }
+
+    public ReadOnlySpan<byte> SubjectOf(StoredMessage message)
+    {
+        var subject = Encoding.UTF8.GetBytes(message.Subject);
+        foreach (var transform in _transforms)
+        {
+            if (transform.TryApply(subject, out var transformed))
+            {
+                return transformed;
+            }
+        }
+
+        return subject;
+    }
+}

@@ -1,0 +1,84 @@
+using System.Buffers;
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Storage;
+
+namespace Bayou.Grains.Leaders;
+
+/// <summary>Reads of a channel for backups and operators. These requests run beside others, so each finds the channel for itself.</summary>
+public sealed partial class ChannelGrain
+{
+    /// <summary>With less, calls would take longer than what they bring; with more, one would hold up the others between two silos.</summary>
+    private const int BackupReadBytes = 1 << 20;
+
+    public Task<BatchBytes?> CaptureAsync(ulong group) => LeadAsync(async () =>
+        await FindAsync(group) is { } channel ? new BatchBytes(await channel.QueryAsync(static machine => machine.Save())) : null);
+
+    public Task<BatchBytes?> ReadMessagesAsync(ulong group, ulong first, ulong last) => LeadAsync(async () =>
+        await FindAsync(group) is { } channel ? new BatchBytes(await ReadAsync(() => Read(channel.OpenReader(), first, last))) : null);
+
+    public Task<HeldMessages?> FindMessagesAsync(ulong group, long? since) => LeadAsync(async () =>
+    {
+        if (await FindAsync(group) is not { } channel)
+        {
+            return null;
+        }
+
+        var found = since is { } time ? await ReadAsync(() => channel.TryFindByTime(time, out var sequence) ? sequence : ulong.MaxValue) : 0;
+        return await channel.QueryAsync(machine =>
+        {
+            var gaps = new RangeSet(machine.Deleted);
+            machine.Lost.Ranges.ToList().ForEach(gaps.Add);
+            return new HeldMessages(
+                machine.FirstSequence, machine.LastSequence, gaps.Ranges, Math.Clamp(found, machine.FirstSequence, machine.LastSequence + 1));
+        });
+    });
+
+    private async Task<ChannelReplica?> FindAsync(ulong group)
+    {
+        if (host.FindChannel(Name) is { } channel)
+        {
+            await channel.RequireLeadingAsync();
+            return channel.Group.Value == group ? channel : null;
+        }
+
+        // Throws if it is elsewhere.
+        await host.LocateAsync(Name);
+        return null;
+    }
+
+    /// <summary>Away from the threads of grains, since the disk may take its time.</summary>
+    private Task<T> ReadAsync<T>(Func<T> read)
+    {
+        var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        host.Services.Scheduler.RunLong(() =>
+        {
+            try
+            {
+                result.SetResult(read());
+            }
+            catch (Exception exception)
+            {
+                result.SetException(exception);
+            }
+
+            return Task.CompletedTask;
+        });
+        return result.Task;
+    }
+
+    private static byte[] Read(IBatchReader reader, ulong first, ulong last)
+    {
+        using (reader)
+        {
+            var messages = new ArrayBufferWriter<byte>(BackupReadBytes);
+            reader.Seek(first);
+            while (messages.WrittenCount < BackupReadBytes && reader.TryRead(out var batch) && batch.BaseSequence <= last)
+            {
+                messages.Write(batch.Bytes.Span);
+            }
+
+            return messages.WrittenSpan.ToArray();
+        }
+    }
+}

@@ -1,0 +1,174 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+
+namespace Bayou.Grains.Leaders;
+
+/// <summary>
+/// Actions of an operator on the channel. The group says which channel of this name is meant: a request that is repeated, because its answer got lost, must not
+/// hit the successor.
+/// </summary>
+public sealed partial class ChannelGrain
+{
+    /// <summary>They are in every checkpoint of the channel, 20 bytes each; neighbours count once.</summary>
+    private const int MaxDeletedRanges = 10_000;
+
+    public Task<ChannelChange> PurgeAsync(ulong group, ulong before) => OperateAsync(group, async channel =>
+    {
+        await channel.PurgeAsync(before);
+        return await channel.QueryAsync(static machine => new ChannelChange
+        {
+            FirstSequence = machine.FirstSequence,
+            LastSequence = machine.LastSequence,
+            Lost = [.. machine.Lost.Ranges],
+        });
+    });
+
+    public Task<ChannelChange> DeleteMessageAsync(ulong group, ulong sequence, bool dryRun) => OperateAsync(group, async channel =>
+    {
+        var change = await channel.QueryAsync(machine => new ChannelChange
+        {
+            Outcome = !machine.Holds(sequence) ? ChannelChangeOutcome.Gone
+                : machine.Deleted.Ranges.Count >= MaxDeletedRanges ? ChannelChangeOutcome.TooMany
+                : ChannelChangeOutcome.Done,
+            FirstSequence = machine.FirstSequence,
+            LastSequence = machine.LastSequence,
+        });
+        if (!dryRun && change.Outcome == ChannelChangeOutcome.Done)
+        {
+            await (channel.Stream is null
+                ? channel.ProposeAsync(new ChannelCommand { DeleteMessage = new DeleteMessage { Sequence = sequence } })
+                : RemoveFromStreamAsync(channel, sequence, isErasure: false));
+        }
+
+        return change;
+    });
+
+    public Task<ChannelChange> DeleteAsync(ulong group, bool withReceivers, bool dryRun) => OperateAsync(group, async channel =>
+    {
+        var (holdings, change) = await LookAsync(channel, static _ => true, withReceivers);
+        if (dryRun || change.Outcome != ChannelChangeOutcome.Done)
+        {
+            return change;
+        }
+
+        foreach (var holding in holdings.Where(static holding => holding.Clients.Count > 0))
+        {
+            await Subscriptions.RemoveAsync(holding.Number);
+        }
+
+        // Clients cannot subscribe while this request runs, but they can still publish.
+        var next = await channel.QueryAsync(static machine => machine.NextNumber);
+        await channel.ProposeAsync(new ChannelCommand { End = new End { NextNumber = next, WithMessages = true } });
+        if (!await channel.QueryAsync(static machine => machine.IsEnded))
+        {
+            return change with { Outcome = ChannelChangeOutcome.InUse };
+        }
+
+        DeactivateOnIdle();
+        return change;
+    });
+
+    public Task<ChannelChange> DeleteDurableAsync(ulong group, DurableKey durable, bool withReceivers, bool dryRun) => OperateAsync(group, async channel =>
+    {
+        var (found, change) = await LookAsync(channel, holding => holding.IsMeantBy(durable), withReceivers);
+        if (change.Durables.Count != 1)
+        {
+            return change with { Outcome = found.Count == 0 ? ChannelChangeOutcome.Gone : ChannelChangeOutcome.Ambiguous };
+        }
+
+        if (!dryRun && change.Outcome == ChannelChangeOutcome.Done)
+        {
+            foreach (var record in found)
+            {
+                await Subscriptions.RemoveAsync(record.Number);
+            }
+        }
+
+        return change;
+    });
+
+    public Task<ChannelChange> MoveDurableAsync(ulong group, DurableKey durable, ulong next, bool dryRun) => OperateAsync(group, async channel =>
+    {
+        var (found, change) = await LookAsync(channel, holding => holding.IsMeantBy(durable), withReceivers: true);
+        if (change.Durables.Count != 1)
+        {
+            return change with { Outcome = found.Count == 0 ? ChannelChangeOutcome.Gone : ChannelChangeOutcome.Ambiguous };
+        }
+
+        // How far its clients are is in the log a little later.
+        await deliveries.FlushAsync(new SubscriptionId(channel.Group, found[0].Number));
+        var (again, skipped) = await channel.QueryAsync(machine => DurableMove.Count(machine, machine.Find(found[0].Number)!, next));
+        if (!dryRun && (again > 0 || skipped > 0 || found.Count > 1))
+        {
+            await Subscriptions.MoveAsync([.. found.Select(static record => record.Number)], next);
+        }
+
+        return change with { Again = again, Skipped = skipped };
+    });
+
+    public Task<ChannelChange> EndMirrorAsync(ulong group, ulong nextSequence, IReadOnlyList<MirroredDurable> durables) => OperateAsync(group, async channel =>
+    {
+        if (channel.Mirror == MirrorStage.Copying && nextSequence > channel.LastSequence + 1)
+        {
+            await channel.BeginMirrorAsync(nextSequence);
+        }
+
+        await channel.ProposeAsync(new ChannelCommand { EndMirror = new EndMirror { Durables = { durables.Select(ToRecord) } } });
+        return await channel.QueryAsync(static machine => new ChannelChange { FirstSequence = machine.FirstSequence, LastSequence = machine.LastSequence });
+    });
+
+    private static SubscriptionRecord ToRecord(MirroredDurable durable) => new()
+    {
+        DurableName = durable.DurableName,
+        QueueGroup = durable.QueueGroup,
+        ClientId = durable.ClientId,
+        LastSent = durable.LastSent,
+        ReservedTo = durable.LastSent,
+        Pending = { durable.Pending.Select(static range => new Channels.Log.Range { First = range.First, Last = range.Last }) },
+        LastMember = new MemberRecord
+        {
+            ClientId = durable.ClientId,
+            Inbox = durable.Inbox,
+            MaxInFlight = durable.MaxInFlight,
+            AckWaitSeconds = durable.AckWaitSeconds,
+        },
+    };
+
+    /// <summary>The subscriptions that would go, and what that would mean.</summary>
+    private static Task<(List<Holding> Holdings, ChannelChange Change)> LookAsync(ChannelReplica channel, Func<Holding, bool> isMeant, bool withReceivers) =>
+        channel.QueryAsync(machine =>
+        {
+            var holdings = machine.Subscriptions.Select(Holding.Of).Where(isMeant).ToList();
+            List<string> receivers = [.. holdings.SelectMany(static holding => holding.Clients)];
+            return (holdings, new ChannelChange
+            {
+                Outcome = withReceivers || receivers.Count == 0 ? ChannelChangeOutcome.Done : ChannelChangeOutcome.InUse,
+                FirstSequence = machine.FirstSequence,
+                LastSequence = machine.LastSequence,
+                Durables = [.. holdings.Select(static holding => holding.Durable).OfType<DurableKey>().Distinct()],
+                Receivers = receivers,
+            });
+        });
+
+    private Task<ChannelChange> OperateAsync(ulong group, Func<ChannelReplica, Task<ChannelChange>> act) => LeadAsync(async () =>
+        await FindAsync() && _channel!.Group.Value == group ? await act(_channel) : ChannelChange.None);
+
+    /// <summary>A subscription as an operator sees it; only a durable has a key.</summary>
+    private sealed record Holding(ulong Number, DurableKey? Durable, IReadOnlyList<string> Clients)
+    {
+        public static Holding Of(SubscriptionState subscription) => new(
+            subscription.Number,
+            !subscription.IsDurable ? null
+                : subscription.IsQueueGroup ? new DurableKey(subscription.DurableName, ClientId: null, subscription.QueueGroup)
+                : new DurableKey(subscription.DurableName, subscription.Client.Value, QueueGroup: null),
+            [.. subscription.Members.Select(static member => member.Client.Value)]);
+
+        public bool IsMeantBy(DurableKey wanted) =>
+            Durable?.DurableName == wanted.DurableName
+            && (wanted.ClientId is null || wanted.ClientId == Durable.ClientId)
+            && (wanted.QueueGroup is null || wanted.QueueGroup == Durable.QueueGroup);
+    }
+}

@@ -1,0 +1,252 @@
+using System.Text;
+using Bayou.Grains.Channels;
+using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Streams;
+using Bayou.Replication.Peers;
+using Bayou.Storage.Subjects;
+
+namespace Bayou.Grains.Leaders;
+
+/// <summary>The channel as a stream. Reads, pulls and acks interleave with everything else, and so keep nothing in fields.</summary>
+public sealed partial class ChannelGrain : IStreamGrain
+{
+    /// <summary>Subjects, or runs of removed messages, in one answer.</summary>
+    private const int MaxListed = 100_000;
+
+    /// <summary>A purge behind the end moves the next sequence by so much at most. Clients that name a larger one only mean all messages.</summary>
+    private const ulong MaxSkipped = 1UL << 36;
+
+    /// <summary>A copy waits so long for another message.</summary>
+    private static readonly TimeSpan StreamPatience = TimeSpan.FromSeconds(2);
+
+    public Task<StreamFigures?> InspectAsync(StreamQuestion question) => AskStreamAsync(async channel =>
+    {
+        // The answer to a change of settings comes from here. By then nothing is removed because of the former ones.
+        await host.Metadata.PassBarrierAsync();
+        await channel.WhenRemovedAsync();
+        var figures = await channel.QueryAsync(machine => new StreamFigures
+        {
+            Messages = machine.MessageCount,
+            Bytes = machine.Bytes,
+            FirstSequence = machine.FirstSequence,
+            LastSequence = machine.LastSequence,
+            LastTimestamp = machine.LastTimestamp,
+            ConsumerCount = machine.LastingConsumerCount,
+            SubjectCount = machine.MessageCount > 0 ? 1 : 0,
+            RemovedCount = (long)machine.Removed.Count,
+            Removed = question.ListsRemoved
+                ? [.. machine.Removed.Ranges().Take(MaxListed).Select(static range => new SequenceRange(range.First, range.Last))]
+                : [],
+        });
+        var (followers, lags) = await FollowersOfAsync(channel);
+        figures = figures with
+        {
+            FirstTimestamp = MessageLookup.Read(channel, figures.FirstSequence)?.Timestamp ?? 0,
+            Leader = channel.LeaderName ?? string.Empty,
+            Followers = followers,
+            Lags = lags,
+            Origins = [.. channel.Feeds],
+        };
+        if (question.ConsumerLimit > 0)
+        {
+            var (count, page) = await deliveries.ConsumersOf(channel.Group)!.InspectAsync(question.ConsumerOffset, question.ConsumerLimit);
+            figures = figures with
+            {
+                ConsumerCount = count,
+                Consumers = [.. page.Select(consumer => consumer with { Leader = figures.Leader, Followers = followers, Lags = lags })],
+            };
+        }
+
+        return channel.Stream is null ? WithSubject(figures, channel.Subjects.Default, question)
+            : await channel.QueryStreamAsync(stream => WithSubjects(figures, stream, question));
+    });
+
+    public Task<StoredMessage?> ReadAsync(MessageQuery query) =>
+        AskStreamAsync(async channel => (StoredMessage?)await MessageLookup.FindAsync(channel, query));
+
+    public Task<StreamExcerpt?> CopyAsync(ExcerptRequest request) => AskStreamAsync(async channel =>
+    {
+        var after = request.Since == 0 ? request.After : channel.TryFindByTime(request.Since, out var first) ? first - 1 : channel.LastSequence;
+        if (request.Copier.Length > 0)
+        {
+            channel.OnCopied(request.Copier, after);
+        }
+
+        await channel.ReachesAsync(after + 1, StreamPatience);
+        return (StreamExcerpt?)StreamExcerpts.Read(channel, after, request.Filters);
+    });
+
+    public Task<ulong?> PurgeAsync(StreamPurge purge) => AskStreamAsync(async channel =>
+    {
+        var filter = purge.Subject is { } subject ? new SubjectFilter(Encoding.UTF8.GetBytes(subject)) : SubjectFilter.All;
+        var next = purge.Subject is null or ChannelPattern.All && purge.Before <= channel.LastSequence + MaxSkipped ? purge.Before : 0;
+        var count = await channel.RemoveAsync(stream => stream.Purge(filter, purge.Before, purge.Keep), next);
+        await channel.ReachesAsync(Math.Max(next, 1) - 1, channel.Mirror == MirrorStage.Copying ? TimeSpan.Zero : StreamPatience);
+        return (ulong?)count;
+    });
+
+    public Task<bool?> RemoveAsync(ulong sequence, bool isErasure) =>
+        AskStreamAsync(async channel => (bool?)await RemoveFromStreamAsync(channel, sequence, isErasure));
+
+    public Task<bool?> RestoreAsync(StoredMessage[] messages) => AskStreamAsync(async channel =>
+    {
+        var copy = CopyOf(channel);
+        await copy.BeginAsync();
+        await copy.AppendAsync(messages);
+        return (bool?)true;
+    });
+
+    public Task<bool?> EndRestoreAsync(ulong last, long lastTime) => EndChannelRestoreAsync(last, lastTime, []);
+
+    public Task<bool?> EndChannelRestoreAsync(ulong last, long lastTime, MirroredDurable[] durables) => AskStreamAsync(async channel =>
+    {
+        var copy = CopyOf(channel);
+        await copy.BeginAsync();
+        if (copy.Last < last)
+        {
+            await copy.SkipAsync(last, lastTime);
+        }
+
+        var account = ChannelKey.Parse(Name.Value);
+        var records = durables.Select(durable => ToRecord(durable with { ClientId = account.Beside(durable.ClientId).ToString() }));
+        await channel.ProposeAsync(new Channels.Log.ChannelCommand { EndMirror = new Channels.Log.EndMirror { Durables = { records } } });
+        return (bool?)true;
+    });
+
+    public Task<MirroredDurable[]?> InspectDurablesAsync() => AskStreamAsync(async channel => (MirroredDurable[]?)await channel.QueryAsync(
+        static machine => machine.Subscriptions.Where(static subscription => subscription.IsDurable).Select(ToDurable).ToArray()));
+
+    public Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent) => AskStreamAsync(async channel =>
+        consumer.IsVolatile || await host.RequireLevelAsync(FormatLevels.Streams) is not { } obstacle
+            ? await deliveries.ConsumersOf(channel.Group)!.PutAsync(consumer, intent)
+            : new ConsumerChange(ConsumerOutcome.Unavailable, Reason: obstacle));
+
+    public Task<bool?> DeleteConsumerAsync(string name) => AskStreamAsync(
+        async channel => (bool?)await deliveries.ConsumersOf(channel.Group)!.DeleteAsync(name));
+
+    public Task<ConsumerFigures[]?> InspectConsumersAsync(string? name) => AskStreamAsync(async channel =>
+    {
+        var leader = channel.LeaderName ?? string.Empty;
+        var (followers, lags) = await FollowersOfAsync(channel);
+        var consumers = await deliveries.ConsumersOf(channel.Group)!.InspectAsync(name);
+        return (ConsumerFigures[]?)[.. consumers.Select(consumer => consumer with { Leader = leader, Followers = followers, Lags = lags })];
+    });
+
+    public Task<bool?> PullAsync(string consumer, PullOrder order) =>
+        AskConsumerAsync(consumer, delivery => delivery.PullAsync(order));
+
+    public Task<bool?> AcknowledgeAsync(string consumer, ConsumerAck[] acks, bool isConfirmed) =>
+        AskConsumerAsync(consumer, delivery => delivery.AcknowledgeAsync(acks, isConfirmed));
+
+    private static async Task<bool> RemoveFromStreamAsync(ChannelReplica channel, ulong sequence, bool isErasure)
+    {
+        if (!await channel.QueryAsync(machine => machine.Holds(sequence)) || MessageLookup.Read(channel, sequence) is not { } message)
+        {
+            return false;
+        }
+
+        var subject = Encoding.UTF8.GetBytes(message.Subject);
+        return await channel.RemoveAsync(stream => stream.Delete(subject, sequence, isErasure) ? 1ul : 0) > 0;
+    }
+
+    /// <summary>Messages of NATS Streaming's clients have the name of their channel, and are stored without a subject.</summary>
+    private static StreamCopy CopyOf(ChannelReplica channel) =>
+        new(channel, message => channel.Stream is null ? [] : Encoding.UTF8.GetBytes(message.Subject));
+
+    private static MirroredDurable ToDurable(SubscriptionState subscription)
+    {
+        var member = subscription.Members.Count > 0 ? subscription.Members[^1] : subscription.LastMember;
+        return new MirroredDurable
+        {
+            DurableName = subscription.DurableName,
+            QueueGroup = subscription.QueueGroup,
+            ClientId = ChannelKey.Parse((member?.Client ?? subscription.Client).Value).Name,
+            Inbox = member?.Inbox ?? string.Empty,
+            MaxInFlight = member?.MaxInFlight ?? 1,
+            AckWaitSeconds = (int)(member?.AckWait.TotalSeconds ?? 1),
+            LastSent = subscription.LastSent,
+            Pending = subscription.Pending.Ranges.ToArray(),
+            PendingCount = (int)subscription.Pending.Count,
+        };
+    }
+
+    /// <summary>All messages of a channel of NATS Streaming have the same subject.</summary>
+    private static StreamFigures WithSubject(StreamFigures figures, ReadOnlySpan<byte> subject, StreamQuestion question)
+    {
+        var isFound = figures.Messages > 0 && question.SubjectFilter is { } filter && new SubjectFilter(Encoding.UTF8.GetBytes(filter)).Matches(subject);
+        return !isFound ? figures : figures with
+        {
+            Subjects = question.Offset > 0 ? [] : new() { [Encoding.UTF8.GetString(subject)] = figures.Messages },
+            FoundSubjectCount = 1,
+        };
+    }
+
+    private static StreamFigures WithSubjects(StreamFigures figures, StreamTail stream, StreamQuestion question)
+    {
+        var (found, counts) = (0L, new Dictionary<string, long>(StringComparer.Ordinal));
+        if (question.SubjectFilter is { } filter)
+        {
+            var limit = question.Limit > 0 ? question.Limit : MaxListed;
+            var subjects = stream.Subjects.Subjects(new SubjectFilter(Encoding.UTF8.GetBytes(filter)), Encoding.UTF8.GetBytes(question.Behind ?? ""));
+            for (; (question.Limit == 0 || found <= limit) && subjects.MoveNext(); found++)
+            {
+                if (found >= question.Offset && counts.Count < limit)
+                {
+                    counts.Add(Encoding.UTF8.GetString(subjects.Subject), subjects.Count);
+                }
+            }
+        }
+
+        return figures with { SubjectCount = stream.Subjects.SubjectCount, Subjects = counts, FoundSubjectCount = found };
+    }
+
+    /// <summary>
+    /// The other silos that have a replica or are to have one: whether they are there, and what they lack of the log. One that has no vote yet lacks something:
+    /// without the leader the stream could not go on there.
+    /// </summary>
+    private async Task<(Dictionary<string, bool> Followers, Dictionary<string, ulong> Lags)> FollowersOfAsync(ChannelReplica channel)
+    {
+        var (followers, lags) = (new Dictionary<string, bool>(StringComparer.Ordinal), new Dictionary<string, ulong>(StringComparer.Ordinal));
+        var (positions, commit, members) = await channel.Replica.QueryAsync(() =>
+            (channel.Replica.Positions(), channel.Replica.CommitIndex, channel.Replica.Membership));
+        var peers = host.Services.Peers.Current;
+        foreach (var replica in host.Registry.PlacementOf(channel.Group)?.Replicas ?? [])
+        {
+            var silo = new ReplicaId(replica).Silo;
+            if (peers.NameOf(silo) is { } name && name != channel.LeaderName)
+            {
+                followers[name] = silo == peers.Own || host.Services.Liveness.IsAlive(silo);
+                var lag = commit - Math.Min(commit, positions.GetValueOrDefault(replica));
+                if (lag > 0 || members.VotersOutgoing.Count > 0 || !members.Voters.Contains(replica))
+                {
+                    lags[name] = Math.Max(1, lag);
+                }
+            }
+        }
+
+        return (followers, lags);
+    }
+
+    /// <summary>Asks a consumer that delivers, which the leader does under its lease as well; false if there is none, null without the channel.</summary>
+    private Task<bool?> AskConsumerAsync(string name, Func<ConsumerDelivery, Task<bool>> ask) => AskStreamAsync(
+        async channel => (bool?)(await deliveries.ConsumersOf(channel.Group)!.FindAsync(name) is { } delivery && await ask(delivery)),
+        underLease: true);
+
+    /// <summary>Asks the channel on the silo that leads it; null if there is none.</summary>
+    private Task<T?> AskStreamAsync<T>(Func<ChannelReplica, Task<T?>> ask, bool underLease = false) => LeadAsync(async () =>
+    {
+        if (host.FindChannel(Name) is not { } channel)
+        {
+            await host.LocateAsync(Name);
+            return default;
+        }
+
+        await channel.RequireLeadingAsync(underLease);
+        return await ask(channel);
+    });
+}

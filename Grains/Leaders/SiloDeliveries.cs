@@ -1,0 +1,163 @@
+using System.Collections.Concurrent;
+using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Wire;
+using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Replicas;
+using Bayou.Records;
+using Bayou.Replication;
+using Bayou.Replication.Peers;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Grains.Leaders;
+
+/// <summary>
+/// Deliveries of this silo: the subscriptions of the channels that it leads. They begin when it begins to lead, since their clients may have noticed nothing of
+/// a change, and end with its reign. Neither waits for Orleans to find out who is alive.
+/// </summary>
+public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublishPort channels, ILogger<SiloDeliveries> logger) : ISubscriptionServer, IDisposable
+{
+    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(2);
+
+    private readonly MessageRelay _relay = new(host.Services, port, logger);
+    private readonly ConcurrentDictionary<GroupId, ChannelDeliveries> _channels = new();
+
+    /// <summary>Begins with the channels that are led already.</summary>
+    public void Start()
+    {
+        host.Subscriptions.Server = this;
+        host.ChannelLed += Begin;
+        foreach (var channel in host.Channels)
+        {
+            // On its worker, where reigns begin and end: one that ended and one that began meanwhile must not be taken for each other.
+            channel.Replica.Post(new WorkerAction(_ => BeginIfLed(channel)));
+        }
+    }
+
+    /// <summary>
+    /// As this silo stops, ends the deliveries that no other silo has taken over. Returns when the logs have all acks that were taken, or a moment later if a
+    /// log takes nothing.
+    /// </summary>
+    public Task EndAsync() => Task.WhenAll(_channels.Values.Select(static led => led.EndAsync())).EndsWithinAsync(EndPatience, host.Services.Time);
+
+    public void Dispose() => host.ChannelLed -= Begin;
+
+    /// <summary>The delivery of a subscription; null if there is no such subscription.</summary>
+    /// <exception cref="ReplicaUnavailableException">Another silo leads the channel, or none.</exception>
+    internal async Task<SubscriptionDelivery?> FindAsync(SubscriptionId id) => Led(id.Group) is { } led ? await led.FindAsync(id.Number) : null;
+
+    /// <summary>The consumers of a channel; null if there is no such channel.</summary>
+    /// <exception cref="ReplicaUnavailableException">Another silo leads the channel, or none.</exception>
+    internal ChannelConsumers? ConsumersOf(GroupId channel) => Led(channel)?.Consumers;
+
+    /// <summary>Consumers of a channel that its log does not know of.</summary>
+    internal int CountVolatileConsumers(GroupId channel) => _channels.TryGetValue(channel, out var led) ? led.Consumers.VolatileCount : 0;
+
+    /// <summary>Takes acks for the subscription of a channel that has a member of their secret, if there is one.</summary>
+    /// <exception cref="ReplicaUnavailableException">Another silo leads the channel, or none.</exception>
+    internal async Task AcknowledgeAsync(GroupId channel, AckBatch acks)
+    {
+        if (Led(channel) is { } led)
+        {
+            await led.AcknowledgeAsync(acks);
+        }
+    }
+
+    /// <summary>Takes over the members of a subscription as the log has them now; members that are new do not receive yet.</summary>
+    internal async Task RefreshAsync(SubscriptionId id)
+    {
+        if (Led(id.Group) is { } led)
+        {
+            await led.RefreshAsync(id.Number);
+        }
+    }
+
+    /// <inheritdoc cref="ChannelDeliveries.MoveAsync"/>
+    internal Task MoveAsync(SubscriptionId id, Func<Task> change) => Led(id.Group) is { } led ? led.MoveAsync(id.Number, change) : Task.CompletedTask;
+
+    /// <summary>Completed when everything acknowledged so far is in the log.</summary>
+    internal async Task FlushAsync(SubscriptionId id)
+    {
+        if (await FindAsync(id) is { } delivery)
+        {
+            await delivery.FlushAsync();
+        }
+    }
+
+    async Task<bool> ISubscriptionServer.TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks, SiloNumber from)
+    {
+        try
+        {
+            (await FindAsync(subscription))?.Acknowledge(acks, from);
+            return true;
+        }
+        catch (Exception)
+        {
+            // The sender of the acks tries the subscription's grain next, which reports what is wrong.
+            return false;
+        }
+    }
+
+    async Task<bool> ISubscriptionServer.TryAcknowledgeAsync(GroupId channel, string consumer, ConsumerAck[] acks, bool isConfirmed)
+    {
+        try
+        {
+            await (host.FindChannel(channel)?.RequireLeadingAsync(underLease: true) ?? Task.CompletedTask);
+            return ConsumersOf(channel) is { } consumers && await consumers.FindAsync(consumer) is { } delivery
+                && await delivery.AcknowledgeAsync(acks, isConfirmed);
+        }
+        catch (Exception)
+        {
+            // The sender asks the grain again, which says what is wrong.
+            return false;
+        }
+    }
+
+    Task ISubscriptionServer.CloseAsync() =>
+        Task.WhenAll(_channels.Values.Select(static led => led.Consumers.CloseAsync())).EndsWithinAsync(EndPatience, host.Services.Time);
+
+    SubscriptionDelivery? ISubscriptionServer.Find(SubscriptionId subscription) =>
+        _channels.TryGetValue(subscription.Group, out var led) ? led.Find(subscription.Number) : null;
+
+    async Task<Relayed> ISubscriptionServer.RelayAsync(SiloNumber from, Relay order) =>
+        host.FindChannel(new GroupId(order.Group)) is { } channel ? await _relay.SendAsync(channel, from, order) : new Relayed();
+
+    /// <summary>The deliveries of a channel that is led here; null if there is no such channel.</summary>
+    private ChannelDeliveries? Led(GroupId group)
+    {
+        var channel = host.FindChannel(group);
+        if (channel is null && host.Registry.PlacementOf(group) is null)
+        {
+            return null;
+        }
+
+        return channel is { IsLeading: true } && _channels.TryGetValue(group, out var led)
+            ? led
+            : throw new ReplicaUnavailableException("Another silo leads the channel.")
+            {
+                Reason = ReplicaUnavailability.NotLeader,
+                Leader = host.Registry.LeaderCandidates(host.Registry.PlacementOf(group)).FirstOrDefault(),
+            };
+    }
+
+    private void BeginIfLed(ChannelReplica channel)
+    {
+        if (channel.IsLeading)
+        {
+            Begin(channel);
+        }
+    }
+
+    /// <summary>On the channel's worker.</summary>
+    private void Begin(ChannelReplica channel)
+    {
+        var begun = new ChannelDeliveries(channel, new DeliveryWays(port, host.Subscriptions), channels, host.Services, logger);
+        if (_channels.TryAdd(channel.Group, begun))
+        {
+            begun.Begin(() => _channels.TryRemove(new(channel.Group, begun)));
+            channel.Replica.Staying = () => BeginIfLed(channel);
+        }
+    }
+}

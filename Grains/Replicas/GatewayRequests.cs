@@ -1,0 +1,85 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Wire;
+using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Metadata;
+using Bayou.Links;
+using Bayou.Records;
+using Bayou.Replication;
+using Google.Protobuf;
+
+namespace Bayou.Grains.Replicas;
+
+/// <summary>Answers gateways in processes of their own, much as <see cref="IChannelPorts"/> serves the one in this process.</summary>
+internal sealed class GatewayRequests(ReplicaHost host)
+{
+    private static readonly PublishResult Lost = new(0, StanErrors.LeadershipLost, PublishRetry.Elsewhere);
+
+    /// <summary>Does what a frame asks for, whose bytes it keeps. Any thread.</summary>
+    public void Answer(OutboundFrames answers, ReadOnlyMemory<byte> frame)
+    {
+        var request = ChannelRequest.Read(frame);
+        switch (request.Kind)
+        {
+            case ChannelRequestKind.Append when host.FindChannel(request.Channel) is { } channel:
+                _ = AppendAsync(channel, request, answers);
+                break;
+            case ChannelRequestKind.Acknowledge:
+                _ = AcknowledgeAsync(request, answers);
+                break;
+            default:
+                Say(answers, request.Number, Lost, LeaderOf(host.Registry.PlacementOf(request.Channel)));
+                answers.Flush();
+                break;
+        }
+    }
+
+    private static async Task AppendAsync(ChannelReplica channel, ChannelRequest request, OutboundFrames answers)
+    {
+        PublishResult result;
+        try
+        {
+            var batch = new BatchBytes(request.Content);
+            var appending = channel.Forwarder is { } forwarder && forwarder.TryForward(channel, batch, out var answer) ? answer : channel.Enqueue(batch);
+            channel.Run();
+            result = await appending;
+        }
+        catch (InvalidDataException)
+        {
+            // The gateway is of another version: its client is told so much that the message is not stored.
+            result = Lost with { Retry = PublishRetry.No };
+        }
+
+        Say(answers, request.Number, result, channel.IsLeading ? null : channel.LeaderName);
+
+        // With the others of the same sync.
+        channel.Replica.Post(new WorkerAction(_ => answers.Flush()));
+    }
+
+    private async Task AcknowledgeAsync(ChannelRequest request, OutboundFrames answers)
+    {
+        var acks = Acks.Parser.ParseFrom(request.Content.Span);
+        var group = new GroupId(acks.Group);
+        var channel = host.FindChannel(group);
+        var isTaken = channel is { IsLeading: true } && await host.Subscriptions.TryAcknowledgeAsync(
+            new SubscriptionId(group, acks.Subscription), SubscriptionLink.Decode(acks));
+        Say(answers, request.Number, isTaken ? default : Lost, isTaken ? null : LeaderOf(host.Registry.PlacementOf(group)));
+        answers.Flush();
+    }
+
+    private static void Say(OutboundFrames answers, ulong request, in PublishResult result, string? leader)
+    {
+        var answer = PublishForwarder.Encode(request, result);
+        answer.Leader = leader ?? "";
+
+        // One that finds no room is asked for again.
+        answers.TryAdd(answer.ToByteArray());
+    }
+
+    private string? LeaderOf(ChannelPlacement? placement) =>
+        placement is { Group: var group } && host.FindChannel(group) is { IsLeading: true }
+            ? host.Name
+            : host.Registry.LeaderCandidates(placement).FirstOrDefault();
+}

@@ -1,0 +1,64 @@
+using Bayou.Grains.Gateways;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Replicas;
+using Bayou.Replication;
+
+namespace Bayou.Grains.Sessions;
+
+/// <summary>
+/// Keeps the gateways that renewed their lease. Volatile: after a move gateways are back with their next renewal, and until the
+/// last lease of its predecessor has run out the list says that it may be incomplete.
+/// </summary>
+[KeepAlive]
+public sealed class GatewayRegistryGrain(ReplicaHost host, SessionDirectory sessions, TimeProvider time) : Grain, IGatewayRegistryGrain
+{
+    private readonly long _begun = time.GetTimestamp();
+    private readonly Dictionary<GatewayId, (IGatewayObserver Observer, long Renewed)> _gateways = [];
+
+    public async Task<TimeSpan> RegisterAsync(GatewayId gateway, IGatewayObserver observer)
+    {
+        // An activation that was left behind on a silo cut off from the others must not give leases beside its successor.
+        try
+        {
+            await host.Metadata.PassBarrierAsync();
+        }
+        catch (ReplicaUnavailableException exception)
+        {
+            throw new LeaderMovedException("The metadata has no leader now.", exception);
+        }
+
+        _gateways[gateway] = (observer, time.GetTimestamp());
+        return GatewayDirectory.Lease;
+    }
+
+    public Task UnregisterAsync(GatewayId gateway)
+    {
+        _gateways.Remove(gateway);
+        return Task.CompletedTask;
+    }
+
+    public Task<GatewayList> ListAsync()
+    {
+        foreach (var (gateway, (_, renewed)) in _gateways.ToList())
+        {
+            if (time.GetElapsedTime(renewed) > GatewayDirectory.Lease)
+            {
+                _gateways.Remove(gateway);
+            }
+        }
+
+        return Task.FromResult(new GatewayList([.. _gateways.OrderBy(pair => pair.Key.Value).Select(pair => pair.Value.Observer)], CompleteIn()));
+    }
+
+    public async Task<Dictionary<string, string>> ListAdoptedInboxesAsync() =>
+        (await sessions.ListAdoptedInboxesAsync()).ToDictionary(static pair => pair.Key, static pair => pair.Value.ToString());
+
+    /// <summary>How long gateways may hold leases that are not listed. None do where a server is alone: its gateway ends with it.</summary>
+    private TimeSpan CompleteIn()
+    {
+        var age = time.GetElapsedTime(_begun);
+        return age >= GatewayDirectory.Lease || host.IsAlone ? TimeSpan.Zero : GatewayDirectory.Lease - age;
+    }
+}

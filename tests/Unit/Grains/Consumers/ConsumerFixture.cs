@@ -1,0 +1,164 @@
+using System.Text;
+using Bayou.Grains.Channels;
+using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Replicas;
+using Bayou.Raft;
+using Bayou.Records;
+using Bayou.Replication;
+using Bayou.Storage;
+using Bayou.Storage.Disk;
+using Bayou.Storage.Subjects;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace Bayou.Unit.Grains.Consumers;
+
+/// <summary>The consumers of one stream on a silo of its own. Its clients are <see cref="Inboxes"/>, and their time passes when a test says so.</summary>
+internal sealed class ConsumerFixture : IAsyncDisposable
+{
+    private readonly MemoryDisk _disk = new();
+    private readonly AppliedEntries _log = new();
+    private readonly SiloStore _store;
+    private readonly ReplicaHost _host;
+    private ChannelReplica? _channel;
+    private ChannelConsumers? _consumers;
+
+    private ConsumerFixture()
+    {
+        _store = SiloStore.Open(_disk, new StorageOptions(), static exception => Assert.Fail($"{exception}"));
+        _host = new ReplicaHost(
+            _store, new StreamingOptions(), new ReplicationOptions(), ClusterSettings.Alone,
+            ReplicaEnvironment.Of(network: null, TimeProvider.System) with { Observer = _log },
+            NullLogger<ReplicaHost>.Instance, static exception => Assert.Fail($"{exception}"));
+    }
+
+    public static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    public FakeTimeProvider Time { get; } = new(DateTimeOffset.UtcNow);
+
+    public Inboxes Inboxes { get; } = new();
+
+    public ChannelReplica Channel => _channel!;
+
+    public ChannelConsumers Consumers => _consumers!;
+
+    public ReplicaHost Host => _host;
+
+    public SubscriptionLink Links => _host.Subscriptions;
+
+    /// <summary>Creates a stream of everything below <c>s.</c>.</summary>
+    public static async Task<ConsumerFixture> StartAsync(StreamRetention retention = StreamRetention.Limits)
+    {
+        var fixture = new ConsumerFixture();
+        fixture._host.Start();
+        await fixture._host.ReadyAsync(Cancellation);
+        Assert.Null(await fixture._host.RequireLevelAsync(FormatLevels.Streams));
+        var stream = new StreamSettings { Name = "S", Channel = "*S", Subjects = ["s.>"], Retention = retention, Replicas = 1 };
+        Assert.Null((await fixture._host.CreateStreamAsync(stream)).Error);
+        fixture._channel = (await fixture._host.OpenChannelAsync(new ChannelName("*S"), maxChannels: 0)).Channel!;
+        await fixture._channel.QueryStreamAsync(static _ => true);
+        fixture.Lead();
+        return fixture;
+    }
+
+    /// <summary>Has another leader go on, which knows what the log does.</summary>
+    public void Lead()
+    {
+        _consumers?.End();
+        _consumers = new ChannelConsumers(Channel, Inboxes, _host.Services with { Time = Time }, NullLogger.Instance);
+    }
+
+    public async Task<ConsumerDelivery> CreateAsync(ConsumerSettings settings)
+    {
+        Assert.Equal(ConsumerOutcome.Done, (await Consumers.PutAsync(settings, ConsumerIntent.Create)).Outcome);
+        return (await Consumers.FindAsync(settings.Name))!;
+    }
+
+    /// <summary>Stores a message under each subject, all in one batch.</summary>
+    public async Task PublishAsync(params string[] subjects)
+    {
+        var batch = new RecordBatchBuilder();
+        foreach (var subject in subjects)
+        {
+            batch.Add(Encoding.UTF8.GetBytes(subject), [], [], [], "message"u8);
+        }
+
+        var published = Channel.Enqueue(new BatchBytes(batch.Build(0, 0)));
+        Channel.Run();
+        Assert.Null((await published).Error);
+
+        // The publisher is answered a moment before the others can see the messages: in the same turn of the worker.
+        await Channel.Replica.QueryAsync(static () => true);
+    }
+
+    /// <summary>Takes a message out: as "deleted" one, "purged" with its subject, or "trimmed" with all before it, as limits do it.</summary>
+    public async Task RemoveAsync(ulong sequence, string how)
+    {
+        var subject = Encoding.UTF8.GetBytes($"s.{sequence}");
+        switch (how)
+        {
+            case "deleted":
+                Assert.Equal(1UL, await Channel.RemoveAsync(stream => stream.Remove(subject, sequence) ? 1UL : 0));
+                break;
+            case "purged":
+                Assert.Equal(1UL, await Channel.RemoveAsync(stream => stream.Purge(new SubjectFilter(subject), before: 0, keep: 0)));
+                break;
+            default:
+                Assert.True(await Channel.PurgeAsync(sequence + 1));
+                break;
+        }
+
+        await Channel.Replica.QueryAsync(static () => true);
+    }
+
+    /// <summary>Waits until the log holds a consumer. No notification announces that, so this checks again whenever the log advances.</summary>
+    public async Task LogHasConsumerAsync()
+    {
+        for (var next = _log.Next; !await Channel.QueryAsync(static machine => machine.Consumers.Count > 0); next = _log.Next)
+        {
+            await next.WaitAsync(TimeSpan.FromSeconds(10), Cancellation);
+        }
+    }
+
+    /// <summary>Waits until the stream holds these messages and no others.</summary>
+    public async Task AssertMessagesAsync(params ulong[] sequences)
+    {
+        var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var listening = Channel.Listen(Look);
+        Look();
+        await changed.Task.WaitAsync(TimeSpan.FromSeconds(10), Cancellation);
+
+        void Look()
+        {
+            if (Enumerable.Range(1, (int)Channel.LastSequence).Select(static sequence => (ulong)sequence).Where(sequence => !Channel.IsDeleted(sequence))
+                .SequenceEqual(sequences))
+            {
+                changed.TrySetResult();
+            }
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _consumers?.End();
+        await _host.DisposeAsync();
+        _store.Dispose();
+        _disk.Dispose();
+    }
+
+    private sealed class AppliedEntries : IReplicationObserver
+    {
+        private TaskCompletionSource _next = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        /// <summary>Ends with the next entry that a log has.</summary>
+        public Task Next => Volatile.Read(ref _next).Task;
+
+        public void OnApplied(GroupId group, in Entry entry) =>
+            Interlocked.Exchange(ref _next, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    }
+}

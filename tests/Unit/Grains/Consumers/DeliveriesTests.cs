@@ -1,0 +1,127 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Leaders;
+using Bayou.Grains.Replicas;
+using Bayou.Records;
+using Bayou.Replication;
+using Bayou.Storage;
+using Bayou.Storage.Disk;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace Bayou.Unit.Grains.Consumers;
+
+/// <summary>
+/// A server that gives up a channel, which has a subscription of NATS Streaming and a consumer. Its time stands still, so that no ack comes into the log by
+/// itself.
+/// </summary>
+public sealed class DeliveriesTests : IAsyncDisposable
+{
+    private const ulong Secret = 7;
+
+    private readonly MemoryDisk _disk = new();
+    private readonly SiloStore _store;
+    private readonly FakeTimeProvider _time = new(DateTimeOffset.UtcNow);
+    private readonly ReplicaHost _host;
+    private readonly Inboxes _inboxes = new();
+    private readonly SiloDeliveries _deliveries;
+
+    public DeliveriesTests()
+    {
+        _store = SiloStore.Open(_disk, new StorageOptions(), static exception => Assert.Fail($"{exception}"));
+        _host = new ReplicaHost(
+            _store, new StreamingOptions(), new ReplicationOptions(), ClusterSettings.Alone, ReplicaEnvironment.Of(network: null, _time),
+            NullLogger<ReplicaHost>.Instance, static exception => Assert.Fail($"{exception}"));
+        _deliveries = new SiloDeliveries(_host, _inboxes, new NoChannels(), NullLogger<SiloDeliveries>.Instance);
+    }
+
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task AcksThatWereTaken_AreInTheLog_WhenAServerAloneStops_AndLaterOnesAreRefused()
+    {
+        var (channel, subscription) = await BeginAsync();
+        var consumer = (await _deliveries.ConsumersOf(channel.Group)!.FindAsync("consumer"))!;
+        subscription.Acknowledge(new AckBatch(Secret, [new(1, 2)]));
+        await consumer.AcknowledgeAsync([new ConsumerAck(1), new ConsumerAck(3)], isConfirmed: false);
+        await _deliveries.EndAsync();
+        Assert.Equal([[new(3, 3)], [new(2, 2)]], await UnacknowledgedAsync(channel));
+        Assert.Throws<ReplicaUnavailableException>(() => subscription.Acknowledge(new AckBatch(Secret, [new(3, 3)])));
+        await Assert.ThrowsAsync<ReplicaUnavailableException>(() => consumer.AcknowledgeAsync([new ConsumerAck(2)], isConfirmed: false));
+        await Assert.ThrowsAsync<ReplicaUnavailableException>(() => _deliveries.FindAsync(new SubscriptionId(channel.Group, 1)));
+    }
+
+    [Fact]
+    public async Task AcksThatWereTaken_AreInTheLog_BeforeAnotherServerIsToLead_AndDeliveriesGoOnIfNoneDoes()
+    {
+        var (channel, subscription) = await BeginAsync();
+        subscription.Acknowledge(new AckBatch(Secret, [new(1, 2)]));
+        var transfer = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        channel.Replica.Post(new WorkerAction(_ => channel.Replica.HandOver(_ => transfer.SetResult())));
+        await transfer.Task.WaitAsync(Cancellation);
+        Assert.Equal([new(3, 3)], (await UnacknowledgedAsync(channel))[0]);
+
+        _time.Advance(_host.Services.Options.Tick);
+        var again = (await _inboxes["subscriber"].ReceiveAsync(4))[3];
+        Assert.Equal((3UL, 2U), (again.Sequence, again.Deliveries));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _deliveries.Dispose();
+        await _host.DisposeAsync();
+        _store.Dispose();
+        _disk.Dispose();
+    }
+
+    /// <summary>A channel whose three messages have arrived at the subscriber, and at the client of the consumer.</summary>
+    private async Task<(ChannelReplica Channel, SubscriptionDelivery Subscription)> BeginAsync()
+    {
+        _host.Start();
+        await _host.ReadyAsync(Cancellation);
+        _deliveries.Start();
+        var channel = (await _host.OpenChannelAsync(new ChannelName("foo"), maxChannels: 0)).Channel!;
+        var batch = new RecordBatchBuilder();
+        for (var i = 0; i < 3; i++)
+        {
+            batch.Add([], [], [], [], "message"u8);
+        }
+
+        var published = channel.Enqueue(new BatchBytes(batch.Build(0, 0)));
+        channel.Run();
+        Assert.Null((await published).Error);
+
+        var welcome = await new SubscriptionChanges(channel, _deliveries, replaceDurable: false, _time).SubscribeAsync(new SubscribeRequest
+        {
+            Client = new ClientId("client"),
+            Session = new SessionEpoch(1),
+            Inbox = "subscriber",
+            MaxInFlight = 10,
+            AckWait = TimeSpan.FromSeconds(30),
+            StartPosition = StartPosition.First,
+            AckSecret = Secret,
+        });
+        var subscription = (await _deliveries.FindAsync(new SubscriptionId(channel.Group, 1)))!;
+        subscription.Start(new MemberId(welcome.MemberId));
+        await _inboxes["subscriber"].ReceiveAsync(3);
+
+        var settings = new ConsumerSettings { Name = "consumer", Protocol = 1, Address = "consumer", AckWait = TimeSpan.FromSeconds(30) };
+        await _deliveries.ConsumersOf(channel.Group)!.PutAsync(settings, ConsumerIntent.Create);
+        await _inboxes["consumer"].ReceiveAsync(3);
+        return (channel, subscription);
+    }
+
+    /// <summary>Delivered but unacknowledged messages of the subscription and of the consumer, according to the log.</summary>
+    private static Task<SequenceRange[][]> UnacknowledgedAsync(ChannelReplica channel) => channel.QueryAsync(static machine =>
+        machine.Subscriptions.Concat(machine.Consumers).Select(static subscription => subscription.Pending.Ranges.ToArray()).ToArray());
+
+    private sealed class NoChannels : IPublishPort
+    {
+        public Task<PublishResult> PublishAsync(ChannelName channel, BatchBytes batch) => throw new NotSupportedException();
+    }
+}

@@ -1,0 +1,135 @@
+using System.Collections.Concurrent;
+using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+
+namespace Bayou.Unit.Grains.Consumers;
+
+/// <summary>The clients of consumers and subscriptions, by the subjects at which they listen.</summary>
+internal sealed class Inboxes : IDeliveryPort
+{
+    private readonly ConcurrentDictionary<string, Inbox> _inboxes = new();
+
+    /// <summary>Messages that were given up, and after how many deliveries.</summary>
+    public ConcurrentQueue<(ulong Sequence, uint Deliveries)> GivenUp { get; } = new();
+
+    /// <summary>How often a consumer began to push, or a request came.</summary>
+    public int OpenCount { get; private set; }
+
+    public Inbox this[string subject] => _inboxes.GetOrAdd(subject, static _ => new());
+
+    public IReceiverWriter Open(ChannelName channel, ConsumerSettings consumer, string inbox)
+    {
+        OpenCount++;
+        return this[inbox];
+    }
+
+    public void GiveUp(ConsumerSettings consumer, ulong sequence, uint deliveries) => GivenUp.Enqueue((sequence, deliveries));
+
+    public IDeliveryWriter Open(ChannelName channel, string inbox) => this[inbox];
+
+    public void ExpectAcks(ChannelName channel, AckInbox inbox)
+    {
+        // Tests bring them to the delivery.
+    }
+
+    public void ForgetAcks(ChannelName channel, AckInbox inbox)
+    {
+    }
+}
+
+/// <summary>A client's subscription. What was written for it is there when it was flushed.</summary>
+internal sealed class Inbox : IReceiverWriter, IDeliveryWriter
+{
+    private readonly Lock _gate = new();
+    private readonly List<Arrival> _written = [];
+    private readonly List<Arrival> _arrived = [];
+    private readonly List<(int Count, TaskCompletionSource Reached)> _waiting = [];
+
+    /// <summary>Messages after which the subscription ends.</summary>
+    public int Rest { get; set; } = int.MaxValue;
+
+    public bool IsHeard => Rest > 0;
+
+    /// <summary>Everything that has arrived, from the time on when it is so much.</summary>
+    public async Task<Arrival[]> ReceiveAsync(int count)
+    {
+        var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        lock (_gate)
+        {
+            _waiting.Add((count, reached));
+            Tell();
+        }
+
+        await reached.Task.WaitAsync(TimeSpan.FromSeconds(10), ConsumerFixture.Cancellation);
+        lock (_gate)
+        {
+            return [.. _arrived];
+        }
+    }
+
+    public bool TryWrite(in Record message, in DeliveryNumbers numbers)
+    {
+        if (!IsHeard)
+        {
+            return false;
+        }
+
+        Rest--;
+        Write(new Arrival(message.Sequence, numbers.Deliveries, Notice: null, (long)numbers.Pending));
+        return true;
+    }
+
+    public bool TryWrite(in Record message, uint redeliveryCount) => TryWrite(message, new DeliveryNumbers(redeliveryCount + 1, Number: 0, Pending: 0));
+
+    public void Beat(ulong number, ulong sequence) => Tell(ReceiverNotice.Heartbeat, (long)number, (long)sequence);
+
+    public void Tell(ReceiverNotice notice, long pendingMessages = 0, long pendingBytes = 0)
+    {
+        if (IsHeard)
+        {
+            Write(new Arrival(0, 0, notice, pendingMessages, pendingBytes));
+        }
+    }
+
+    public ValueTask FlushAsync()
+    {
+        lock (_gate)
+        {
+            _arrived.AddRange(_written);
+            _written.Clear();
+            Tell();
+        }
+
+        return ValueTask.CompletedTask;
+    }
+
+    async ValueTask<DeliveryOutcome> IDeliveryWriter.FlushAsync()
+    {
+        await FlushAsync();
+        return DeliveryOutcome.Delivered;
+    }
+
+    private void Write(Arrival arrival)
+    {
+        lock (_gate)
+        {
+            _written.Add(arrival);
+        }
+    }
+
+    private void Tell()
+    {
+        foreach (var waiting in _waiting.Where(waiting => waiting.Count <= _arrived.Count).ToList())
+        {
+            _waiting.Remove(waiting);
+            waiting.Reached.SetResult();
+        }
+    }
+}
+
+/// <summary>A message, with how many are to come, or a notice, with what is left of a request.</summary>
+internal sealed record Arrival(ulong Sequence, uint Deliveries, ReceiverNotice? Notice, long PendingMessages = 0, long PendingBytes = 0);
