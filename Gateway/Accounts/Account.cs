@@ -5,7 +5,7 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>A tenant: its clients share subjects with each other, but not with clients of other accounts.</summary>
-internal sealed class Account(string name, SubjectRouter router, TimeProvider? time = null)
+public sealed class Account(string name, SubjectRouter router, TimeProvider? time = null)
 {
     private static readonly AccountLimits NoLimits = new();
     private static readonly StorageLimits NoStorageLimits = new();
@@ -24,10 +24,10 @@ internal sealed class Account(string name, SubjectRouter router, TimeProvider? t
     public SubjectRouter Router { get; } = router;
 
     /// <summary>Answers to requests that come from other accounts.</summary>
-    public ServiceReplies Replies { get; } = new(router, time ?? TimeProvider.System);
+    internal ServiceReplies Replies { get; } = new(router, time ?? TimeProvider.System);
 
     /// <summary>Messages that its clients hear of other accounts.</summary>
-    public StreamImport[] StreamImports => _streamImports;
+    internal StreamImport[] StreamImports => _streamImports;
 
     /// <summary>Options of the account; null for one of which only other servers know, and for those that are always there.</summary>
     public AccountOptions? Options
@@ -64,7 +64,7 @@ internal sealed class Account(string name, SubjectRouter router, TimeProvider? t
     public long TotalClientCount => ClientCount + Interlocked.Read(ref _closedClientCount);
 
     /// <summary>Traffic of its connections that have ended. Guarded by the lock of <see cref="ConnectionRegistry"/>.</summary>
-    public ConnectionTotals ClosedTotals { get; set; }
+    internal ConnectionTotals ClosedTotals { get; set; }
 
     /// <summary>Whether a request that its clients send to a subject is for another account.</summary>
     public bool HasImported(ReadOnlySpan<byte> subject)

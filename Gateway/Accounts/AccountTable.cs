@@ -9,7 +9,7 @@ namespace Bayou.Gateway.Accounts;
 /// Every account that this server has heard of: its own, and those in which other servers want something. An account that is not configured stays for as
 /// long as anything refers to it or to its router, so a configuration that brings it later finds what the others want there.
 /// </summary>
-internal sealed class AccountTable : IStorageQuotas
+public sealed class AccountTable : IStorageQuotas
 {
     private static readonly StorageQuota NoQuota = new();
     private static readonly StorageQuota EmptyQuota = new() { MaxBytes = 0 };
@@ -43,7 +43,7 @@ internal sealed class AccountTable : IStorageQuotas
     public Account System { get; private set; }
 
     /// <summary>Those that are used.</summary>
-    public AccountArrivals Arrivals { get; } = new();
+    internal AccountArrivals Arrivals { get; } = new();
 
     /// <summary>Measures how long answers take.</summary>
     public TimeProvider Time { get; }
@@ -52,7 +52,7 @@ internal sealed class AccountTable : IStorageQuotas
     public LimitCounts Counts { get; }
 
     /// <summary>Times of services whose responders are at other servers.</summary>
-    public RemoteLatencies Latencies { get; }
+    internal RemoteLatencies Latencies { get; }
 
     /// <summary>The name of this server; null if none was set.</summary>
     public string? ServerName { get; init; }
@@ -66,7 +66,7 @@ internal sealed class AccountTable : IStorageQuotas
     public bool HasRemoteClients { get; init; }
 
     /// <summary>Where to look for accounts that are needed and not known; null for nowhere.</summary>
-    public IAccountSource? Source { get; set; }
+    internal IAccountSource? Source { get; set; }
 
     /// <summary>All accounts. The names of those that are gone are removed on the way.</summary>
     public IEnumerable<Account> All

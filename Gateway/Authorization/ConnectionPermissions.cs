@@ -8,21 +8,29 @@ namespace Bayou.Gateway.Authorization;
 /// Permissions of one connection, with the requests that it has received. A connection that may do everything has none, and pays a look at that for each
 /// message.
 /// </summary>
-internal sealed class ConnectionPermissions(UserRules rules, TimeProvider time)
+public sealed class ConnectionPermissions
 {
-    private readonly PublishVerdicts? _publish = rules.Publish.AllowAll ? null : new PublishVerdicts(rules.Publish);
-    private readonly ExpectedReplies? _replies = rules.Responses is { } responses ? new ExpectedReplies(responses, time) : null;
+    private readonly UserRules _rules;
+    private readonly PublishVerdicts? _publish;
+    private readonly ExpectedReplies? _replies;
     private volatile SubjectPatterns? _hidden;
 
+    internal ConnectionPermissions(UserRules rules, TimeProvider time)
+    {
+        _rules = rules;
+        _publish = rules.Publish.AllowAll ? null : new PublishVerdicts(rules.Publish);
+        _replies = rules.Responses is { } responses ? new ExpectedReplies(responses, time) : null;
+    }
+
     /// <summary>The permissions as they were given.</summary>
-    public UserPermissions Granted => rules.Permissions;
+    public UserPermissions Granted => _rules.Permissions;
 
     /// <summary>Whether it may publish there. Only its read loop asks.</summary>
     public bool AllowPublish(ReadOnlySpan<byte> subject) =>
         _publish is null || _publish.Allow(subject) || (_replies is not null && _replies.TryTake(subject));
 
     /// <summary>Whether its message to a subject may name something, see <see cref="PublishRules.AllowNaming"/>. Any thread.</summary>
-    public bool AllowNaming(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) => rules.Publish.AllowNaming(subject, below);
+    public bool AllowNaming(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) => _rules.Publish.AllowNaming(subject, below);
 
     /// <summary>
     /// Whether it may subscribe. From the first subscription with wildcards on, messages are kept from it that it may not see. nats-server
@@ -30,14 +38,14 @@ internal sealed class ConnectionPermissions(UserRules rules, TimeProvider time)
     /// </summary>
     public bool AllowSubscribe(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup)
     {
-        if (!rules.Subscribe.Allow(subject, queueGroup))
+        if (!_rules.Subscribe.Allow(subject, queueGroup))
         {
             return false;
         }
 
-        if (_hidden is null && !rules.Subscribe.Denied.IsEmpty && !SubjectRules.IsLiteral(subject))
+        if (_hidden is null && !_rules.Subscribe.Denied.IsEmpty && !SubjectRules.IsLiteral(subject))
         {
-            _hidden = rules.Subscribe.Denied;
+            _hidden = _rules.Subscribe.Denied;
         }
 
         return true;

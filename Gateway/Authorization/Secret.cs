@@ -5,7 +5,7 @@ using BCrypt.Net;
 namespace Bayou.Gateway.Authorization;
 
 /// <summary>Compares what was configured, plain or as a bcrypt hash, with what was given.</summary>
-internal static class Secret
+public static class Secret
 {
     private const int HashLength = 60;
 

@@ -14,7 +14,7 @@ namespace Bayou.Gateway.Channels;
 /// Brings the publishes of all this gateway's clients to one channel. Publishes that arrive while calls are under way form the next batch; no timer delays a
 /// batch. Calls leave in order and their answers are passed on in order, so the pub acks of a channel come in the order of its publishes.
 /// </summary>
-internal sealed partial class ChannelPublisher(
+public sealed partial class ChannelPublisher(
     ChannelName channel,
     ChannelClient channels,
     PublishBacklog backlog,

@@ -10,7 +10,7 @@ namespace Bayou.Gateway.Channels;
 /// <summary>
 /// The publishers of one protocol in one account, one for each channel; the cluster has a <paramref name="prefix"/> before their names. Any thread.
 /// </summary>
-internal sealed class ChannelPublishers(
+public sealed class ChannelPublishers(
     ChannelClient channels, PublishBacklog backlog, InternalPublishers replies, IPubAckWriter acks, ILogger logger, PayloadCipher? cipher = null,
     string prefix = "")
 {

@@ -5,7 +5,7 @@ using Bayou.Grains.Interfaces.Messages;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>Answers publishers of channels in the form of their protocol.</summary>
-internal interface IPubAckWriter
+public interface IPubAckWriter
 {
     /// <summary>Says that a message is stored under a sequence, or why it is not: by an <paramref name="error"/>, or a <paramref name="verdict"/>.</summary>
     /// <param name="publisher">Takes the answer to the client.</param>

@@ -1,7 +1,7 @@
 namespace Bayou.Gateway.Channels;
 
 /// <summary>A message for a channel, whatever protocol it came by; a view over the publisher's buffer.</summary>
-internal readonly ref struct IncomingMessage
+public readonly ref struct IncomingMessage
 {
     /// <summary>Memory for a message beside its content, so that many small ones count as well.</summary>
     private const int OverheadBytes = 128;

@@ -8,7 +8,7 @@ namespace Bayou.Gateway.Channels;
 /// from then on. The more there are in all, the smaller the share: many fast clients need no more memory than a few, and there is always room for one more.
 /// Any thread.
 /// </summary>
-internal sealed partial class PublishBacklog
+public sealed partial class PublishBacklog
 {
     /// <summary>A store that answers nothing for so long makes no progress: to wait for it is of no use.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);

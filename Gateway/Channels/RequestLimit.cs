@@ -3,7 +3,7 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>Cancels a request when it times out, or when the cluster that should answer it is out of reach.</summary>
-internal sealed class RequestLimit : IDisposable
+public sealed class RequestLimit : IDisposable
 {
     private readonly CancellationTokenSource _overdue;
     private readonly CancellationTokenSource _either;

@@ -5,7 +5,7 @@ using Bayou.Records.Encryption;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>Payloads as their publishers wrote them, wherever they are stored encrypted. Any thread.</summary>
-internal sealed class StoredPayloads(PayloadCipher? cipher)
+public sealed class StoredPayloads(PayloadCipher? cipher)
 {
     /// <summary>The payload of a message. Dispose of it once it was read.</summary>
     public Payload Open(in Record message) => Open(message.Payload, message.IsEncrypted);

@@ -7,7 +7,7 @@ namespace Bayou.Gateway.Channels;
 /// Publishes and requests of one NATS connection that are not answered yet. With them a client that is faster than the store is held back, and a close waits
 /// for everything that was sent before it.
 /// </summary>
-internal sealed class StreamingConnection : IOpenRequests
+public sealed class StreamingConnection : IOpenRequests
 {
     /// <summary>A client that has sent nothing for so long, and has no answer, waits for it.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(20);
@@ -45,7 +45,7 @@ internal sealed class StreamingConnection : IOpenRequests
     public bool IsIdle => Interlocked.Read(ref _completed) >= Interlocked.Read(ref _issued);
 
     /// <summary>Publishes that are not stored yet; null where the connection cannot be held back for them, as others use it as well.</summary>
-    public OpenPublishes? OpenPublishes { get; }
+    internal OpenPublishes? OpenPublishes { get; }
 
     /// <inheritdoc cref="ConnectionReader.Departure"/>
     public Task? Departure => _reader?.Departure;

@@ -10,7 +10,7 @@ namespace Bayou.Gateway.Channels;
 /// reach, so that core NATS gives clients no-responders at once; requests under way at that moment get an error. The service listens from the start of the
 /// server, since clients connect as soon as the port is open: their requests wait, as far as there is room, and no longer than the request timeout. Any thread.
 /// </summary>
-internal sealed class StreamingService : IDisposable
+public sealed class StreamingService : IDisposable
 {
     /// <summary>Bytes that a kept message costs beside its content, so that there is a limit to the number of small ones, too.</summary>
     private const int HeldOverheadBytes = 1024;

@@ -50,7 +50,7 @@ public sealed class ClientConnection : Connection
     /// <summary>Nonce that the client was told to sign; null where no client has a key.</summary>
     internal string? Nonce { get; init; }
 
-    internal ConnectOptions Options { get; set; } = new();
+    public ConnectOptions Options { get; set; } = new();
 
     internal ClientSubscriptions Subscriptions { get; }
 
@@ -61,7 +61,7 @@ public sealed class ClientConnection : Connection
     internal ClientSession? Session { get; set; }
 
     /// <summary>Reader of the connection, which can hold the client back; null where no session serves it.</summary>
-    internal ConnectionReader? Reader => Session?.Reader;
+    public ConnectionReader? Reader => Session?.Reader;
 
     /// <summary>Limits of its user beside those of the account; null for none.</summary>
     internal AccountLimits? UserLimits
@@ -80,7 +80,7 @@ public sealed class ClientConnection : Connection
     }
 
     /// <summary>Permissions of the connection; null for everything.</summary>
-    internal ConnectionPermissions? Permissions { get; set; }
+    public ConnectionPermissions? Permissions { get; set; }
 
     /// <summary>
     /// Whether it may be told at any time what has changed about the server: its first PING is answered, before which clients

@@ -120,7 +120,7 @@ public abstract class Connection
     }
 
     /// <summary>Completes when the other side has passed on all that it was sent, where it is a server with clients of its own. Any thread.</summary>
-    internal virtual Task SettleAsync() => Task.CompletedTask;
+    public virtual Task SettleAsync() => Task.CompletedTask;
 
     /// <summary>Counts what it has published, and says how long nothing more is to be read from it.</summary>
     internal virtual TimeSpan Pace(long messages, long bytes) => TimeSpan.Zero;

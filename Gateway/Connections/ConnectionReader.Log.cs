@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Connections;
 
-internal sealed partial class ConnectionReader
+public sealed partial class ConnectionReader
 {
     [LoggerMessage(1003, LogLevel.Information, "{Connection} - Protocol error: {Error}")]
     private static partial void LogProtocolError(ILogger logger, Connection connection, ProtocolError error);

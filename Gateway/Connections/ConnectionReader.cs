@@ -4,7 +4,7 @@ using Bayou.Gateway.Protocol;
 namespace Bayou.Gateway.Connections;
 
 /// <summary>The read loop of one connection: reads, has the input parsed, and lets everything that a read caused take effect together.</summary>
-internal sealed partial class ConnectionReader
+public sealed partial class ConnectionReader
 {
     /// <summary>For how long a receiver that reads nothing is spared the end by pending bytes, where its write deadline does not end it before.</summary>
     private static readonly TimeSpan LongestPatience = TimeSpan.FromMinutes(1);
@@ -37,7 +37,7 @@ internal sealed partial class ConnectionReader
     private Task? _hold;
     private TaskCompletionSource? _departure;
 
-    public ConnectionReader(Connection connection, IConnectionTransport transport, IOperationParser parser, ConnectionServices services)
+    internal ConnectionReader(Connection connection, IConnectionTransport transport, IOperationParser parser, ConnectionServices services)
     {
         _connection = connection;
         _transport = transport;

@@ -1,7 +1,7 @@
 namespace Bayou.Gateway.Connections;
 
 /// <summary>Requests of one connection that are answered by another part of this server.</summary>
-internal interface IOpenRequests
+public interface IOpenRequests
 {
     /// <summary>Completes once everything that came so far is answered, or given up.</summary>
     Task WhenAnsweredAsync();

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Monitoring;
 
 /// <summary>JetStream's part of the monitoring pages. A server without JetStream has no such service.</summary>
-internal interface IJetStreamReports
+public interface IJetStreamReports
 {
     /// <summary>Whether <c>/healthz</c> has to fail: routes form the cluster of JetStream, and it is not there.</summary>
     bool LacksCluster { get; }

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Monitoring;
 
 /// <summary>Typed access to the query of a page, with nats-server's words for what cannot be understood.</summary>
-internal static class MonitoringQuery
+public static class MonitoringQuery
 {
     public static int GetInt(this IQueryCollection query, string name, int missing = 0)
     {

@@ -1,7 +1,7 @@
 namespace Bayou.Gateway.Protocol;
 
 /// <summary>Options of a client in CONNECT, over the defaults that hold before it.</summary>
-internal sealed record ConnectOptions
+public sealed record ConnectOptions
 {
     public bool Verbose { get; init; } = true;
 

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Bayou.Gateway.Protocol;
 
 /// <summary>Times as the tools that read these pages expect them: in the manner of Go's library.</summary>
-internal static class GoFormat
+public static class GoFormat
 {
     /// <summary>Whole seconds with the largest units first: <c>1d2h3m4s</c>.</summary>
     public static string Uptime(TimeSpan value)

@@ -4,7 +4,7 @@ using System.Text;
 namespace Bayou.Gateway.Protocol;
 
 /// <summary>Bytes as a quoted text of Go: what can be printed stands as it is, everything else as an escape.</summary>
-internal static class GoQuote
+public static class GoQuote
 {
     public static string Quote(ReadOnlySpan<byte> bytes)
     {

@@ -10,7 +10,7 @@ namespace Bayou.Gateway.Protocol;
 /// HMSG subject sid [reply] headers total\r\n headers payload \r\n
 /// </code>
 /// </summary>
-internal static class ServerWriter
+public static class ServerWriter
 {
     public static ReadOnlySpan<byte> Ok => "+OK\r\n"u8;
 

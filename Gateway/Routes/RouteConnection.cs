@@ -72,7 +72,7 @@ public sealed class RouteConnection : Connection
 
     internal override bool IsRoute => true;
 
-    internal override Task SettleAsync() => RoundTrips.AskAsync();
+    public override Task SettleAsync() => RoundTrips.AskAsync();
 
     internal override void Ping() => _ = RoundTrips.AskAsync();
 

@@ -5,7 +5,7 @@ using Bayou.Gateway.Connections;
 namespace Bayou.Gateway.Routing;
 
 /// <summary>A pool of <see cref="InternalPublisher"/>s, through which the server sends its own messages from any thread.</summary>
-internal sealed class InternalPublishers(SubjectRouter router)
+public sealed class InternalPublishers(SubjectRouter router)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 

@@ -5,7 +5,7 @@ namespace Bayou.Gateway.Routing;
 /// <summary>A subscription of the server itself, made by <see cref="SubjectRouter"/>.</summary>
 public sealed class InternalSubscription : Subscription
 {
-    internal InternalSubscription(byte[] subject, IInternalSubscriber subscriber, SubjectPredicate? predicate, InterestScope scope)
+    public InternalSubscription(byte[] subject, IInternalSubscriber subscriber, SubjectPredicate? predicate, InterestScope scope)
         : base(subject, queueGroup: null)
     {
         Subscriber = subscriber;

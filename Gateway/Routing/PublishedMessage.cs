@@ -30,7 +30,7 @@ public readonly ref struct PublishedMessage
     public ReadOnlySpan<byte> Payload { get; init; }
 
     /// <summary>The subject that receivers see.</summary>
-    internal ReadOnlySpan<byte> ShownSubject => StoredSubject.IsEmpty ? Subject : StoredSubject;
+    public ReadOnlySpan<byte> ShownSubject => StoredSubject.IsEmpty ? Subject : StoredSubject;
 
     /// <summary>Decimal length of the header block as the publisher wrote it: sizes are echoed, never formatted again.</summary>
     internal ReadOnlySpan<byte> HeaderSizeDigits { get; init; }

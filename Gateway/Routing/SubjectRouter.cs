@@ -31,10 +31,10 @@ public sealed class SubjectRouter
     }
 
     /// <summary>Whether the clients are those of other servers, among whatever else is connected there.</summary>
-    internal bool HasUplink => _uplink is not null;
+    public bool HasUplink => _uplink is not null;
 
     /// <summary>Whether clients can be sent something: not while the NATS system that they are connected to is out of reach.</summary>
-    internal bool ReachesClients => _uplink is not { Connection: null };
+    public bool ReachesClients => _uplink is not { Connection: null };
 
     /// <summary>The name of the account, as other servers are told it.</summary>
     internal byte[] Account { get; }
@@ -75,7 +75,7 @@ public sealed class SubjectRouter
     }
 
     /// <summary>Ends some subscriptions and begins others in one step, so that no message is lost between them, or taken by both.</summary>
-    internal void Replace(IReadOnlyList<InternalSubscription> former, IReadOnlyList<InternalSubscription> added)
+    public void Replace(IReadOnlyList<InternalSubscription> former, IReadOnlyList<InternalSubscription> added)
     {
         Tree.Replace(former, added);
         foreach (var subscription in added)
@@ -105,7 +105,7 @@ public sealed class SubjectRouter
     public InternalPublisher CreatePublisher() => new(CreateDispatcher(), _uplink);
 
     /// <summary>Adds a subscription of this server or of one of its clients; other servers hear of it when it can be served.</summary>
-    internal void Add(Subscription subscription)
+    public void Add(Subscription subscription)
     {
         Tree.Insert(subscription);
         Announce(subscription);
@@ -114,7 +114,7 @@ public sealed class SubjectRouter
     /// <summary>
     /// Ends the connection of the client that has subscribed to exactly this inbox. Wildcard subscribers that match it are other clients and stay connected.
     /// </summary>
-    internal void CutOff(ReadOnlySpan<byte> inbox)
+    public void CutOff(ReadOnlySpan<byte> inbox)
     {
         foreach (var subscription in Tree.Match(inbox).Plain)
         {

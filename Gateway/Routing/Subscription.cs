@@ -10,7 +10,7 @@ public abstract class Subscription
     }
 
     /// <summary>The pattern, as subscribed.</summary>
-    internal byte[] Subject { get; }
+    public byte[] Subject { get; }
 
     /// <summary>Name of the queue group; null for a plain subscription.</summary>
     internal byte[]? QueueGroup { get; }

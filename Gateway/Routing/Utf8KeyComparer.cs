@@ -1,7 +1,7 @@
 namespace Bayou.Gateway.Routing;
 
 /// <summary>Compares byte-string keys by content and lets a dictionary be searched with a span.</summary>
-internal sealed class Utf8KeyComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
+public sealed class Utf8KeyComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     public static readonly Utf8KeyComparer Instance = new();
 

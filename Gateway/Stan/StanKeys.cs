@@ -3,7 +3,7 @@ using Bayou.Grains.Interfaces.Identity;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>Names that the clients of one account use, as the cluster knows them.</summary>
-internal sealed class StanKeys(string account)
+public sealed class StanKeys(string account)
 {
     private const char InboxSeparator = ' ';
 

@@ -6,7 +6,7 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>Which names the STAN protocol accepts.</summary>
-internal static class StanNames
+public static class StanNames
 {
     private static readonly SearchValues<char> ClientIdCharacters =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-");

@@ -55,7 +55,7 @@ internal sealed partial class UplinkConnection : Connection
     /// <summary>How log lines name it.</summary>
     public override string ToString() => _url.Address;
 
-    internal override Task SettleAsync() => RoundTrips.AskAsync();
+    public override Task SettleAsync() => RoundTrips.AskAsync();
 
     /// <summary>The subscriptions outlive it: they are made again over the next one.</summary>
     private protected override void EndInterest()
