@@ -18,6 +18,10 @@ COPY Storage.Postgres/Storage.Postgres.csproj Storage.Postgres/
 COPY Grains.Interfaces/Grains.Interfaces.csproj Grains.Interfaces/
 COPY Grains/Grains.csproj Grains/
 COPY Gateway/Gateway.csproj Gateway/
+COPY Gateway.Channels/Gateway.Channels.csproj Gateway.Channels/
+COPY Gateway.Stan/Gateway.Stan.csproj Gateway.Stan/
+COPY Gateway.JetStream/Gateway.JetStream.csproj Gateway.JetStream/
+COPY Gateway.Pages/Gateway.Pages.csproj Gateway.Pages/
 COPY Hosting/Hosting.csproj Hosting/
 COPY Dashboard/Dashboard.csproj Dashboard/
 COPY Postgres/Postgres.csproj Postgres/

@@ -10,7 +10,7 @@ internal sealed class ConsumerBook
 {
     private readonly RunServices _services;
     private readonly int _channel;
-    private readonly Dictionary<string, (int Number, Grains.Subscriptions.RangeSet Consumed)> _pages = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (int Number, Grains.Channels.RangeSet Consumed)> _pages = new(StringComparer.Ordinal);
 
     public ConsumerBook(RunServices services, int channel)
     {

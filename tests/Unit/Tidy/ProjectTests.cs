@@ -22,15 +22,22 @@ public sealed partial class ProjectTests
         ["Grains.Interfaces"] = ["Records"],
         ["Grains"] = ["Grains.Interfaces", "Import", "Links", "Raft", "Records", "Replication", "Storage"],
         ["Gateway"] = ["Grains.Interfaces", "Records"],
-        ["Hosting"] = ["Gateway", "Grains", "Grains.Interfaces", "Import", "Links", "Raft", "Records", "Replication", "Storage"],
+        ["Gateway.Channels"] = ["Gateway"],
+        ["Gateway.Stan"] = ["Gateway.Channels"],
+        ["Gateway.JetStream"] = ["Gateway.Channels"],
+        ["Gateway.Pages"] = ["Gateway.Stan"],
+        ["Hosting"] =
+        [
+            "Gateway", "Gateway.JetStream", "Gateway.Pages", "Grains", "Grains.Interfaces", "Import", "Links", "Raft", "Records", "Replication", "Storage",
+        ],
         ["Testing"] = ["Hosting"],
-        ["Dashboard"] = ["Gateway", "Grains.Interfaces", "Hosting"],
+        ["Dashboard"] = ["Gateway", "Gateway.Pages", "Grains.Interfaces", "Hosting"],
         ["Postgres"] = ["Grains.Interfaces", "Hosting", "Import", "Storage", "Storage.Postgres"],
         ["Telemetry"] = ["Gateway", "Grains", "Hosting", "Storage"],
         ["Silo"] =
         [
-            "Client", "Dashboard", "Gateway", "Grains", "Grains.Interfaces", "Hosting", "Import", "Links", "Postgres", "Raft", "Records", "Replication",
-            "Storage", "Storage.Postgres", "Telemetry",
+            "Client", "Dashboard", "Gateway", "Gateway.Channels", "Gateway.JetStream", "Gateway.Pages", "Gateway.Stan", "Grains", "Grains.Interfaces",
+            "Hosting", "Import", "Links", "Postgres", "Raft", "Records", "Replication", "Storage", "Storage.Postgres", "Telemetry",
         ],
     };
 
