@@ -7,7 +7,7 @@ using Bayou.Records;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>Answers what clients ask of consumers, and passes their requests for messages on.</summary>
-internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory grains, TimeProvider time, Advisories advisories)
+internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory grains, ChannelClient channels, TimeProvider time, Advisories advisories)
 {
     private const int NameLength = 8;
     private const string NameCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
@@ -45,8 +45,8 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
 
         var batch = (int)Math.Min(request.Batch, int.MaxValue);
         var order = new PullOrder(inbox, batch, request.MaxBytes, request.Expires, !request.NoWait, request.IdleHeartbeat);
-        var isTaken = await LeaderCalls.RetryAsync(time, () => grains.GetStream(channel).PullAsync(consumer, order));
-        return isTaken == true ? default(ReadOnlyMemory<byte>?) : Protocol.ServerWriter.NoResponders.ToArray();
+        var isTaken = await channels.PullAsync(new ChannelName(channel), consumer, order);
+        return isTaken ? default(ReadOnlyMemory<byte>?) : Protocol.ServerWriter.NoResponders.ToArray();
     }
 
     private async Task<object> HandleAsync(ApiSubject subject, StreamSettings stream, ReadOnlyMemory<byte> body)
@@ -200,8 +200,20 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
             return (known.Config, known.Channel);
         }
 
-        if (await streams.FindAsync(stream) is not { } found
-            || await LeaderCalls.RetryAsync(time, () => grains.GetStream(found.Channel).InspectConsumersAsync(consumer)) is not [var figures, ..])
+        var found = await streams.FindAsync(stream);
+        ConsumerFigures[]? consumers;
+        try
+        {
+            var read = () => grains.GetStream(found!.Channel).InspectConsumersAsync(consumer);
+            consumers = found is null ? null : await (known.Config is null ? LeaderCalls.RetryAsync(time, read) : read());
+        }
+        catch (Exception exception) when (known.Config is not null && LeaderCalls.IsPassing(exception))
+        {
+            // A silo is being replaced. The pull does not wait for that, and goes by the limits that were read last.
+            return (known.Config, known.Channel);
+        }
+
+        if (found is null || consumers is not [var figures, ..])
         {
             _configs.Remove((stream, consumer));
             return null;

@@ -43,7 +43,7 @@ internal sealed partial class JetStreamApi
         Streams = new StreamRequests(
             new AccountStreams(account, catalog, grains, time), grains, channels, stored, options.JetStream, identity.Name, options.Cluster?.Name, time,
             advisories, Counts);
-        Consumers = new ConsumerRequests(Streams, grains, time, advisories);
+        Consumers = new ConsumerRequests(Streams, grains, channels, time, advisories);
         _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, time);
         _restores = new StreamRestores(Streams, grains, stored, Replies, time, logger);
     }

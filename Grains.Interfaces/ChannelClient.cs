@@ -81,19 +81,31 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
             ? found
             : await LeaderCalls.RetryAsync(time, () => grains.GetStream(channel.Value).ReadAsync(query));
 
+    /// <summary>Gives acks to a consumer; false if there is none that takes acks.</summary>
+    public Task<bool> AcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) => AskConsumerAsync(
+        () => grains.GetStream(channel.Value).AcknowledgeAsync(consumer, acks, isConfirmed),
+        () => locals.TryAcknowledgeAsync(channel, consumer, acks, isConfirmed));
+
+    /// <summary>Gives a client's request for messages to a consumer; false if there is no such consumer.</summary>
+    public Task<bool> PullAsync(ChannelName channel, string consumer, PullOrder order) =>
+        AskConsumerAsync(() => grains.GetStream(channel.Value).PullAsync(consumer, order), () => locals.TryPullAsync(channel, consumer, order));
+
+    /// <inheritdoc cref="IChannelPorts.TryFollow"/>
+    public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next) => locals.TryFollow(subscription, sequence, next);
+
     /// <summary>
-    /// Gives acks to a consumer; false if there is none that takes acks. They go by the grain, in order with the client's other requests, and over a link while
-    /// a silo is being replaced.
+    /// Pulls and acks go by the grain, so that they stay in order with the client's other requests: it may ask for the consumer's figures next. While a silo
+    /// is being replaced they go over a link.
     /// </summary>
-    public Task<bool> AcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) => LeaderCalls.RetryAsync(time, async () =>
+    private Task<bool> AskConsumerAsync(Func<Task<bool?>> byGrain, Func<Task<bool>> byLink) => LeaderCalls.RetryAsync(time, async () =>
     {
         try
         {
-            return await grains.GetStream(channel.Value).AcknowledgeAsync(consumer, acks, isConfirmed) == true;
+            return await byGrain() == true;
         }
         catch (Exception exception) when (LeaderCalls.IsPassing(exception))
         {
-            if (!await locals.TryAcknowledgeAsync(channel, consumer, acks, isConfirmed))
+            if (!await byLink())
             {
                 throw;
             }
@@ -101,9 +113,6 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
             return true;
         }
     });
-
-    /// <inheritdoc cref="IChannelPorts.TryFollow"/>
-    public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next) => locals.TryFollow(subscription, sequence, next);
 
     [LoggerMessage(3102, LogLevel.Debug, "Publish to channel {Channel} is looking for another leader")]
     private partial void LogSiloLost(Exception exception, ChannelName channel);

@@ -15,6 +15,6 @@ public static class FormatLevels
     /// <summary>A store that began alone takes in other servers; servers change their names.</summary>
     public const int Growth = 3;
 
-    /// <summary>Acks of consumers over the links. No store has them, so it is enough that the receiver knows the level.</summary>
+    /// <summary>Acks and pulls of consumers over the links. No store has them, so it is enough that the receiver knows the level.</summary>
     public const int LinkedAcks = 3;
 }

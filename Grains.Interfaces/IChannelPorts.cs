@@ -35,6 +35,9 @@ public interface IChannelPorts
     /// <summary>Takes acks to a consumer without a grain; false if they may not have reached it.</summary>
     Task<bool> TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) => Task.FromResult(false);
 
+    /// <summary>The same for a client's request for messages.</summary>
+    Task<bool> TryPullAsync(ChannelName channel, string consumer, PullOrder order) => Task.FromResult(false);
+
     /// <summary>Takes a batch to a channel that has no replica here, when its grain cannot; null if no server that has a replica leads it.</summary>
     Task<PublishResult?> TryForwardAsync(ChannelName channel, BatchBytes batch) => Task.FromResult<PublishResult?>(null);
 

@@ -273,6 +273,7 @@ public sealed partial class ChannelReplica
         }
 
         _log.TrimTo(_machine.FirstSequence, removed.Remains?.KeptFrom ?? 0);
+        TellRemoved(removed);
         _matches?.OnRemoved(removed);
     }
 

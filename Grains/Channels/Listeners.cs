@@ -1,16 +1,20 @@
 namespace Bayou.Grains.Channels;
 
 /// <summary>Callbacks for an event. Any thread adds and removes; telling takes no lock.</summary>
-internal sealed class Listeners
+internal class Listeners<T>
+    where T : Delegate
 {
     private readonly Lock _gate = new();
 
     /// <summary>Places of which some are free again, and twice as many when all are taken: where thousands listen, one more does not copy them all.</summary>
     private readonly Stack<int> _free = new();
-    private Action?[] _places = [];
+    private T?[] _places = [];
+
+    /// <summary>The callbacks, with null in free places.</summary>
+    public ReadOnlySpan<T?> All => Volatile.Read(ref _places);
 
     /// <summary>Calls <paramref name="listener"/>, which must not block, each time until the result is disposed.</summary>
-    public IDisposable Add(Action listener)
+    public IDisposable Add(T listener)
     {
         lock (_gate)
         {
@@ -25,18 +29,10 @@ internal sealed class Listeners
         }
     }
 
-    public void Tell()
-    {
-        foreach (var listener in Volatile.Read(ref _places))
-        {
-            listener?.Invoke();
-        }
-    }
-
     private void Grow()
     {
         var count = _places.Length;
-        var places = new Action?[Math.Max(4, 2 * count)];
+        var places = new T?[Math.Max(4, 2 * count)];
         _places.CopyTo(places, 0);
         for (var place = places.Length - 1; place >= count; place--)
         {
@@ -55,11 +51,23 @@ internal sealed class Listeners
         }
     }
 
-    private sealed class Entry(Listeners listeners, int place) : IDisposable
+    private sealed class Entry(Listeners<T> listeners, int place) : IDisposable
     {
-        private Listeners? _listeners = listeners;
+        private Listeners<T>? _listeners = listeners;
 
         /// <summary>Frees the place on the first call only: after that it may belong to another listener.</summary>
         public void Dispose() => Interlocked.Exchange(ref _listeners, null)?.Remove(place);
+    }
+}
+
+/// <summary>Callbacks for an event without arguments.</summary>
+internal sealed class Listeners : Listeners<Action>
+{
+    public void Tell()
+    {
+        foreach (var listener in All)
+        {
+            listener?.Invoke();
+        }
     }
 }

@@ -29,14 +29,13 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
 
     private static readonly TimeSpan InterestPause = TimeSpan.FromMilliseconds(5);
 
-    private readonly ConcurrentDictionary<string, Lazy<Task<ConsumerDelivery?>>> _deliveries = new(StringComparer.Ordinal);
-
     /// <summary>The newest message that an earlier leader can have sent.</summary>
     private readonly Task<ulong> _inherited = channel.QueryAsync(static machine => machine.LastSequence);
 
     /// <summary>Those that end with the reign.</summary>
     private readonly ConcurrentDictionary<string, ConsumerDelivery> _volatile = new(StringComparer.Ordinal);
 
+    private DeliveryTable<string, ConsumerDelivery>? _table;
     private volatile OrderedNames? _names;
     private int _change;
     private volatile bool _isOver;
@@ -46,13 +45,11 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     public int VolatileCount => _volatile.Count;
 
     /// <summary>Whether any of the consumers has a receiver waiting for messages. Any thread.</summary>
-    public bool HaveReceivers => Running.Any(static delivery => delivery.HasReceivers);
+    public bool HaveReceivers => Table.Running.Any(static delivery => delivery.HasReceivers);
 
-    private IEnumerable<ConsumerDelivery> Running => _deliveries.Values
-        .Select(static lazy => lazy is { IsValueCreated: true, Value: { IsCompletedSuccessfully: true, Result: { } delivery } } ? delivery : null)
-        .OfType<ConsumerDelivery>();
+    private DeliveryTable<string, ConsumerDelivery> Table => _table ?? LazyInitializer.EnsureInitialized(ref _table, () => new(OpenAsync));
 
-    /// <summary>Has those go on that do not wait for a client to ask.</summary>
+    /// <summary>Resumes the consumers that work without a request: push consumers, and those with an inactive threshold.</summary>
     public async Task ResumeAsync()
     {
         try
@@ -78,31 +75,18 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     /// <summary>A consumer's delivery, which begins if it had not; null if there is no such consumer.</summary>
     public async Task<ConsumerDelivery?> FindAsync(string name)
     {
-        var lazy = _deliveries.GetOrAdd(name, static (added, self) => new(() => self.OpenAsync(added)), this);
-        ConsumerDelivery? delivery = null;
-        try
+        var delivery = await Table.OpenAsync(name);
+        if (_isOver)
         {
-            delivery = await lazy.Value;
-            if (_isOver)
-            {
-                // Leadership ended while this delivery was being opened, so it may not have been stopped with the others.
-                delivery?.Stop(ReceiverNotice.LeadershipChange);
-            }
-            else if (_isClosed && delivery is not null)
-            {
-                await delivery.CloseAsync();
-            }
+            // Leadership ended while this delivery was being opened, so it may not have been stopped with the others.
+            delivery?.Stop(ReceiverNotice.LeadershipChange);
+        }
+        else if (_isClosed && delivery is not null)
+        {
+            await delivery.CloseAsync();
+        }
 
-            return delivery;
-        }
-        finally
-        {
-            if (delivery is null)
-            {
-                // Do not cache the miss: the consumer may exist at the next call.
-                _deliveries.TryRemove(new(name, lazy));
-            }
-        }
+        return delivery;
     }
 
     /// <summary>Creates a consumer or changes one. One call at a time for a channel, so that what was read still holds when the proposal is applied.</summary>
@@ -172,7 +156,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         }
 
         delivery.Stop(ReceiverNotice.ConsumerDeleted);
-        _deliveries.TryRemove(name, out _);
+        Table.Remove(name);
         _volatile.TryRemove(name, out _);
         ForgetNames();
         return true;
@@ -197,7 +181,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     public Task CloseAsync()
     {
         _isClosed = true;
-        return Task.WhenAll(Running.Select(static delivery => delivery.CloseAsync()));
+        return Task.WhenAll(Table.Running.Select(static delivery => delivery.CloseAsync()));
     }
 
     /// <summary>Describes so many behind the first ones, in the order of their names; with how many there are.</summary>
@@ -217,7 +201,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     public void End()
     {
         _isOver = true;
-        foreach (var delivery in Running)
+        foreach (var delivery in Table.Running)
         {
             delivery.Stop(channel.IsEnded ? ReceiverNotice.ConsumerDeleted : ReceiverNotice.LeadershipChange);
         }
@@ -227,7 +211,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     public Task LeaveAsync()
     {
         _isOver = true;
-        return Task.WhenAll(Running.Select(static delivery => delivery.LeaveAsync()));
+        return Task.WhenAll(Table.Running.Select(static delivery => delivery.LeaveAsync()));
     }
 
     /// <summary>Whether another consumer of a work queue wants some of these messages.</summary>
@@ -320,7 +304,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         }
 
         var delivery = await BeginAsync(settings, origin, number);
-        _deliveries[settings.Name] = new(Task.FromResult<ConsumerDelivery?>(delivery));
+        Table.Set(settings.Name, delivery);
         ForgetNames();
         if (settings is { IsVolatile: true, Address.Length: > 0 } && channel.Stream is not null)
         {

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
@@ -11,10 +10,10 @@ namespace Bayou.Grains.Consumers;
 internal sealed partial class ChannelDeliveries(
     ChannelReplica channel, DeliveryWays ways, IPublishPort channels, ReplicaServices services, ILogger logger)
 {
-    private readonly ConcurrentDictionary<ulong, Lazy<Task<SubscriptionDelivery?>>> _deliveries = new();
+    private DeliveryTable<ulong, SubscriptionDelivery>? _table;
     private IDisposable? _listening;
 
-    private IEnumerable<SubscriptionDelivery> Running => _deliveries.Keys.Select(Find).OfType<SubscriptionDelivery>();
+    private DeliveryTable<ulong, SubscriptionDelivery> Table => _table ?? LazyInitializer.EnsureInitialized(ref _table, () => new(OpenAsync));
 
     /// <summary>Those that are none of NATS Streaming's.</summary>
     public ChannelConsumers Consumers { get; } = new(channel, ways.Port, services, logger);
@@ -41,34 +40,18 @@ internal sealed partial class ChannelDeliveries(
     /// <summary>The delivery of a subscription; null if there is none. It begins if it had not.</summary>
     public async Task<SubscriptionDelivery?> FindAsync(ulong number)
     {
-        var lazy = _deliveries.GetOrAdd(number, static (added, self) => new(() => self.OpenAsync(added)), this);
-        SubscriptionDelivery? delivery = null;
-        try
+        var delivery = await Table.OpenAsync(number);
+        if (_isOver)
         {
-            delivery = await lazy.Value;
-            if (_isOver)
-            {
-                // Leadership ended while this delivery was being opened, so it may not have been stopped with the others.
-                delivery?.Stop();
-            }
+            // Leadership ended while this delivery was being opened, so it may not have been stopped with the others.
+            delivery?.Stop();
+        }
 
-            return delivery;
-        }
-        finally
-        {
-            if (delivery is null)
-            {
-                // Do not cache the miss: the subscription may exist at the next call.
-                _deliveries.TryRemove(new(number, lazy));
-            }
-        }
+        return delivery;
     }
 
     /// <summary>The delivery of a subscription; null if it has not begun. Any thread.</summary>
-    public SubscriptionDelivery? Find(ulong number) =>
-        _deliveries.TryGetValue(number, out var lazy) && lazy is { IsValueCreated: true, Value: { IsCompletedSuccessfully: true, Result: { } delivery } }
-            ? delivery
-            : null;
+    public SubscriptionDelivery? Find(ulong number) => Table.Find(number);
 
     /// <summary>Takes acks for the subscription that has a member of their secret, if there is one.</summary>
     public async Task AcknowledgeAsync(AckBatch acks)
@@ -90,7 +73,7 @@ internal sealed partial class ChannelDeliveries(
         await delivery.RefreshAsync(state);
         if (state is null)
         {
-            _deliveries.TryRemove(number, out _);
+            Table.Remove(number);
         }
     }
 
@@ -109,7 +92,7 @@ internal sealed partial class ChannelDeliveries(
         }
         finally
         {
-            _deliveries.TryRemove(number, out _);
+            Table.Remove(number);
             if (!_isOver)
             {
                 await ResumeAsync(number);
@@ -170,7 +153,7 @@ internal sealed partial class ChannelDeliveries(
     private Task LeaveAsync()
     {
         EndReign();
-        return Task.WhenAll([Consumers.LeaveAsync(), .. Running.Select(static delivery => delivery.LeaveAsync())]);
+        return Task.WhenAll([Consumers.LeaveAsync(), .. Table.Running.Select(static delivery => delivery.LeaveAsync())]);
     }
 
     /// <summary>Ends the deliveries here; the new leader of the channel resumes them from the log. On the channel's worker.</summary>
@@ -178,7 +161,7 @@ internal sealed partial class ChannelDeliveries(
     {
         EndReign();
         Consumers.End();
-        foreach (var delivery in Running)
+        foreach (var delivery in Table.Running)
         {
             delivery.Stop();
         }

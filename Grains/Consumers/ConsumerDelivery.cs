@@ -2,6 +2,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
+using Bayou.Raft.Replication;
 using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Storage;
@@ -9,10 +10,9 @@ using Bayou.Storage;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Gives a consumer's messages to those who ask for them, or to its address, beside the leader of the channel, and brings its progress into the channel's log.
-/// It ends with the leader's reign; the next leader goes on from what the log knows. Everything runs in its turns, which the public methods queue.
+/// Delivers one consumer of JetStream: to the pull requests that wait, in turn, or to its push subject. A <see cref="ConsumerPlan"/> knows what is pending.
 /// </summary>
-internal sealed class ConsumerDelivery : IDisposable
+internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 {
     /// <summary>So much is written before others get their turn.</summary>
     private const int TargetBytes = 64 * 1024;
@@ -29,21 +29,13 @@ internal sealed class ConsumerDelivery : IDisposable
     /// <summary>How often to check whether messages that were given up have been deleted from the channel.</summary>
     private static readonly long TidyPause = TimeSpan.FromSeconds(1).Ticks;
 
-    private readonly ChannelReplica _channel;
     private WantedMessages _selection;
     private readonly RecordReader _reader;
     private readonly ConsumerPlan _plan;
-    private readonly ProgressReporter? _progress;
-    private readonly LeaseCheck _lease;
-    private readonly ITurns _turns;
-    private readonly TimeProvider _time;
-    private readonly Action<Exception> _onFailed;
-    private readonly ITimer _timer;
+    private readonly GoneMessages _gone;
     private IDisposable? _listening;
     private readonly ConsumerReceivers _receivers;
-    private readonly long _origin;
     private MatchCount? _matches;
-    private int _wakeQueued;
 
     /// <summary>Whether the consumer has no receivers, so that new messages need not wake it.</summary>
     private volatile bool _isAlone;
@@ -63,9 +55,7 @@ internal sealed class ConsumerDelivery : IDisposable
     private bool _isClosed;
     private long _lastDeliveryTime;
     private long _lastAckTime;
-    private ulong _goneCount;
     private long _tidiesAt;
-    private bool _isStopped;
 
     /// <param name="channel">The channel.</param>
     /// <param name="settings">What the consumer is.</param>
@@ -76,24 +66,23 @@ internal sealed class ConsumerDelivery : IDisposable
     /// <param name="time">The clock.</param>
     /// <param name="onFailed">Is told of what went wrong.</param>
     public ConsumerDelivery(
-        ChannelReplica channel, ConsumerSettings settings, ConsumerOrigin start, ulong? number, Func<ConsumerSettings, string, IReceiverWriter> open,
+        IChannelView channel, ConsumerSettings settings, ConsumerOrigin start, ulong? number, Func<ConsumerSettings, string, IReceiverWriter> open,
         ITurns turns, TimeProvider time, Action<Exception> onFailed)
+        : base(channel, turns, time, onFailed)
     {
-        _channel = channel;
-        _turns = turns;
-        _time = time;
-        _onFailed = onFailed;
-        _origin = time.GetTimestamp();
         _matches = start.Matches;
         Settings = settings;
         NewestUntil = start.Newest?.Until ?? 0;
         _selection = new WantedMessages(channel, start.Matches?.Filter, start.Matches, start.Newest);
         _reader = new RecordReader(channel.OpenScan());
         _plan = new ConsumerPlan(settings, start.State, start.After, Now) { Selection = _selection };
-        _progress = number is { } logged ? new ProgressReporter(logged, channel, _plan, _plan.LastSent, turns, time, Pump, onFailed) : null;
+        _gone = new GoneMessages(channel, _plan, End);
+        if (number is { } logged)
+        {
+            Report(logged, _plan, _plan.LastSent);
+        }
+
         _receivers = new ConsumerReceivers(settings, open, Pump, onFailed);
-        _lease = new LeaseCheck(channel, Pump, onFailed);
-        _timer = time.CreateTimer(_ => turns.Post(Pump), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _listening = Listen(start.Matches);
         _lastUse = Now;
         _pace = PaceOf(settings);
@@ -117,19 +106,19 @@ internal sealed class ConsumerDelivery : IDisposable
     /// <summary>Up to here it gets the newest message of each subject alone.</summary>
     public ulong NewestUntil { get; }
 
-    /// <summary>For how long it has been here.</summary>
-    public TimeSpan Age => _time.GetElapsedTime(_origin);
-
     /// <summary>Whether a receiver waits for the consumer's messages. Any thread.</summary>
     public bool HasReceivers => _receivers.Count > 0;
 
-    private long Now => _time.GetElapsedTime(_origin).Ticks + 1;
+    protected override long NextDue => Math.Min(Math.Min(_plan.NextDeadline ?? Never, _nextAt ?? Never), Math.Min(_receivers.NextDue(), AbandonedAt));
+
+    /// <summary>When the consumer ends unless a client uses it before.</summary>
+    private long AbandonedAt => _receivers.Count == 0 && Settings.InactiveThreshold > TimeSpan.Zero ? _lastUse + Settings.InactiveThreshold.Ticks : Never;
 
     /// <summary>Whether the consumer is told which messages it wants.</summary>
-    private bool HasIndex => _matches is not null && _channel.Stream is not null;
+    private bool HasIndex => _matches is not null && Channel.Stream is not null;
 
     /// <summary>Begins to work, or goes on with other settings.</summary>
-    public void Resume(ConsumerSettings? settings = null) => _turns.Post(() =>
+    public void Resume(ConsumerSettings? settings = null) => Turns.Post(() =>
     {
         if (settings is not null)
         {
@@ -139,7 +128,7 @@ internal sealed class ConsumerDelivery : IDisposable
             _receivers.Change(settings);
         }
 
-        if (!_isStopped)
+        if (!IsStopped)
         {
             _receivers.BeginPush(Now);
             Pump();
@@ -147,9 +136,9 @@ internal sealed class ConsumerDelivery : IDisposable
     });
 
     /// <summary>From here on it gets what these are, or all messages, and <paramref name="newest"/> before.</summary>
-    public void Select(MatchCount? matches, NewestMessages? newest) => _turns.Post(() =>
+    public void Select(MatchCount? matches, NewestMessages? newest) => Turns.Post(() =>
     {
-        if (_isStopped)
+        if (IsStopped)
         {
             matches?.Release();
             return;
@@ -161,13 +150,13 @@ internal sealed class ConsumerDelivery : IDisposable
         _selection.Dispose();
         _listening?.Dispose();
         _listening = Listen(matches);
-        (_matches, _selection) = (matches, new WantedMessages(_channel, matches?.Filter, matches, newest));
+        (_matches, _selection) = (matches, new WantedMessages(Channel, matches?.Filter, matches, newest));
         _plan.Selection = _selection;
     });
 
     /// <summary>A client asks for messages. Whatever becomes of that it is told at its inbox.</summary>
     /// <exception cref="ReplicaUnavailableException">The consumer is another silo's by now, or gone.</exception>
-    public Task<bool> PullAsync(PullOrder order) => _turns.RunAsync(() =>
+    public Task<bool> PullAsync(PullOrder order) => Turns.RunAsync(() =>
     {
         RequireRunning();
         KeepInUse();
@@ -182,14 +171,14 @@ internal sealed class ConsumerDelivery : IDisposable
     });
 
     /// <summary>Takes acks; completed when they are in the log, if <paramref name="isConfirmed"/>. False where it needs none.</summary>
-    public Task<bool> AcknowledgeAsync(IReadOnlyList<ConsumerAck> acks, bool isConfirmed) => _turns.RunAsync(async () =>
+    public Task<bool> AcknowledgeAsync(IReadOnlyList<ConsumerAck> acks, bool isConfirmed) => Turns.RunAsync(async () =>
     {
         RequireRunning();
         KeepInUse();
         foreach (var ack in acks)
         {
             Note(ack);
-            if (ack.Sequence > _plan.LastSent && ack.Sequence <= Math.Min(_plan.MaybeSent, _channel.LastSequence) && Settings.Acks != ConsumerAcks.None)
+            if (ack.Sequence > _plan.LastSent && ack.Sequence <= Math.Min(_plan.MaybeSent, Channel.LastSequence) && Settings.Acks != ConsumerAcks.None)
             {
                 Inherit(ack.Sequence);
             }
@@ -201,7 +190,7 @@ internal sealed class ConsumerDelivery : IDisposable
         }
 
         Pump();
-        if (isConfirmed && _progress is { } progress && !await progress.ReportAsync())
+        if (isConfirmed && Progress is { } progress && !await progress.ReportAsync())
         {
             throw ProposalQueue.NotLeader(leader: null);
         }
@@ -210,9 +199,9 @@ internal sealed class ConsumerDelivery : IDisposable
     });
 
     /// <summary>How far it is.</summary>
-    public Task<ConsumerFigures> InspectAsync() => _turns.RunAsync(() =>
+    public Task<ConsumerFigures> InspectAsync() => Turns.RunAsync(() =>
     {
-        ForgetGone();
+        _gone.EndAll();
         _receivers.LookAtAll(Now);
         return Task.FromResult(new ConsumerFigures
         {
@@ -234,7 +223,7 @@ internal sealed class ConsumerDelivery : IDisposable
     });
 
     /// <summary>Tells everybody who waits for messages, now or later, that the server stops. Acks are taken until the end.</summary>
-    public Task CloseAsync() => _turns.RunAsync(() =>
+    public Task CloseAsync() => Turns.RunAsync(() =>
     {
         _isClosed = true;
         _receivers.Clear(ReceiverNotice.ServerShutdown);
@@ -242,9 +231,9 @@ internal sealed class ConsumerDelivery : IDisposable
     });
 
     /// <summary>Delivers nothing more; waiting receivers are told why.</summary>
-    public void Stop(ReceiverNotice reason) => _turns.Post(() =>
+    public void Stop(ReceiverNotice reason) => Turns.Post(() =>
     {
-        if (!_isStopped)
+        if (!IsStopped)
         {
             _receivers.Clear(reason);
             Dispose();
@@ -252,30 +241,19 @@ internal sealed class ConsumerDelivery : IDisposable
     });
 
     /// <summary>Makes way for another leader: waiting receivers are told. Completed when the log has all acks that were taken.</summary>
-    public Task LeaveAsync() => _turns.RunAsync(async () =>
+    public Task LeaveAsync() => Turns.RunAsync(() =>
     {
-        if (!_isStopped)
-        {
-            _receivers.Clear(ReceiverNotice.LeadershipChange);
-            StopSending();
-            await (_progress?.EndAsync() ?? Task.CompletedTask);
-        }
-
-        return true;
+        _receivers.Clear(ReceiverNotice.LeadershipChange);
+        return EndInOrderAsync();
     });
 
     /// <summary>Ends the delivery without telling its receivers. In its turns.</summary>
-    public void Dispose()
-    {
-        StopSending();
-        _progress?.Stop();
-    }
+    public void Dispose() => EndNow();
 
-    private void StopSending()
+    protected override void Release()
     {
-        _isStopped = true;
         _listening?.Dispose();
-        _timer.Dispose();
+        _gone.Dispose();
         _selection.Dispose();
         _reader.Dispose();
         _matches?.Release();
@@ -284,7 +262,7 @@ internal sealed class ConsumerDelivery : IDisposable
 
     private void RequireRunning()
     {
-        if (_isStopped)
+        if (IsStopped)
         {
             throw ProposalQueue.NotLeader(leader: null);
         }
@@ -294,56 +272,46 @@ internal sealed class ConsumerDelivery : IDisposable
     private void KeepInUse()
     {
         _lastUse = Now;
-        _channel.NoteUse();
+        Channel.NoteUse();
     }
 
     /// <summary>Has itself woken by messages that it wants: those of other subjects, and what happens to other consumers, cost it nothing.</summary>
     private IDisposable? Listen(MatchCount? matches)
     {
-        if (matches is not null && _channel.Stream is not null)
+        if (matches is not null && Channel.Stream is not null)
         {
-            matches.Changed = Wake;
+            matches.Changed = OnNews;
             return null;
         }
 
-        return _channel.Listen(Wake);
+        return Channel.Listen(OnNews);
     }
 
-    /// <summary>Called by the replica's worker when messages came or went: queues one turn, however often that is before it runs.</summary>
-    private void Wake()
+    /// <summary>Called by the replica's worker when messages came or went.</summary>
+    private void OnNews()
     {
-        if (!_isAlone && Interlocked.Exchange(ref _wakeQueued, 1) == 0)
+        if (!_isAlone)
         {
-            _turns.Post(() =>
-            {
-                Volatile.Write(ref _wakeQueued, 0);
-                Pump();
-            });
+            Wake();
         }
     }
 
-    private void Pump()
+    protected override void Give(long now)
     {
-        if (_isStopped)
-        {
-            return;
-        }
-
-        var now = Now;
         _nextAt = null;
         foreach (var sequence in _plan.Expire(now))
         {
             GivenUp(sequence, _plan.Failed.CountOf(sequence));
         }
 
-        while (_plan.Failed.GivenUp.Count > MaxGivenUp && !_channel.RemovesAcknowledged)
+        while (_plan.Failed.GivenUp.Count > MaxGivenUp && !Channel.RemovesAcknowledged)
         {
             End(_plan.Failed.GivenUp.First());
         }
 
         if (!_plan.HasRoom || (_plan.Failed.GivenUp.Count > 0 && now >= _tidiesAt))
         {
-            ForgetGone();
+            _gone.EndAll();
             _tidiesAt = now + TidyPause;
         }
 
@@ -356,7 +324,7 @@ internal sealed class ConsumerDelivery : IDisposable
         Interlocked.MemoryBarrier();
         try
         {
-            if (_receivers.Count > 0 && _lease.IsSureToLead())
+            if (_receivers.Count > 0 && IsSureToLead())
             {
                 Write(now);
                 DismissHasty();
@@ -365,16 +333,12 @@ internal sealed class ConsumerDelivery : IDisposable
         catch (UnreadableException exception)
         {
             // It is tried again with the next turn, since it may be mended.
-            _onFailed(exception);
+            OnFailed(exception);
         }
         finally
         {
             _receivers.Flush();
         }
-
-        _progress?.ReserveIfDue();
-        _progress?.NoteSent();
-        Schedule();
     }
 
     private void NoteUse(long now)
@@ -383,7 +347,7 @@ internal sealed class ConsumerDelivery : IDisposable
         {
             KeepInUse();
         }
-        else if (Settings.InactiveThreshold > TimeSpan.Zero && now - _lastUse >= Settings.InactiveThreshold.Ticks)
+        else if (now >= AbandonedAt)
         {
             Abandoned();
         }
@@ -402,7 +366,7 @@ internal sealed class ConsumerDelivery : IDisposable
 
         while (bytes < TargetBytes && _receivers.Count > 0 && _plan.HasRoom && _nextAt is null)
         {
-            var last = _channel.LastSequence;
+            var last = Channel.LastSequence;
             if (!_selection.TryFindNext(_plan.LastSent, last, out var sequence))
             {
                 // Where messages are found without looking, what lies between them is no news for the log.
@@ -412,7 +376,7 @@ internal sealed class ConsumerDelivery : IDisposable
             }
 
             Pass(sequence - 1);
-            if (_progress?.Reserved < sequence || HasToWait(sequence, now) || !TryWrite(sequence, now, ref bytes))
+            if (Progress?.Reserved < sequence || HasToWait(sequence, now) || !TryWrite(sequence, now, ref bytes))
             {
                 break;
             }
@@ -422,7 +386,7 @@ internal sealed class ConsumerDelivery : IDisposable
 
         if (bytes >= TargetBytes)
         {
-            _turns.Post(Pump);
+            Turns.Post(Pump);
         }
     }
 
@@ -439,7 +403,7 @@ internal sealed class ConsumerDelivery : IDisposable
     /// <summary>Gives a message to the next receiver that has room; false if there is no such receiver.</summary>
     private bool TryWrite(ulong sequence, long now, ref int bytes)
     {
-        if (_channel.IsDeleted(sequence) || !_reader.TryRead(sequence, out var record))
+        if (Channel.IsDeleted(sequence) || !_reader.TryRead(sequence, out var record))
         {
             Pass(sequence);
             End(sequence);
@@ -454,10 +418,10 @@ internal sealed class ConsumerDelivery : IDisposable
 
         bytes += SizeOf(record);
         _pace?.OnSent(StoredAt(record), SizeOf(record), now);
-        _lastDeliveryTime = UnixTime.ToNanoseconds(_time.GetUtcNow());
+        _lastDeliveryTime = UnixTime.ToNanoseconds(Time.GetUtcNow());
         if (_plan.Send(sequence, now))
         {
-            _progress?.Acknowledge(new SequenceRange(sequence, sequence));
+            Progress?.Acknowledge(new SequenceRange(sequence, sequence));
         }
 
         return true;
@@ -479,7 +443,7 @@ internal sealed class ConsumerDelivery : IDisposable
     }
 
     private DeliveryPace? PaceOf(ConsumerSettings settings) => settings is { BytesPerSecond: <= 0, IsPaced: false } ? null : new DeliveryPace(
-        settings.IsPaced, settings.BytesPerSecond, _channel.Stream is { MaxMessageBytes: > 0 and var largest } ? largest : DefaultBurstBytes, Now);
+        settings.IsPaced, settings.BytesPerSecond, Channel.Stream is { MaxMessageBytes: > 0 and var largest } ? largest : DefaultBurstBytes, Now);
 
     /// <summary>Null for a message that goes out again, which waits for no other.</summary>
     private long? StoredAt(in Record message) => message.Sequence > _plan.LastSent ? message.Timestamp : null;
@@ -491,7 +455,7 @@ internal sealed class ConsumerDelivery : IDisposable
     {
         if (ack.Meaning is AckMeaning.Done or AckMeaning.Ended)
         {
-            _lastAckTime = UnixTime.ToNanoseconds(_time.GetUtcNow());
+            _lastAckTime = UnixTime.ToNanoseconds(Time.GetUtcNow());
         }
 
         if (ack.Meaning == AckMeaning.Done && Settings is { SampledAcks: > 0, Acks: ConsumerAcks.Explicit }
@@ -513,30 +477,19 @@ internal sealed class ConsumerDelivery : IDisposable
         {
             if (sequence >= range.First && sequence <= range.Last)
             {
-                _progress?.Acknowledge(range with { Last = sequence - 1 });
+                Progress?.Acknowledge(range with { Last = sequence - 1 });
                 range = range with { First = sequence + 1 };
             }
         }
 
-        _progress?.Acknowledge(range);
+        Progress?.Acknowledge(range);
     }
 
     /// <summary>Treats a message as acknowledged: it is no longer pending, and is not delivered again.</summary>
     private void End(ulong sequence)
     {
         _plan.End(sequence);
-        _progress?.Acknowledge(new SequenceRange(sequence, sequence));
-    }
-
-    /// <summary>Messages that were taken out of the channel while clients had them leave room for others.</summary>
-    private void ForgetGone()
-    {
-        var count = _channel.LastSequence - _channel.CountAfter(0);
-        if (count != _goneCount)
-        {
-            _goneCount = count;
-            _plan.FindUnacknowledged(_channel.IsDeleted).ForEach(End);
-        }
+        Progress?.Acknowledge(new SequenceRange(sequence, sequence));
     }
 
     /// <summary>Passes over the messages up to here, which are not wanted.</summary>
@@ -544,7 +497,7 @@ internal sealed class ConsumerDelivery : IDisposable
     {
         if (sequence > _plan.LastSent)
         {
-            _progress?.Acknowledge(new SequenceRange(_plan.LastSent + 1, sequence));
+            Progress?.Acknowledge(new SequenceRange(_plan.LastSent + 1, sequence));
             _plan.PassTo(sequence);
         }
     }
@@ -563,41 +516,16 @@ internal sealed class ConsumerDelivery : IDisposable
     private ulong CountPending(ulong after)
     {
         var newest = _selection.CountNewest(ref after);
-        after = Math.Max(after, _channel.FirstSequence - 1);
-        return (ulong)newest + (_matches?.CountAfter(after) ?? _channel.CountAfter(after));
+        after = Math.Max(after, Channel.FirstSequence - 1);
+        return (ulong)newest + (_matches?.CountAfter(after) ?? Channel.CountBetween(after, Channel.LastSequence));
     }
 
     /// <summary>Tells those who want what there is that there is no more.</summary>
     private void DismissHasty()
     {
-        if (_receivers.HasHasty() && !_plan.TryPeekAgain(out _) && !_selection.TryFindNext(_plan.LastSent, _channel.LastSequence, out _))
+        if (_receivers.HasHasty() && !_plan.TryPeekAgain(out _) && !_selection.TryFindNext(_plan.LastSent, Channel.LastSequence, out _))
         {
             _receivers.DismissHasty();
-        }
-    }
-
-    private void Schedule()
-    {
-        if (_isStopped)
-        {
-            return;
-        }
-
-        var due = Math.Min(Math.Min(_plan.NextDeadline ?? long.MaxValue, _nextAt ?? long.MaxValue), _receivers.NextDue());
-        if (_receivers.Count == 0 && Settings.InactiveThreshold > TimeSpan.Zero)
-        {
-            due = Math.Min(due, _lastUse + Settings.InactiveThreshold.Ticks);
-        }
-
-        if (_lease.IsDenied)
-        {
-            due = Math.Min(due, Now + LeaseCheck.Pause.Ticks);
-        }
-
-        if (due < long.MaxValue)
-        {
-            _timer.Change(
-                TimeSpan.FromTicks(Math.Clamp(due - Now, TimeSpan.TicksPerMillisecond, TimeSpan.FromDays(1).Ticks)), Timeout.InfiniteTimeSpan);
         }
     }
 }

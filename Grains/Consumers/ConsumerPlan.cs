@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using System.Runtime.CompilerServices;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -13,13 +13,10 @@ namespace Bayou.Grains.Consumers;
 /// </summary>
 internal sealed class ConsumerPlan : IDeliveryProgress
 {
-    private readonly Dictionary<ulong, Sent> _pending = [];
+    private readonly PendingMessages<Sent> _pending = new();
 
     /// <summary>Pending messages that are to go out again, by the end of their wait: one that is always refused does not hold up the others.</summary>
     private readonly SortedSet<(long Since, ulong Sequence)> _again = [];
-
-    /// <summary>Pending messages by the time at which their wait is over.</summary>
-    private readonly Ranking<ulong> _due;
 
     /// <summary>Pending messages by the number of their first delivery.</summary>
     private readonly Ranking<ulong> _numbers;
@@ -37,9 +34,8 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     {
         _settings = settings;
         _policy = PolicyOf(settings);
-        _due = new Ranking<ulong>((sequence, dueAt) => _pending.TryGetValue(sequence, out var sent) && sent.DueAt == dueAt);
-        _numbers = new Ranking<ulong>((sequence, number) => _pending.TryGetValue(sequence, out var sent) && sent.FirstNumber == (ulong)number);
-        _sequences = new Ranking<ulong>((sequence, _) => _pending.ContainsKey(sequence));
+        _numbers = new Ranking<ulong>((sequence, number) => _pending.TryGet(sequence, out var sent) && sent.FirstNumber == (ulong)number);
+        _sequences = new Ranking<ulong>((sequence, _) => _pending.Contains(sequence));
         Failed = FailedDeliveries.Of(_policy, state?.Failed);
         LastSent = state?.LastSent ?? startAfter;
         MaybeSent = state?.ReservedTo ?? 0;
@@ -75,6 +71,14 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
     public int PendingCount => _pending.Count;
 
+    /// <summary>Messages that are pending or were given up.</summary>
+    public int UnacknowledgedCount => _pending.Count + Failed.GivenUp.Count;
+
+    /// <summary>The oldest of those; null if there is none.</summary>
+    public ulong? FirstUnacknowledged =>
+        Math.Min(_sequences.TryPeek(out _, out var pending) ? pending : ulong.MaxValue, Failed.GivenUp.Count > 0 ? Failed.GivenUp.First() : ulong.MaxValue)
+            is < ulong.MaxValue and var first ? first : null;
+
     /// <summary>Messages without an ack that went out more than once, or as often as they may.</summary>
     public int RedeliveredCount => _repeatedCount + Failed.GivenUp.Count;
 
@@ -82,7 +86,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public bool HasRoom => _settings.MaxPending <= 0 || _pending.Count < _settings.MaxPending;
 
     /// <summary>When <see cref="Expire"/> has something to do next; null for never.</summary>
-    public long? NextDeadline => _due.Bound is < long.MaxValue and var deadline ? deadline : null;
+    public long? NextDeadline => _pending.NextDue is < long.MaxValue and var deadline ? deadline : null;
 
     /// <summary>
     /// All deliveries up to the first of these, and all messages up to the second, are acknowledged. The numbers of an earlier leader's deliveries are not
@@ -103,14 +107,14 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     {
         var hasOtherWaits = settings.AckWait != _settings.AckWait || !settings.Backoff.AsSpan().SequenceEqual(_settings.Backoff);
         var waiting = hasOtherWaits
-            ? _pending.Where(static pair => !pair.Value.IsCounted && pair.Value.DueAt != Sent.Never)
-                .Select(pair => (pair.Key, Begun: pair.Value.DueAt - WaitAfter(pair.Value.Deliveries))).ToList()
+            ? _pending.Sequences.Where(sequence => _pending[sequence] is { IsCounted: false, DueAt: not IPendingEntry.Never })
+                .Select(sequence => (sequence, Begun: _pending[sequence].DueAt - WaitAfter(_pending[sequence].Deliveries))).ToList()
             : [];
         (_settings, _policy) = (settings, PolicyOf(settings));
         foreach (var (sequence, begun) in waiting)
         {
-            ref var sent = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
-            Postpone(sequence, ref sent, begun + WaitAfter(sent.Deliveries));
+            ref var sent = ref _pending[sequence];
+            _pending.Schedule(sequence, ref sent, begun + WaitAfter(sent.Deliveries));
         }
 
         foreach (var sequence in Failed.Change(_policy))
@@ -133,7 +137,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     }
 
     /// <summary>How often a message will have been given out with the next time.</summary>
-    public uint DeliveriesOf(ulong sequence) => _pending.TryGetValue(sequence, out var sent) ? sent.Deliveries + 1 : sequence <= MaybeSent ? 2U : 1U;
+    public uint DeliveriesOf(ulong sequence) => _pending.TryGet(sequence, out var sent) ? sent.Deliveries + 1 : sequence <= MaybeSent ? 2U : 1U;
 
     /// <summary>Notes that a message is being sent. True if that finishes it, because the consumer takes no acks.</summary>
     public bool Send(ulong sequence, long now)
@@ -147,7 +151,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             return true;
         }
 
-        var first = _pending.TryGetValue(sequence, out var before) && before.FirstNumber > 0 ? before.FirstNumber : Deliveries;
+        var first = _pending.TryGet(sequence, out var before) && before.FirstNumber > 0 ? before.FirstNumber : Deliveries;
         Keep(sequence, new Sent { Deliveries = deliveries, FirstNumber = first, Number = Deliveries, SentAt = now, DueAt = now + WaitAfter(deliveries) });
         return false;
     }
@@ -156,7 +160,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public void Inherit(ulong sequence)
     {
         LastSent = sequence;
-        Keep(sequence, new Sent { Deliveries = 1, DueAt = Sent.Never });
+        Keep(sequence, new Sent { Deliveries = 1, DueAt = IPendingEntry.Never });
         _again.Add((0, sequence));
     }
 
@@ -193,12 +197,14 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     }
 
     /// <summary>The last delivery of a pending message; null if there was none under the present leader.</summary>
-    public AcknowledgedDelivery? FindDelivery(ulong sequence, long now) => _pending.TryGetValue(sequence, out var sent) && sent.Number > 0
+    public AcknowledgedDelivery? FindDelivery(ulong sequence, long now) => _pending.TryGet(sequence, out var sent) && sent.Number > 0
         ? new(sequence, sent.Deliveries, sent.Number, TimeSpan.FromTicks(now - sent.SentAt))
         : null;
 
+    public bool IsUnacknowledged(ulong sequence) => _pending.Contains(sequence) || Failed.IsGivenUp(sequence);
+
     /// <summary>The messages without an ack for which something holds.</summary>
-    public List<ulong> FindUnacknowledged(Func<ulong, bool> isMeant) => [.. _pending.Keys.Union(Failed.GivenUp).Where(isMeant)];
+    public List<ulong> FindUnacknowledged(Func<ulong, bool> isMeant) => [.. _pending.Sequences.Union(Failed.GivenUp).Where(isMeant)];
 
     /// <summary>A message is done with; false if it was before.</summary>
     public bool End(ulong sequence)
@@ -215,11 +221,10 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public IReadOnlyList<ulong> Expire(long now)
     {
         _givenUp.Clear();
-        while (_due.TryTake(now, out var sequence))
+        while (_pending.TryTakeDue(now, out var sequence, out var dueAt))
         {
-            ref var sent = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
-            sent.Since = sent.DueAt;
-            sent.DueAt = Sent.Never;
+            ref var sent = ref _pending[sequence];
+            sent.Since = dueAt;
             if (sent.IsGivenUp || (!sent.IsCounted && Failed.Add(sequence)))
             {
                 _givenUp.Add(sequence);
@@ -256,24 +261,24 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
     private void SendAgain(in ConsumerAck ack, long now)
     {
-        if (!_pending.TryGetValue(ack.Sequence, out var pending) || _again.Contains((pending.Since, ack.Sequence)))
+        if (!_pending.TryGet(ack.Sequence, out var pending) || _again.Contains((pending.Since, ack.Sequence)))
         {
             return;
         }
 
-        ref var sent = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, ack.Sequence);
+        ref var sent = ref _pending[ack.Sequence];
         if (!sent.IsCounted || ack.Deliveries > Failed.CountOf(ack.Sequence))
         {
             sent.IsCounted = true;
             sent.IsGivenUp |= Failed.Add(ack.Sequence);
         }
 
-        Postpone(ack.Sequence, ref sent, sent.IsGivenUp ? now : now + ack.Delay.Ticks);
+        _pending.Schedule(ack.Sequence, ref sent, sent.IsGivenUp ? now : now + ack.Delay.Ticks);
     }
 
     private void WaitNoMore(ulong sequence)
     {
-        if (_again.Count > 0 && _pending.TryGetValue(sequence, out var sent))
+        if (_again.Count > 0 && _pending.TryGet(sequence, out var sent))
         {
             _again.Remove((sent.Since, sequence));
         }
@@ -281,26 +286,17 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
     private void Wait(ulong sequence, long now, long wait)
     {
-        ref var sent = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
-        if (!System.Runtime.CompilerServices.Unsafe.IsNullRef(ref sent) && sent.DueAt != Sent.Never)
+        ref var sent = ref _pending[sequence];
+        if (!Unsafe.IsNullRef(ref sent) && sent.DueAt != IPendingEntry.Never)
         {
-            Postpone(sequence, ref sent, now + wait);
-        }
-    }
-
-    private void Postpone(ulong sequence, ref Sent sent, long dueAt)
-    {
-        if (sent.DueAt != dueAt)
-        {
-            sent.DueAt = dueAt;
-            _due.Add(sequence, dueAt);
+            _pending.Schedule(sequence, ref sent, now + wait);
         }
     }
 
     /// <summary>Whatever was known of the message before, this holds now.</summary>
     private void Keep(ulong sequence, in Sent sent)
     {
-        ref var kept = ref CollectionsMarshal.GetValueRefOrAddDefault(_pending, sequence, out var wasPending);
+        var wasPending = _pending.Set(sequence, sent, out var kept);
         _repeatedCount += (sent.Deliveries > 1 ? 1 : 0) - (kept.Deliveries > 1 ? 1 : 0);
         if (!wasPending)
         {
@@ -311,12 +307,6 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         {
             _numbers.Add(sequence, (long)sent.FirstNumber);
         }
-
-        kept = sent;
-        if (sent.DueAt != Sent.Never)
-        {
-            _due.Add(sequence, sent.DueAt);
-        }
     }
 
     private bool Remove(ulong sequence)
@@ -326,11 +316,8 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         return wasPending;
     }
 
-    private struct Sent
+    private struct Sent : IPendingEntry
     {
-        /// <summary>Time of a message that waits to go out again without a date.</summary>
-        public const long Never = long.MaxValue;
-
         public uint Deliveries;
 
         /// <summary>Number of the message's first delivery among all deliveries of the consumer; 0 if an earlier leader made it.</summary>
@@ -341,8 +328,6 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
         public long SentAt;
 
-        public long DueAt;
-
         /// <summary>When its last wait was over.</summary>
         public long Since;
 
@@ -351,5 +336,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
         /// <summary>That was the last one.</summary>
         public bool IsGivenUp;
+
+        public long DueAt { get; set; }
     }
 }

@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.InteropServices;
+using System.Runtime.CompilerServices;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
@@ -27,12 +27,9 @@ public sealed class DeliveryPlan : IDeliveryProgress
     private readonly bool _isQueueGroup;
     private readonly ChannelPolicy _policy;
     private readonly Roster _roster;
-    private readonly Dictionary<ulong, InFlight> _pending = [];
+    private readonly PendingMessages<InFlight> _pending = new();
     private readonly SortedSet<ulong> _orphans = [];
-    private readonly List<(long Expiry, ulong Sequence)> _expired = [];
-
-    /// <summary>Pushed sequences by the time when their ack wait is over.</summary>
-    private readonly Ranking<ulong> _expiries;
+    private readonly List<(long DueAt, ulong Sequence)> _expired = [];
 
     /// <summary>A plan without members, for a subscription or a queue group, with what the log knows of deliveries in vain.</summary>
     public DeliveryPlan(bool isQueueGroup, ChannelPolicy? policy = null, IReadOnlyDictionary<ulong, uint>? failed = null)
@@ -41,7 +38,6 @@ public sealed class DeliveryPlan : IDeliveryProgress
         _policy = policy ?? ChannelPolicy.Default;
         Failed = FailedDeliveries.Of(_policy, failed);
         _roster = new Roster(isQueueGroup && _policy.IsSingleActive);
-        _expiries = new Ranking<ulong>((sequence, expiry) => _pending.TryGetValue(sequence, out var entry) && entry.Expiry == expiry);
     }
 
     /// <summary>Highest sequence that was planned for anybody.</summary>
@@ -75,7 +71,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
     public bool HasUnstartedMember => _roster.Tally.Unstarted > 0;
 
     /// <summary>When <see cref="Expire"/> or <see cref="WakeMembers"/> has something to do next; null for never.</summary>
-    public long? NextDeadline => Math.Min(IsMute ? long.MaxValue : _expiries.Bound, _roster.NextWaking) is < long.MaxValue and var deadline ? deadline : null;
+    public long? NextDeadline => Math.Min(IsMute ? long.MaxValue : _pending.NextDue, _roster.NextWaking) is < long.MaxValue and var deadline ? deadline : null;
 
     /// <summary>Steps that it took to find members, for tests.</summary>
     internal long Steps => _roster.Steps;
@@ -96,7 +92,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         {
             for (var sequence = range.First; sequence <= range.Last; sequence++)
             {
-                _pending.Add(sequence, new InFlight { RedeliveryCount = 1 + Failed.CountOf(sequence) });
+                _pending.Set(sequence, new InFlight { RedeliveryCount = 1 + Failed.CountOf(sequence) }, out _);
                 if (!Failed.IsGivenUp(sequence))
                 {
                     _orphans.Add(sequence);
@@ -150,7 +146,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         if (range.Last - range.First >= (ulong)_pending.Count)
         {
             // A range wider than everything in flight, from a confused or hostile client: walk what is there instead.
-            foreach (var sequence in _pending.Keys.Where(sequence => sequence >= range.First && sequence <= range.Last).ToList())
+            foreach (var sequence in _pending.Sequences.Where(sequence => sequence >= range.First && sequence <= range.Last).ToList())
             {
                 freed += Forget(sequence) ? 1 : 0;
             }
@@ -191,7 +187,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
                 member.LastSent = ++LastSent;
                 member.PendingCount++;
                 member.Outgoing.Enqueue(LastSent);
-                _pending.Add(LastSent, new InFlight { Owner = member, RedeliveryCount = LastSent <= MaybeSent ? 1U : 0 });
+                _pending.Set(LastSent, new InFlight { Owner = member, RedeliveryCount = LastSent <= MaybeSent ? 1U : 0 }, out _);
             }
             while (LastSent < last && Members.Count == 1 && member.CanTakeNew);
 
@@ -212,11 +208,9 @@ public sealed class DeliveryPlan : IDeliveryProgress
         }
 
         _expired.Clear();
-        while (_expiries.TryTake(now, out var sequence))
+        while (_pending.TryTakeDue(now, out var sequence, out var dueAt))
         {
-            ref var entry = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
-            _expired.Add((entry.Expiry, sequence));
-            entry.Expiry = InFlight.NotPushed;
+            _expired.Add((dueAt, sequence));
         }
 
         _expired.Sort();
@@ -251,8 +245,8 @@ public sealed class DeliveryPlan : IDeliveryProgress
     {
         while (member.Outgoing.TryPeek(out sequence))
         {
-            ref var entry = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
-            if (!System.Runtime.CompilerServices.Unsafe.IsNullRef(ref entry) && entry.Owner == member && entry.Expiry == InFlight.NotPushed)
+            ref var entry = ref _pending[sequence];
+            if (!Unsafe.IsNullRef(ref entry) && entry.Owner == member && entry.DueAt == InFlight.NotPushed)
             {
                 redeliveryCount = entry.RedeliveryCount;
                 return true;
@@ -269,9 +263,8 @@ public sealed class DeliveryPlan : IDeliveryProgress
     public ulong Take(PlannedMember member, long now)
     {
         var sequence = Dequeue(member);
-        ref var entry = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
-        entry.Expiry = now + _policy.WaitAfter(entry.RedeliveryCount, member.State.AckWait).Ticks;
-        _expiries.Add(sequence, entry.Expiry);
+        ref var entry = ref _pending[sequence];
+        _pending.Schedule(sequence, ref entry, now + _policy.WaitAfter(entry.RedeliveryCount, member.State.AckWait).Ticks);
         return sequence;
     }
 
@@ -313,10 +306,10 @@ public sealed class DeliveryPlan : IDeliveryProgress
         var outgoing = new Queue<ulong>(sequences.Count + member.Outgoing.Count);
         foreach (var sequence in sequences)
         {
-            ref var entry = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
-            if (!System.Runtime.CompilerServices.Unsafe.IsNullRef(ref entry) && entry.Owner == member)
+            ref var entry = ref _pending[sequence];
+            if (!Unsafe.IsNullRef(ref entry) && entry.Owner == member)
             {
-                entry.Expiry = InFlight.NotPushed;
+                entry.DueAt = InFlight.NotPushed;
                 entry.RedeliveryCount += mayHaveArrived ? 1U : 0;
                 outgoing.Enqueue(sequence);
             }
@@ -370,17 +363,17 @@ public sealed class DeliveryPlan : IDeliveryProgress
     private void TakeFrom(PlannedMember member)
     {
         TakeWaiting(member);
-        foreach (var sequence in _pending.Keys)
+        foreach (var sequence in _pending.Sequences)
         {
             if (member.PendingCount == 0)
             {
                 break;
             }
 
-            ref var entry = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
+            ref var entry = ref _pending[sequence];
             if (entry.Owner == member)
             {
-                (entry.Owner, entry.Expiry) = (null, InFlight.NotPushed);
+                (entry.Owner, entry.DueAt) = (null, InFlight.NotPushed);
                 entry.RedeliveryCount++;
                 member.PendingCount--;
                 if (!Failed.Add(sequence))
@@ -398,8 +391,8 @@ public sealed class DeliveryPlan : IDeliveryProgress
     {
         foreach (var sequence in member.Outgoing)
         {
-            ref var entry = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
-            if (!System.Runtime.CompilerServices.Unsafe.IsNullRef(ref entry) && entry.Owner == member && entry.Expiry == InFlight.NotPushed)
+            ref var entry = ref _pending[sequence];
+            if (!Unsafe.IsNullRef(ref entry) && entry.Owner == member && entry.DueAt == InFlight.NotPushed)
             {
                 entry.Owner = null;
                 member.PendingCount--;
@@ -438,7 +431,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
 
     private void Give(ulong sequence, PlannedMember member)
     {
-        ref var entry = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
+        ref var entry = ref _pending[sequence];
         if (sequence < member.LastSent && entry.RedeliveryCount == 0)
         {
             // It was another member's, who never got it. To this one it comes after later messages, and a new message never does.
@@ -446,7 +439,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         }
 
         entry.Owner = member;
-        entry.Expiry = InFlight.NotPushed;
+        entry.DueAt = InFlight.NotPushed;
         member.PendingCount++;
         member.LastSent = Math.Max(member.LastSent, sequence);
         member.Outgoing.Enqueue(sequence);
@@ -455,7 +448,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
 
     private void Redeliver(ulong sequence)
     {
-        ref var entry = ref CollectionsMarshal.GetValueRefOrNullRef(_pending, sequence);
+        ref var entry = ref _pending[sequence];
         var owner = entry.Owner!;
         if (Failed.Add(sequence))
         {
@@ -513,13 +506,14 @@ public sealed class DeliveryPlan : IDeliveryProgress
     private PlannedMember? SelectForNew() =>
         Members is not [var only] ? _roster.SelectForNew() : only.CanTakeNew && (!_isQueueGroup || only.Answers) ? only : null;
 
-    private struct InFlight
+    private struct InFlight() : IPendingEntry
     {
         /// <summary>Planned, waiting to be pushed: no ack wait runs.</summary>
-        public const long NotPushed = 0;
+        public const long NotPushed = IPendingEntry.Never;
 
         public PlannedMember? Owner;
-        public long Expiry;
         public uint RedeliveryCount;
+
+        public long DueAt { get; set; } = NotPushed;
     }
 }

@@ -27,7 +27,7 @@ internal sealed class ProgressReporter
     private const ulong MaxStride = 16 * 1024;
 
     private readonly ulong _subscription;
-    private readonly ChannelReplica _channel;
+    private readonly IChannelView _channel;
     private readonly IDeliveryProgress _plan;
     private readonly RangeSet _acknowledged = new();
     private readonly ITimer _timer;
@@ -48,7 +48,7 @@ internal sealed class ProgressReporter
     /// when something went wrong that should not.
     /// </summary>
     public ProgressReporter(
-        ulong subscription, ChannelReplica channel, IDeliveryProgress plan, ulong lastSent, ITurns turns, TimeProvider time, Action onReserved,
+        ulong subscription, IChannelView channel, IDeliveryProgress plan, ulong lastSent, ITurns turns, TimeProvider time, Action onReserved,
         Action<Exception> onFailed)
     {
         _subscription = subscription;

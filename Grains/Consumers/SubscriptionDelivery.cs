@@ -9,35 +9,22 @@ using Bayou.Replication.Peers;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Delivers one subscription, or queue group, beside the leader of its channel: drives a <see cref="DeliveryPlan"/> with commits,
-/// acks and deadlines, pushes what is planned, and reports progress to the channel's log. It ends with the leader's reign; the next
-/// leader begins a new one from what the log knows. Nothing is pushed while there may be one already: its client would get it from both, and
-/// once without the flag of a redelivery. Everything runs in its turns, which the public methods queue; between awaits a
-/// turn is undisturbed.
+/// Delivers one subscription or queue group of NATS Streaming. A <see cref="DeliveryPlan"/> assigns messages to the members, and each member has a push of its
+/// own, so that a slow one holds up no other.
 /// </summary>
-internal sealed class SubscriptionDelivery
+internal sealed class SubscriptionDelivery : DeliveryPump
 {
-    /// <summary>Timers wait for less than fifty days. To look too early does no harm.</summary>
-    private static readonly TimeSpan LongestPause = TimeSpan.FromDays(1);
-
     /// <summary>Its gateway says sooner than this that a new member's client was told, or is lost.</summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(10);
 
     private readonly SubscriptionId _id;
-    private readonly ChannelReplica _channel;
     private readonly DeliveryWays _ways;
-    private readonly ITurns _turns;
-    private readonly TimeProvider _time;
-    private readonly Action<Exception> _onFailed;
     private readonly Dictionary<MemberId, MemberPush> _pushes = [];
 
     /// <summary>The same by the secrets that the acks of their members bear.</summary>
     private readonly Dictionary<ulong, MemberPush> _acknowledging = [];
     private readonly ProgressReporter _progress;
-    private readonly LeaseCheck _lease;
     private readonly DeadLetters? _deadLetters;
-    private readonly ITimer _deadlineTimer;
-    private readonly long _origin;
     private readonly DeliveryPlan _plan;
     private readonly Lock _acks = new();
 
@@ -53,9 +40,7 @@ internal sealed class SubscriptionDelivery
     /// <summary>Null without members: a closed durable costs a publish nothing.</summary>
     private IDisposable? _listening;
     private long? _nextDue;
-    private int _wakeQueued;
     private bool _isEndingGivenUp;
-    private bool _isStopped;
 
     /// <summary>Acks are for the next leader.</summary>
     private bool _isOver;
@@ -64,17 +49,11 @@ internal sealed class SubscriptionDelivery
     /// Begins where the log says; <paramref name="onFailed"/> is told when messages cannot be read. Without <paramref name="deadLetters"/> nothing is given up.
     /// </summary>
     public SubscriptionDelivery(
-        SubscriptionId id, ChannelReplica channel, SubscriptionSnapshot state, DeliveryWays ways, DeadLetters? deadLetters, ITurns turns, TimeProvider time,
+        SubscriptionId id, IChannelView channel, SubscriptionSnapshot state, DeliveryWays ways, DeadLetters? deadLetters, ITurns turns, TimeProvider time,
         Action<Exception> onFailed)
+        : base(channel, turns, time, onFailed)
     {
-        _id = id;
-        _channel = channel;
-        _ways = ways;
-        _deadLetters = deadLetters;
-        _turns = turns;
-        _time = time;
-        _onFailed = onFailed;
-        _origin = time.GetTimestamp();
+        (_id, _ways, _deadLetters) = (id, ways, deadLetters);
         _plan = new DeliveryPlan(state.IsQueueGroup, channel.Policy, state.Failed);
 
         _delay = channel.Policy.DeliveryDelay > TimeSpan.Zero ? new DeliveryDelay(channel.OpenReader(), channel.Policy.DeliveryDelay, state.LastSent) : null;
@@ -84,22 +63,20 @@ internal sealed class SubscriptionDelivery
         var maybeSent = Math.Max(state.LastSent, DueUpTo(Math.Min(state.ReservedTo, channel.LastSequence)));
         var inHand = Math.Min(maybeSent, state.LastSent + state.InHand(channel.Policy.IsSingleActive));
         _plan.Restore(inHand, inHand > state.LastSent ? [.. state.Pending, new(state.LastSent + 1, inHand)] : state.Pending, maybeSent);
-        _progress = new ProgressReporter(id.Number, channel, _plan, state.LastSent, turns, time, Pump, onFailed);
-        _lease = new LeaseCheck(channel, OnLeaseChecked, onFailed);
-        _deadlineTimer = time.CreateTimer(_ => turns.Post(Pump), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _progress = Report(id.Number, _plan, state.LastSent);
         TakeMembers(state.Members);
     }
 
-    private long Now => _time.GetElapsedTime(_origin).Ticks + 1;
+    protected override long NextDue => Math.Min(_plan.NextDeadline ?? Never, _nextDue ?? Never);
 
     /// <summary>Members came or went; null when the subscription is gone.</summary>
-    public Task RefreshAsync(SubscriptionSnapshot? state) => _turns.RunAsync(() =>
+    public Task RefreshAsync(SubscriptionSnapshot? state) => Turns.RunAsync(() =>
     {
         if (state is null)
         {
             EndNow();
         }
-        else if (!_isStopped)
+        else if (!IsStopped)
         {
             TakeMembers(state.Members);
             Pump();
@@ -114,7 +91,7 @@ internal sealed class SubscriptionDelivery
     });
 
     /// <summary>The member's client has been told of its subscription.</summary>
-    public void Start(MemberId member) => _turns.Post(() =>
+    public void Start(MemberId member) => Turns.Post(() =>
     {
         if (_pushes.TryGetValue(member, out var push))
         {
@@ -124,7 +101,7 @@ internal sealed class SubscriptionDelivery
     });
 
     /// <summary>Every member's client was told of its subscription long ago.</summary>
-    public void Resume() => _turns.Post(() =>
+    public void Resume() => Turns.Post(() =>
     {
         foreach (var member in _plan.Members)
         {
@@ -146,21 +123,26 @@ internal sealed class SubscriptionDelivery
                 throw ProposalQueue.NotLeader(leader: null);
             }
 
-            _turns.Post(() => AcknowledgeNow(acks, from));
+            Turns.Post(() => AcknowledgeNow(acks, from));
         }
     }
 
     /// <inheritdoc cref="Interfaces.IChannelPorts.TryFollow"/>
-    public void Follow(ulong sequence, Action next) => _turns.Post(() =>
+    public void Follow(ulong sequence, Action next) => Turns.Post(() =>
     {
         _followers.Enqueue((sequence, next));
+        if (IsStopped)
+        {
+            LetFollow();
+        }
+
         Pump();
     });
 
     /// <summary>Completed when everything acknowledged so far is in the log.</summary>
-    public Task FlushAsync() => _turns.RunAsync(async () =>
+    public Task FlushAsync() => Turns.RunAsync(async () =>
     {
-        if (!_isStopped)
+        if (!IsStopped)
         {
             await _progress.FlushAsync();
         }
@@ -169,20 +151,20 @@ internal sealed class SubscriptionDelivery
     });
 
     /// <summary>A client answers its heartbeats, or does not.</summary>
-    public void SetClientHealth(ClientId client, bool answers) => _turns.Post(() =>
+    public void SetClientHealth(ClientId client, bool answers) => Turns.Post(() =>
     {
         _plan.SetHealth(client, answers);
         Pump();
     });
 
     /// <summary>How far it is.</summary>
-    public Task<SubscriptionFigures> InspectAsync() => _turns.RunAsync(() => Task.FromResult(new SubscriptionFigures(
+    public Task<SubscriptionFigures> InspectAsync() => Turns.RunAsync(() => Task.FromResult(new SubscriptionFigures(
         _plan.LastSent,
         _plan.PendingCount,
         [.. _plan.Members.Select(member => new MemberFigures(member.Id, member.LastSent, member.PendingCount, member.IsStalled))])));
 
     /// <summary>The same as <see cref="Stop"/>; once it is completed nothing more of this delivery is proposed to the log.</summary>
-    public Task StopAsync() => _turns.RunAsync(() =>
+    public Task StopAsync() => Turns.RunAsync(() =>
     {
         EndNow();
         return Task.FromResult(true);
@@ -194,7 +176,7 @@ internal sealed class SubscriptionDelivery
         lock (_acks)
         {
             _isOver = true;
-            _turns.Post(EndNow);
+            Turns.Post(EndNow);
         }
     }
 
@@ -204,23 +186,14 @@ internal sealed class SubscriptionDelivery
         lock (_acks)
         {
             _isOver = true;
-            return _turns.RunAsync(async () =>
-            {
-                if (!_isStopped)
-                {
-                    StopSending();
-                    await _progress.EndAsync();
-                }
-
-                return true;
-            });
+            return Turns.RunAsync(EndInOrderAsync);
         }
     }
 
     /// <summary>Takes acks in. Acks that bear no member's secret are ignored: they come from a client that guessed an inbox.</summary>
     private void AcknowledgeNow(AckBatch acks, SiloNumber from)
     {
-        if (_isStopped || !_acknowledging.TryGetValue(acks.Secret, out var push))
+        if (IsStopped || !_acknowledging.TryGetValue(acks.Secret, out var push))
         {
             return;
         }
@@ -253,7 +226,7 @@ internal sealed class SubscriptionDelivery
         _isEndingGivenUp = true;
         try
         {
-            while (!_isStopped && _plan.Failed.GivenUp.Count > 0 && _lease.IsSureToLead())
+            while (!IsStopped && _plan.Failed.GivenUp.Count > 0 && IsSureToLead())
             {
                 foreach (var sequence in await letters.EndAsync(_plan.Failed))
                 {
@@ -266,26 +239,15 @@ internal sealed class SubscriptionDelivery
         catch (Exception exception)
         {
             // No caller awaits this task, so its failure is reported here.
-            _onFailed(exception);
+            OnFailed(exception);
         }
 
         _isEndingGivenUp = false;
     }
 
-    private void EndNow()
+    protected override void Release()
     {
-        if (!_isStopped)
-        {
-            StopSending();
-            _progress.Stop();
-        }
-    }
-
-    private void StopSending()
-    {
-        _isStopped = true;
         LetFollow();
-        _deadlineTimer.Dispose();
         _delay?.Dispose();
         TakeMembers([]);
     }
@@ -294,7 +256,7 @@ internal sealed class SubscriptionDelivery
     {
         if (members.Count > 0)
         {
-            _listening ??= _channel.Listen(Wake);
+            _listening ??= Channel.Listen(Wake);
         }
         else
         {
@@ -308,9 +270,9 @@ internal sealed class SubscriptionDelivery
             {
                 var planned = new PlannedMember(member) { StartsBy = Now + StartPatience.Ticks };
                 _plan.AddMember(planned);
-                _ways.Port.ExpectAcks(_channel.Name, member.AckInboxOf(_id.Group, _id.Number));
-                var writer = _ways.Port.Open(_channel.Name, member.Inbox);
-                var push = new MemberPush(planned, _channel.OpenScan(), _channel.IsDeleted, writer, OnMissing);
+                _ways.Port.ExpectAcks(Channel.Name, member.AckInboxOf(_id.Group, _id.Number));
+                var writer = _ways.Port.Open(Channel.Name, member.Inbox);
+                var push = new MemberPush(planned, Channel.OpenScan(), Channel.IsDeleted, writer, OnMissing);
                 _pushes.Add(member.Id, push);
                 _acknowledging[member.AckSecret] = push;
             }
@@ -325,7 +287,7 @@ internal sealed class SubscriptionDelivery
         foreach (var push in _pushes.Values.Where(push => !present.Contains(push.Member.Id)).ToList())
         {
             _plan.RemoveMember(push.Member);
-            _ways.Port.ForgetAcks(_channel.Name, push.Member.State.AckInboxOf(_id.Group, _id.Number));
+            _ways.Port.ForgetAcks(Channel.Name, push.Member.State.AckInboxOf(_id.Group, _id.Number));
             _pushes.Remove(push.Member.Id);
             _acknowledging.Remove(push.Member.State.AckSecret);
             if (!push.IsUnderWay)
@@ -342,34 +304,12 @@ internal sealed class SubscriptionDelivery
         Wake();
     }
 
-    /// <summary>Called by the replica's worker when messages came or went: queues one turn, however often that is before it runs.</summary>
-    private void Wake()
+    protected override void Give(long now)
     {
-        if (Interlocked.Exchange(ref _wakeQueued, 1) == 0)
-        {
-            _turns.Post(OnWake);
-        }
-    }
-
-    private void OnWake()
-    {
-        Volatile.Write(ref _wakeQueued, 0);
-        Pump();
-    }
-
-    private void Pump()
-    {
-        if (_isStopped)
-        {
-            LetFollow();
-            return;
-        }
-
-        var now = Now;
         _plan.WakeMembers(now);
-        _plan.Expire(now, _channel.FirstSequence);
+        _plan.Expire(now, Channel.FirstSequence);
         Assign();
-        while (_pushes.Count > 0 && _lease.IsSureToLead() && _plan.TryTakeReady(out var member))
+        while (_pushes.Count > 0 && IsSureToLead() && _plan.TryTakeReady(out var member))
         {
             if (_pushes[member.Id] is { IsUnderWay: false } push)
             {
@@ -382,9 +322,7 @@ internal sealed class SubscriptionDelivery
             _ = EndGivenUpAsync(letters);
         }
 
-        _progress.NoteSent();
         LetFollow();
-        ScheduleDeadline();
     }
 
     /// <summary>
@@ -395,12 +333,12 @@ internal sealed class SubscriptionDelivery
     {
         while (_followers.TryPeek(out var first))
         {
-            if (!_isStopped && !_plan.HasFreeMember && _plan.HasUnstartedMember)
+            if (!IsStopped && !_plan.HasFreeMember && _plan.HasUnstartedMember)
             {
                 return;
             }
 
-            if (!_isStopped && _progress.Reserved < first.Sequence && !_progress.Reserving.IsCompleted && _plan.HasFreeMember)
+            if (!IsStopped && _progress.Reserved < first.Sequence && !_progress.Reserving.IsCompleted && _plan.HasFreeMember)
             {
                 _ = LetFollowAsync(_progress.Reserving);
                 return;
@@ -421,14 +359,14 @@ internal sealed class SubscriptionDelivery
     /// <summary>Plans what is there, as far as it is reserved, and sees to the next reservation before this one is used up.</summary>
     private void Assign()
     {
-        if (_isStopped)
+        if (IsStopped)
         {
             return;
         }
 
         do
         {
-            _plan.Assign(_channel.FirstSequence, DueUpTo(Math.Min(_channel.LastSequence, _progress.Reserved)));
+            _plan.Assign(Channel.FirstSequence, DueUpTo(Math.Min(Channel.LastSequence, _progress.Reserved)));
         }
         while (EndEarly());
 
@@ -457,7 +395,7 @@ internal sealed class SubscriptionDelivery
             return limit;
         }
 
-        var last = _delay.Reach(limit, UnixTime.ToNanoseconds(_time.GetUtcNow()));
+        var last = _delay.Reach(limit, UnixTime.ToNanoseconds(Time.GetUtcNow()));
         _nextDue = _delay.UntilNext is { } rest ? Now + rest.Ticks : null;
         return last;
     }
@@ -467,7 +405,7 @@ internal sealed class SubscriptionDelivery
         push.IsUnderWay = true;
         try
         {
-            while (!_isStopped && push.Member.ParkedUntil is null && _lease.IsSureToLead()
+            while (!IsStopped && push.Member.ParkedUntil is null && IsSureToLead()
                 && await (push.Home == SiloNumber.None ? TryDeliverAsync(push) : TryRelayAsync(push)))
             {
                 Assign();
@@ -476,7 +414,7 @@ internal sealed class SubscriptionDelivery
         catch (Exception exception)
         {
             // A segment that cannot be read stops this subscription, loudly; the others go on. It is tried again, since it may be mended.
-            _onFailed(exception);
+            OnFailed(exception);
             _plan.Return(push.Member, push.Sequences, Now);
         }
         finally
@@ -489,7 +427,7 @@ internal sealed class SubscriptionDelivery
             }
         }
 
-        ScheduleDeadline();
+        Schedule();
     }
 
     /// <summary>Sends from here what is planned; false if there is nothing.</summary>
@@ -514,8 +452,8 @@ internal sealed class SubscriptionDelivery
         }
 
         // First the other silo's clock and then whether this one leads, so that it did lead when that clock showed this.
-        var order = new Relay { Group = _channel.Group.Value, Inbox = push.Member.State.Inbox, Echo = _ways.Link.EchoFor(push.Home) };
-        if (!_lease.IsSureToLead() || !push.TryFill(_plan, Now, order))
+        var order = new Relay { Group = Channel.Group.Value, Inbox = push.Member.State.Inbox, Echo = _ways.Link.EchoFor(push.Home) };
+        if (!IsSureToLead() || !push.TryFill(_plan, Now, order))
         {
             return false;
         }
@@ -553,32 +491,6 @@ internal sealed class SubscriptionDelivery
 
         _plan.Return(push.Member, push.Sequences, Now, mayHaveArrived: outcome == DeliveryOutcome.GatewayLost);
         Wake();
-    }
-
-    private void OnLeaseChecked()
-    {
-        if (_lease.IsDenied)
-        {
-            ScheduleDeadline();
-        }
-        else
-        {
-            Pump();
-        }
-    }
-
-    private void ScheduleDeadline()
-    {
-        var deadline = Math.Min(_plan.NextDeadline ?? long.MaxValue, _nextDue ?? long.MaxValue);
-        if (_lease.IsDenied)
-        {
-            deadline = Math.Min(deadline, Now + LeaseCheck.Pause.Ticks);
-        }
-
-        if (!_isStopped && deadline < long.MaxValue)
-        {
-            _deadlineTimer.Change(TimeSpan.FromTicks(Math.Clamp(deadline - Now, TimeSpan.TicksPerMillisecond, LongestPause.Ticks)), Timeout.InfiniteTimeSpan);
-        }
     }
 }
 

@@ -56,22 +56,26 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
         AskCandidatesAsync(subscription.Group, new SubscriptionWord { Acks = Encode(subscription, acks) }, level: 0);
 
     /// <summary>Takes acks to a consumer; false if they may not have reached it. Any thread.</summary>
-    public Task<bool> TryAcknowledgeAsync(GroupId group, string consumer, ConsumerAck[] acks, bool isConfirmed)
+    public Task<bool> TryAcknowledgeAsync(GroupId group, string consumer, ConsumerAck[] acks, bool isConfirmed) => AskConsumerAsync(group, new SubscriptionWord
     {
-        var channel = channels.Find(group);
-        if (channel is { IsLeading: true })
-        {
-            return Server?.TryAcknowledgeAsync(group, consumer, acks, isConfirmed) ?? Task.FromResult(false);
-        }
+        StreamAcks = new StreamAcks { Group = group.Value, Consumer = consumer, IsConfirmed = isConfirmed, Acks = { acks.Select(ToWire) } },
+    });
 
-        var word = new SubscriptionWord
+    /// <summary>The same for a client's request for messages.</summary>
+    public Task<bool> TryPullAsync(GroupId group, string consumer, PullOrder order) => AskConsumerAsync(group, new SubscriptionWord
+    {
+        Pull = new Pull
         {
-            StreamAcks = new StreamAcks { Group = group.Value, Consumer = consumer, IsConfirmed = isConfirmed, Acks = { acks.Select(ToWire) } },
-        };
-        return channel is null ? AskCandidatesAsync(group, word, FormatLevels.LinkedAcks)
-            : channel.RemoteLeader is var leader && services.Level.KnownBy(leader) >= FormatLevels.LinkedAcks ? AskLeader(channel, leader, word)
-            : Task.FromResult(false);
-    }
+            Group = group.Value,
+            Consumer = consumer,
+            Inbox = order.Inbox,
+            Batch = order.Batch,
+            MaxBytes = order.MaxBytes,
+            ExpiresTicks = order.Expires.Ticks,
+            HasToWait = order.HasToWait,
+            HeartbeatTicks = order.Heartbeat.Ticks,
+        },
+    });
 
     /// <summary>Acks for a subscription, as they are sent.</summary>
     public static Acks Encode(SubscriptionId subscription, AckBatch acks)
@@ -136,8 +140,8 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
             case SubscriptionWord.WordOneofCase.Acks:
                 _ = AnswerAsync(from, word.Request, word.Acks);
                 break;
-            case SubscriptionWord.WordOneofCase.StreamAcks:
-                _ = AnswerAsync(from, word.Request, word.StreamAcks);
+            case SubscriptionWord.WordOneofCase.StreamAcks or SubscriptionWord.WordOneofCase.Pull:
+                _ = AnswerAsync(from, new GroupId(word.Pull?.Group ?? word.StreamAcks.Group), word);
                 break;
             case SubscriptionWord.WordOneofCase.AcksTaken:
                 _acks.Answer(word.Request, word.AcksTaken.IsTaken);
@@ -167,6 +171,22 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
 
     private static ConsumerAck FromWire(StreamAcks.Types.Ack ack) => new(ack.Sequence, (AckMeaning)ack.Meaning, new TimeSpan(ack.DelayTicks), ack.Deliveries);
 
+    private static PullOrder FromWire(Pull pull) =>
+        new(pull.Inbox, pull.Batch, pull.MaxBytes, new TimeSpan(pull.ExpiresTicks), pull.HasToWait, new TimeSpan(pull.HeartbeatTicks));
+
+    private Task<bool> AskConsumerAsync(GroupId group, SubscriptionWord word) => channels.Find(group) switch
+    {
+        null => AskCandidatesAsync(group, word, FormatLevels.LinkedAcks),
+        { IsLeading: true } => ServeConsumerAsync(group, word),
+        { RemoteLeader: var leader } channel when services.Level.KnownBy(leader) >= FormatLevels.LinkedAcks => AskLeader(channel, leader, word),
+        _ => Task.FromResult(false),
+    };
+
+    private Task<bool> ServeConsumerAsync(GroupId group, SubscriptionWord word) => Server is not { } server ? Task.FromResult(false)
+        : word.Pull is { } pull ? server.TryAskAsync(group, pull.Consumer, consumer => consumer.PullAsync(FromWire(pull)))
+        : server.TryAskAsync(
+            group, word.StreamAcks.Consumer, consumer => consumer.AcknowledgeAsync([.. word.StreamAcks.Acks.Select(FromWire)], word.StreamAcks.IsConfirmed));
+
     private Task<bool> AskLeader(ChannelReplica channel, SiloNumber leader, SubscriptionWord word)
     {
         if (leader == SiloNumber.None)
@@ -195,11 +215,10 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
         return false;
     }
 
-    private async Task AnswerAsync(SiloNumber from, ulong request, StreamAcks acks)
+    private async Task AnswerAsync(SiloNumber from, GroupId group, SubscriptionWord word)
     {
-        var group = new GroupId(acks.Group);
-        var isTaken = Server is { } server && await server.TryAcknowledgeAsync(group, acks.Consumer, [.. acks.Acks.Select(FromWire)], acks.IsConfirmed);
-        Say(from, group, new SubscriptionWord { Request = request, AcksTaken = new AcksTaken { IsTaken = isTaken } });
+        var isTaken = await ServeConsumerAsync(group, word);
+        Say(from, group, new SubscriptionWord { Request = word.Request, AcksTaken = new AcksTaken { IsTaken = isTaken } });
     }
 
     private async Task AnswerAsync(SiloNumber from, ulong request, Acks acks)
@@ -247,8 +266,8 @@ internal interface ISubscriptionServer
     /// <summary>Takes acks for a subscription that is served here; false if it is not. They came from another silo's gateway, or from none.</summary>
     Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks, SiloNumber from);
 
-    /// <summary>Takes acks for a consumer that is served here; false if it is not.</summary>
-    Task<bool> TryAcknowledgeAsync(GroupId channel, string consumer, ConsumerAck[] acks, bool isConfirmed);
+    /// <summary>Gives acks or a pull to a consumer that is served here; false if it is not.</summary>
+    Task<bool> TryAskAsync(GroupId channel, string consumer, Func<ConsumerDelivery, Task<bool>> ask);
 
     /// <summary>A delivery that is under way here; null if there is none.</summary>
     SubscriptionDelivery? Find(SubscriptionId subscription);

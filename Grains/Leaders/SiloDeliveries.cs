@@ -4,7 +4,6 @@ using Bayou.Grains.Channels.Wire;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Replicas;
 using Bayou.Records;
 using Bayou.Replication;
@@ -17,7 +16,8 @@ namespace Bayou.Grains.Leaders;
 /// Deliveries of this silo: the subscriptions of the channels that it leads. They begin when it begins to lead, since their clients may have noticed nothing of
 /// a change, and end with its reign. Neither waits for Orleans to find out who is alive.
 /// </summary>
-public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublishPort channels, ILogger<SiloDeliveries> logger) : ISubscriptionServer, IDisposable
+public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublishPort channels, ILogger<SiloDeliveries> logger)
+    : ISubscriptionServer, IDisposable
 {
     private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(2);
 
@@ -100,13 +100,12 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
         }
     }
 
-    async Task<bool> ISubscriptionServer.TryAcknowledgeAsync(GroupId channel, string consumer, ConsumerAck[] acks, bool isConfirmed)
+    async Task<bool> ISubscriptionServer.TryAskAsync(GroupId channel, string consumer, Func<ConsumerDelivery, Task<bool>> ask)
     {
         try
         {
             await (host.FindChannel(channel)?.RequireLeadingAsync(underLease: true) ?? Task.CompletedTask);
-            return ConsumersOf(channel) is { } consumers && await consumers.FindAsync(consumer) is { } delivery
-                && await delivery.AcknowledgeAsync(acks, isConfirmed);
+            return ConsumersOf(channel) is { } consumers && await consumers.FindAsync(consumer) is { } delivery && await ask(delivery);
         }
         catch (Exception)
         {

@@ -1,6 +1,4 @@
-using Bayou.Grains.Membership;
 using Bayou.Grains.Metadata.Log;
-using Bayou.Grains.Migration;
 using Bayou.Records;
 using Bayou.Replication.Peers;
 using Bayou.Storage;

@@ -185,6 +185,9 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
             ? Subscriptions.TryAcknowledgeAsync(placement.Group, consumer, acks, isConfirmed)
             : Task.FromResult(false);
 
+    Task<bool> IChannelPorts.TryPullAsync(ChannelName channel, string consumer, PullOrder order) =>
+        _channels.PlacementOf(channel) is { } placement ? Subscriptions.TryPullAsync(placement.Group, consumer, order) : Task.FromResult(false);
+
     async Task<PublishResult?> IChannelPorts.TryForwardAsync(ChannelName channel, BatchBytes batch) => _channels.PlacementOf(channel) is { Group: var group }
         ? await _channels.Forwarder.TryForwardAsync(_channels, group, WorkerOf(group), batch)
         : null;

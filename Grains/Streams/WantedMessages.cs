@@ -6,7 +6,7 @@ namespace Bayou.Grains.Streams;
 /// <summary>Which messages of a channel a consumer gets, one after the other. In the turns of its delivery.</summary>
 internal sealed class WantedMessages : IDisposable
 {
-    private readonly ChannelReplica _channel;
+    private readonly IChannelView _channel;
     private readonly SubjectFilter? _filter;
     private readonly MatchCount? _matches;
     private readonly RecordReader _reader;
@@ -17,7 +17,7 @@ internal sealed class WantedMessages : IDisposable
     /// <param name="filter">Subjects; null for all.</param>
     /// <param name="matches">Knows which messages these are; null where each has to be looked at.</param>
     /// <param name="newest">What alone is wanted at first; null for no such rule.</param>
-    public WantedMessages(ChannelReplica channel, SubjectFilter? filter, MatchCount? matches = null, NewestMessages? newest = null)
+    public WantedMessages(IChannelView channel, SubjectFilter? filter, MatchCount? matches = null, NewestMessages? newest = null)
     {
         _channel = channel;
         _filter = filter;

@@ -84,7 +84,8 @@ internal static class SiloContainer
             silo.UseDevelopmentClustering(ports.Silo);
         }
 
-        silo.Configure<Orleans.Configuration.ClusterOptions>(cluster => (cluster.ClusterId, cluster.ServiceId) = (options.Streaming.ClusterId, ServerHost.ServiceId));
+        silo.Configure<Orleans.Configuration.ClusterOptions>(
+            cluster => (cluster.ClusterId, cluster.ServiceId) = (options.Streaming.ClusterId, ServerHost.ServiceId));
         silo.Configure<EndpointOptions>(endpoint => (endpoint.AdvertisedIPAddress, endpoint.SiloPort, endpoint.GatewayPort) =
             (ports.Silo.Address, ports.Silo.Port, options.Peers is null ? 0 : ports.Gateway.Port));
         SiloSockets.Replace<IConnectionListenerFactory>(silo.Services, ports);

@@ -1,4 +1,3 @@
-using Bayou.ClusterTests;
 using Bayou.ClusterTests.Chaos;
 using Bayou.ClusterTests.Failover;
 using Bayou.ClusterTests.WalkThrough;

@@ -1,4 +1,3 @@
-using Bayou.Conformance.Streaming;
 using Xunit;
 
 [assembly: AssemblyFixture(typeof(PolicyServer))]

@@ -1,5 +1,4 @@
 using Bayou.Conformance.Streaming;
-using Bayou.Conformance.Uplinks;
 using Bayou.Gateway;
 using Bayou.TestKit;
 using Xunit;

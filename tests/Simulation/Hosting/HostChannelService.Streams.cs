@@ -40,6 +40,10 @@ internal sealed partial class HostChannelService
             ? ServiceReply.Served
             : ServiceReply.Elsewhere(null);
 
+    /// <summary>The same for a request for messages.</summary>
+    public async Task<ServiceReply> PullByLinkAsync(string channel, string consumer, PullOrder order) =>
+        await ((IChannelPorts)_host).TryPullAsync(new ChannelName(channel), consumer, order) ? ServiceReply.Served : ServiceReply.Elsewhere(null);
+
     /// <summary>Takes a batch as a gateway without a replica does while its silo is being replaced.</summary>
     public async Task<ServiceReply> PublishByLinkAsync(string channel, byte[] batch) =>
         await ((IChannelPorts)_host).TryForwardAsync(new ChannelName(channel), new BatchBytes(batch)) is { Error: null }

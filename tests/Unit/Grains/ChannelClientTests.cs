@@ -65,6 +65,16 @@ public sealed class ChannelClientTests
     }
 
     [Fact]
+    public async Task Pull_GoesOverTheLinksWhileThereIsNoSilo()
+    {
+        var links = new AckTaker();
+        var client = new ChannelClient(new CurrentSilo(), links, _time, NullLogger<ChannelClient>.Instance);
+        var order = new PullOrder("client", Batch: 3, MaxBytes: 0, Expires: default, HasToWait: true, Heartbeat: default);
+        Assert.True(await client.PullAsync(Channel, "worker", order).WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken));
+        Assert.Equal([order], links.Pulls);
+    }
+
+    [Fact]
     public async Task BatchesAndAcksForAChannelWithoutAReplicaHere_GoOverTheLinksWhileThereIsNoSilo()
     {
         var links = new AckTaker();
@@ -92,6 +102,14 @@ public sealed class ChannelClientTests
     private sealed class AckTaker : IChannelPorts
     {
         public List<ConsumerAck> Taken { get; } = [];
+
+        public List<PullOrder> Pulls { get; } = [];
+
+        public Task<bool> TryPullAsync(ChannelName channel, string consumer, PullOrder order)
+        {
+            Pulls.Add(order);
+            return Task.FromResult(true);
+        }
 
         public IChannelPort? Find(ChannelName channel) => null;
 

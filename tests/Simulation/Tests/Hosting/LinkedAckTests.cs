@@ -26,6 +26,27 @@ public sealed class LinkedAckTests
         Assert.Equal(3ul, cluster.Ask(static silo => silo.InspectAsync(Channel, Consumer)).Consumer!.AckFloor);
     }
 
+    [Theory]
+    [InlineData(1, 3)]
+    [InlineData(2, 1)]
+    public void Pull_IsServedFromEachServer(int seed, int replicas)
+    {
+        using var cluster = Start(seed, FormatLevels.LinkedAcks, replicas);
+        Array.ForEach(["d", "e", "f", "g"], text => cluster.Publish(text, Channel));
+        var received = new List<ulong>();
+        cluster.Inboxes.Listen("other", parcel => received.AddRange(parcel.Messages.Select(static message => message.Sequence)));
+        foreach (var machine in cluster.Machines)
+        {
+            ServiceReply? reply = null;
+            var order = new PullOrder("other", Batch: 1, MaxBytes: 0, Moment, HasToWait: true, Heartbeat: default);
+            machine.Serve(silo => silo.PullByLinkAsync(Channel, Consumer, order), answer => reply = answer);
+            cluster.Run(TimeSpan.FromSeconds(1));
+            Assert.True(reply?.IsServed);
+        }
+
+        Assert.Equal([4ul, 5, 6], received);
+    }
+
     /// <summary>An older leader would ignore the frame, and the client would wait for nothing.</summary>
     [Fact]
     public void OlderLeader_IsNotAsked()

@@ -204,7 +204,8 @@ public sealed class StreamingServiceTests : IDisposable
     private void Serve(Func<StreamingRequest, Task> handle) => _service.Offer(
         "close",
         new RequestSubscriber(
-            _service, new InternalPublishers(_router), handle, static error => new CloseResponse { Error = error }, afterPublishes: false, NullLogger.Instance));
+            _service, new InternalPublishers(_router), handle, static error => new CloseResponse { Error = error }, afterPublishes: false,
+            NullLogger.Instance));
 
     private void Request(string payload = "") => _client.Connection.Dispatcher.Dispatch(new PublishedMessage
     {

@@ -54,6 +54,18 @@ internal sealed class Inbox : IReceiverWriter, IDeliveryWriter
 
     public bool IsHeard => Rest > 0;
 
+    /// <summary>Messages that have arrived, without notices.</summary>
+    public int MessageCount
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _arrived.Count(static arrival => arrival.Notice is null);
+            }
+        }
+    }
+
     /// <summary>Everything that has arrived, from the time on when it is so much.</summary>
     public async Task<Arrival[]> ReceiveAsync(int count)
     {

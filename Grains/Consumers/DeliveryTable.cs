@@ -1,0 +1,44 @@
+using System.Collections.Concurrent;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>The deliveries of one channel by a key. Each is opened once, by the first caller that needs it. Any thread.</summary>
+/// <param name="open">Begins a delivery from what the log knows; null if the log has no such subscription or consumer.</param>
+internal sealed class DeliveryTable<TKey, TDelivery>(Func<TKey, Task<TDelivery?>> open)
+    where TKey : notnull
+    where TDelivery : DeliveryPump
+{
+    private readonly ConcurrentDictionary<TKey, Lazy<Task<TDelivery?>>> _deliveries = new();
+
+    /// <summary>Deliveries that have begun. A caller of <see cref="OpenAsync"/> must itself stop one that begins after these were stopped.</summary>
+    public IEnumerable<TDelivery> Running => _deliveries.Keys.Select(Find).OfType<TDelivery>();
+
+    /// <summary>A delivery, which begins if it had not; null if there is none.</summary>
+    public async Task<TDelivery?> OpenAsync(TKey key)
+    {
+        var lazy = _deliveries.GetOrAdd(key, static (added, open) => new(() => open(added)), open);
+        TDelivery? delivery = null;
+        try
+        {
+            return delivery = await lazy.Value;
+        }
+        finally
+        {
+            if (delivery is null)
+            {
+                // Do not cache the miss: it may exist at the next call.
+                _deliveries.TryRemove(new(key, lazy));
+            }
+        }
+    }
+
+    /// <summary>A delivery that has begun, or null.</summary>
+    public TDelivery? Find(TKey key) =>
+        _deliveries.TryGetValue(key, out var lazy) && lazy is { IsValueCreated: true, Value: { IsCompletedSuccessfully: true, Result: { } delivery } }
+            ? delivery
+            : null;
+
+    public void Set(TKey key, TDelivery delivery) => _deliveries[key] = new(Task.FromResult<TDelivery?>(delivery));
+
+    public void Remove(TKey key) => _deliveries.TryRemove(key, out _);
+}
