@@ -271,8 +271,8 @@ public sealed partial class ChannelPublisher(
     private void Answer(OpenBatch batch, InternalPublisher publisher)
     {
         var result = batch.Result!.Value;
-        var error = result.Error is { } text ? Encoding.UTF8.GetBytes(text) : [];
-        _isRefused = error.Length > 0;
+        PublishVerdict? error = result.Error is { } text ? Refusals.Read(text) : null;
+        _isRefused = error is not null;
         if (_isRefused)
         {
             backlog.CountRefused(channel, batch.PublishCount, result.Error!);
@@ -293,7 +293,7 @@ public sealed partial class ChannelPublisher(
                 batch.LeaveToOthers(i);
                 AnswerLate(new Answers(sender, publishes.ToArray(), count, next, error, place, refused.ToArray()));
             }
-            else if (error.Length == 0 && refused.IsEmpty && sender.SubscriptionsTo(channel) is { Length: > 0 } own)
+            else if (error is null && refused.IsEmpty && sender.SubscriptionsTo(channel) is { Length: > 0 } own)
             {
                 // Once the sender has got the message itself, as with NATS Streaming: programs rely on that.
                 batch.LeaveToOthers(i);
@@ -357,14 +357,14 @@ public sealed partial class ChannelPublisher(
     }
 
     private void Write(
-        InternalPublisher publisher, ReadOnlySpan<byte> publishes, ulong sequence, ReadOnlySpan<byte> error, int place, ReadOnlySpan<PublishVerdict> refused)
+        InternalPublisher publisher, ReadOnlySpan<byte> publishes, ulong sequence, PublishVerdict? error, int place, ReadOnlySpan<PublishVerdict> refused)
     {
         for (; OpenBatch.TryTakeAck(ref publishes, out var ackInbox, out var messageId); place++)
         {
             PublishVerdict? verdict = refused is [var next, ..] && next.Place == place ? next : null;
             if (!ackInbox.IsEmpty)
             {
-                acks.Write(publisher, channel, ackInbox, messageId, sequence, error, verdict);
+                acks.Write(publisher, channel, ackInbox, messageId, sequence, error ?? verdict);
             }
 
             if (verdict is { Reason: var reason })
@@ -427,11 +427,11 @@ public sealed partial class ChannelPublisher(
     /// <param name="Publishes">Whom to answer for each, as <see cref="OpenBatch.TakeAcks"/> has it.</param>
     /// <param name="Count">How many they are.</param>
     /// <param name="First">Sequence of the first that is stored.</param>
-    /// <param name="Error">Why none is; empty for none.</param>
+    /// <param name="Error">Why none is stored; null if some may be.</param>
     /// <param name="Place">Place of the first in its batch.</param>
     /// <param name="Refused">Those that are not stored.</param>
     private sealed record Answers(
-        StreamingConnection Sender, byte[] Publishes, int Count, ulong First, byte[] Error, int Place, PublishVerdict[] Refused)
+        StreamingConnection Sender, byte[] Publishes, int Count, ulong First, PublishVerdict? Error, int Place, PublishVerdict[] Refused)
     {
         /// <summary>Whether they have waited for their client to go elsewhere.</summary>
         public bool AreForwarded { get; init; }

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.JetStream;
 
@@ -12,7 +11,7 @@ internal sealed record ApiError(int Code, [property: JsonPropertyName("err_code"
 /// <summary>The errors that occur here, by the names in nats-server's <c>errors.json</c> without <c>JS</c>, <c>Err</c> and <c>F</c>.</summary>
 internal static class ApiErrors
 {
-    public static readonly ApiError AccountResourcesExceeded = new(400, 10002, StanErrors.AccountFull);
+    public static readonly ApiError AccountResourcesExceeded = new(400, 10002, "resource limits exceeded for account");
     public static readonly ApiError BadRequest = new(400, 10003, "bad request");
     public static readonly ApiError ClusterNoPeers = new(400, 10005, "no suitable peers for placement");
     public static readonly ApiError ClusterNotAvail = new(503, 10008, "JetStream system temporarily unavailable");

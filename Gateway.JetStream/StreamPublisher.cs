@@ -2,7 +2,6 @@ using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -76,14 +75,9 @@ internal sealed class StreamPublisher(
     public void OnReadCompleted(Connection publisher) => StreamingConnection.Of(publisher).SendTouched(backlog);
 
     public void Write(
-        InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, ReadOnlySpan<byte> error,
-        PublishVerdict? verdict)
+        InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, PublishVerdict? verdict)
     {
-        if (!error.IsEmpty)
-        {
-            publisher.Publish(ackInbox, replyTo: [], _ack.Refuse(ErrorOf(error)));
-        }
-        else if (verdict is { Reason: not PublishRefusal.Duplicate } refused)
+        if (verdict is { Reason: not PublishRefusal.Duplicate } refused)
         {
             publisher.Publish(ackInbox, replyTo: [], _ack.Refuse(ErrorOf(refused)));
         }
@@ -95,13 +89,6 @@ internal sealed class StreamPublisher(
         }
     }
 
-    private static ApiError ErrorOf(ReadOnlySpan<byte> error) => Encoding.UTF8.GetString(error) switch
-    {
-        StanErrors.LeadershipLost => ApiErrors.ClusterNotAvail,
-        StanErrors.AccountFull => ApiErrors.AccountResourcesExceeded,
-        var text => ApiErrors.StreamStoreFailed(text),
-    };
-
     private static ApiError ErrorOf(in PublishVerdict verdict) => verdict.Reason switch
     {
         PublishRefusal.WrongLastSequence => ApiErrors.StreamWrongLastSequence(verdict.Sequence),
@@ -110,7 +97,11 @@ internal sealed class StreamPublisher(
         PublishRefusal.TooManyBytes => ApiErrors.StreamStoreFailed("maximum bytes exceeded"),
         PublishRefusal.TooManyOfSubject => ApiErrors.StreamStoreFailed("maximum messages per subject exceeded"),
         PublishRefusal.RollupNotAllowed => ApiErrors.StreamRollupFailed("rollup not permitted"),
-        _ => ApiErrors.StreamSealed,
+        PublishRefusal.Sealed => ApiErrors.StreamSealed,
+        PublishRefusal.LeadershipLost => ApiErrors.ClusterNotAvail,
+        PublishRefusal.AccountFull => ApiErrors.AccountResourcesExceeded,
+        PublishRefusal.ChannelEnded => ApiErrors.StreamStoreFailed("stream is being deleted"),
+        _ => ApiErrors.StreamStoreFailed(verdict.Detail),
     };
 
     private ApiError? FindRefusal(in PublishedMessage message, in PublishHeaders headers, long maxBytes) =>

@@ -4,7 +4,6 @@ using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan.Partitioning;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Microsoft.Extensions.Logging;
 

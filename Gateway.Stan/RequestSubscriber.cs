@@ -2,7 +2,6 @@ using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
-using Bayou.Grains.Interfaces;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 

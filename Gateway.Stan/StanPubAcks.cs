@@ -13,31 +13,17 @@ internal sealed class StanPubAcks(ILogger logger) : IPubAckWriter
     private readonly bool _isTraced = logger.IsEnabled(LogLevel.Trace);
 
     public void Write(
-        InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, ReadOnlySpan<byte> error,
-        PublishVerdict? verdict)
+        InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, PublishVerdict? verdict)
     {
         if (_isTraced)
         {
             StreamingLog.Acknowledged(logger, channel, Encoding.UTF8.GetString(messageId));
         }
 
-        if (verdict is { Reason: not PublishRefusal.Duplicate } refused)
-        {
-            error = ErrorOf(refused.Reason);
-        }
-
+        var error = verdict is { Reason: not PublishRefusal.Duplicate } refused ? Encoding.UTF8.GetBytes(StanErrors.Of(refused)) : [];
         Span<byte> ack = stackalloc byte[512];
         var needed = messageId.Length + error.Length + 16;
         var target = needed <= ack.Length ? ack : new byte[needed];
         publisher.Publish(ackInbox, replyTo: [], target[..StanWriter.WritePubAck(target, messageId, error)]);
     }
-
-    /// <summary>Error for clients that expect nothing of a stream, if it refuses their message.</summary>
-    private static ReadOnlySpan<byte> ErrorOf(PublishRefusal reason) => reason switch
-    {
-        PublishRefusal.TooManyMessages => "maximum messages exceeded"u8,
-        PublishRefusal.TooManyBytes => "maximum bytes exceeded"u8,
-        PublishRefusal.TooManyOfSubject => "maximum messages per subject exceeded"u8,
-        _ => "stream is sealed"u8,
-    };
 }

@@ -68,11 +68,11 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
         {
             // The silo that was called is gone or mute: its successor recognises what has arrived.
             LogSiloLost(exception, channel);
-            return new PublishResult(0, StanErrors.LeadershipLost, PublishRetry.Elsewhere);
+            return PublishResult.Lost;
         }
 
         LogAppendFailed(exception, channel);
-        return new PublishResult(0, StanErrors.LeadershipLost);
+        return new PublishResult(0, Refusals.LeadershipLost);
     }
 
     /// <summary>Finds a message as of now, <see cref="StoredMessage.None"/> if there is none like this; null without such a channel.</summary>

@@ -82,7 +82,7 @@ internal static class ServerHost
         var replication = new ReplicationOptions { Replicas = options.Replicas, CompactionRate = options.CompactionRate };
         services.AddReplicas(options.Streaming, replication, provider => ClusterServices.SettingsOf(options, provider), store, fail);
         services.AddHostedService<ReplicaService>();
-        return store is SiloStore files
+        return store.Files is { } files
             ? services.AddHostedService(provider => ActivatorUtilities.CreateInstance<ScrubService>(provider, files, options.ScrubInterval))
             : services;
     }

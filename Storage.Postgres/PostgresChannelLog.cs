@@ -31,6 +31,8 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
 
     public GroupId Group => group;
 
+    public ChannelLog? Files => null;
+
     /// <summary>Messages that the channel has now.</summary>
     public MessageRange Messages
     {
@@ -195,6 +197,10 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
             return first < last ? (first, last) : null;
         }
     }
+
+    public (ulong First, ulong Last)? PlanErasure(ulong sequence) => (sequence, sequence);
+
+    public IBatchReader OpenScan() => OpenReader();
 
     /// <inheritdoc/>
     public void Compact(ulong logIndex, ulong first, ulong last, ulong floor, SequenceSet dead, bool isErasure)

@@ -96,6 +96,12 @@ public sealed class PostgresStore : ISiloStore
     /// <inheritdoc/>
     public JournalStatistics Statistics => _writer.Statistics;
 
+    public SiloStore? Files => null;
+
+    public bool IsShortOfSpace => IsNearlyFull;
+
+    public bool MayLackGroups => false;
+
     /// <inheritdoc/>
     public bool IsRemote => true;
 

@@ -129,6 +129,8 @@ public sealed partial class ChannelLog : IChannelLog, ITail
 
     IBatchReader IChannelLog.OpenReader() => OpenReader();
 
+    ChannelLog IChannelLog.Files => this;
+
     /// <inheritdoc/>
     public IBatchReader OpenScan() => new ChannelLogReader(this, _services, reusesChunks: true);
 

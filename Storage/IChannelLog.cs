@@ -9,6 +9,9 @@ namespace Bayou.Storage;
 /// </summary>
 public interface IChannelLog
 {
+    /// <summary>The same log as segment files, which can be copied to other replicas and mended; null in a database.</summary>
+    ChannelLog? Files { get; }
+
     /// <summary>Last message ever appended; 0 before the first.</summary>
     ulong LastSequence { get; }
 
@@ -22,7 +25,7 @@ public interface IChannelLog
     IBatchReader OpenReader();
 
     /// <summary>The same for a reader that scans a whole channel, and lets go of each batch before it takes the next one.</summary>
-    IBatchReader OpenScan() => OpenReader();
+    IBatchReader OpenScan();
 
     /// <summary>
     /// The same for trimmed messages that are kept, and then the others, from one on that is not much older than <paramref name="timestampNanoseconds"/>.
@@ -51,31 +54,25 @@ public interface IChannelLog
     /// Orders a compaction, for an entry of the log: the segments between two sequences are to be rewritten as one, without the messages that are dead as of
     /// now: those below <paramref name="floor"/> and those in <paramref name="dead"/>. An erasure leaves no copy of them.
     /// </summary>
-    void Compact(ulong logIndex, ulong first, ulong last, ulong floor, SequenceSet dead, bool isErasure)
-    {
-    }
+    void Compact(ulong logIndex, ulong first, ulong last, ulong floor, SequenceSet dead, bool isErasure);
 
     /// <summary>Something that <see cref="Compact"/> was told is still to be done.</summary>
-    bool HasOrders => false;
+    bool HasOrders { get; }
 
     /// <summary>Resets the counts of <see cref="CountDeleted"/>, before the caller reports the deleted messages again.</summary>
-    void ForgetDeleted()
-    {
-    }
+    void ForgetDeleted();
 
     /// <summary>Takes note that the messages between two sequences, which count so many bytes together, were deleted. Any thread.</summary>
-    void CountDeleted(ulong first, ulong last, double bytes)
-    {
-    }
+    void CountDeleted(ulong first, ulong last, double bytes);
 
     /// <summary>
     /// Which sequences to <see cref="Compact"/>, as far as it is known here; null unless enough of what is stored was deleted. All messages that there are
     /// count <paramref name="messageBytes"/>. Where <paramref name="maySpare"/> is true of the first and last sequence of a segment, that stays.
     /// </summary>
-    (ulong First, ulong Last)? PlanCompaction(ulong messageBytes, Func<ulong, ulong, bool> maySpare) => null;
+    (ulong First, ulong Last)? PlanCompaction(ulong messageBytes, Func<ulong, ulong, bool> maySpare);
 
     /// <summary>Which sequences to <see cref="Compact"/> for one message to be gone from the disk; null if that has to wait.</summary>
-    (ulong First, ulong Last)? PlanErasure(ulong sequence) => (sequence, sequence);
+    (ulong First, ulong Last)? PlanErasure(ulong sequence);
 
     /// <summary>Gives up everything. Readers see an end.</summary>
     void Delete();

@@ -4,10 +4,13 @@ namespace Bayou.Storage;
 
 /// <summary>
 /// Everything a silo keeps, whatever it is kept on: what was acknowledged, where each group stood at the last checkpoint, and the messages of
-/// the channels. What only a medium with files has to do has a default here.
+/// the channels. Only files can be damaged and mended: that is asked of <see cref="Files"/>.
 /// </summary>
 public interface ISiloStore : IDisposable
 {
+    /// <summary>The same store as files; null in a database, which holds the only replica of each group.</summary>
+    SiloStore? Files { get; }
+
     /// <summary>Owner of the data. The epoch is one higher than at any start before.</summary>
     SiloIdentity Identity { get; }
 
@@ -36,13 +39,13 @@ public interface ISiloStore : IDisposable
     /// The same until there is clearly more room, so that others can take over meanwhile and need not give back at once. Looks at the disk: for a question now
     /// and then.
     /// </summary>
-    bool IsShortOfSpace => IsNearlyFull;
+    bool IsShortOfSpace { get; }
 
     /// <summary>Whether a read may wait for another machine, and so must not run on a thread that others wait for.</summary>
-    bool IsRemote => false;
+    bool IsRemote { get; }
 
     /// <summary>The store is out of reach for now: what is written becomes durable once it is back, and had better not be much.</summary>
-    bool IsAway => false;
+    bool IsAway { get; }
 
     /// <summary>Counters of what was written.</summary>
     JournalStatistics Statistics { get; }
@@ -62,61 +65,23 @@ public interface ISiloStore : IDisposable
     /// <summary>Called on the writer's thread with the time that making a batch durable took. It must be short.</summary>
     event Action<TimeSpan>? JournalSynced;
 
-    /// <summary>Called when damage was found in the messages of a group. It must be short and must not call the store.</summary>
-    event Action<GroupId>? FaultFound
-    {
-        add { }
-        remove { }
-    }
-
-    /// <summary>
-    /// Raised when files are no longer needed; they are removed with the next checkpoint. Any thread. A handler must be short and must not call the store.
-    /// </summary>
-    event Action? FilesGivenUp
-    {
-        add { }
-        remove { }
-    }
-
-    /// <summary>Called when the files of deleted groups are gone, with their length. It must be short and must not call the store.</summary>
-    event Action<long>? SpaceFreed
-    {
-        add { }
-        remove { }
-    }
-
     /// <summary>Called when a channel has something for <see cref="Compact"/>. Any thread. It must be short and must not call the store.</summary>
-    event Action? CompactionDue
-    {
-        add { }
-        remove { }
-    }
+    event Action? CompactionDue;
 
     /// <summary>
     /// Called when a group has other files than the last checkpoint names: its owner has to write something, if only an empty
     /// <see cref="JournalWrite"/>, for the next one to hold it. True says that something was erased, of which copies remain until then. Any thread. It must be
     /// short and must not call the store.
     /// </summary>
-    event Action<GroupId, bool>? Compacted
-    {
-        add { }
-        remove { }
-    }
+    event Action<GroupId, bool>? Compacted;
 
     /// <summary>
-    /// Something is lost that may have been the only record of groups that are not in <see cref="Groups"/>, until <see cref="ConfirmGroups"/>.
+    /// Something is lost that may have been the only record of groups that are not in <see cref="Groups"/>, until <see cref="SiloStore.ConfirmGroups"/>.
     /// </summary>
-    bool MayLackGroups => false;
-
-    /// <summary>The owner knows of every group that this silo had.</summary>
-    void ConfirmGroups()
-    {
-    }
+    bool MayLackGroups { get; }
 
     /// <summary>The sequences of messages that were lost (<see cref="RecoveredGroup.LostCount"/>) are left out from here on.</summary>
-    void ConfirmLosses()
-    {
-    }
+    void ConfirmLosses();
 
     /// <summary>Begins to write.</summary>
     void Start();
@@ -127,25 +92,17 @@ public interface ISiloStore : IDisposable
     /// </summary>
     void Append(JournalWrite write);
 
-    /// <summary>For idle moments: makes the end of what was written unmistakable.</summary>
-    void Seal()
-    {
-    }
-
     /// <summary>The messages of a channel. The same object for every call, until it is deleted: then one for the group's next life.</summary>
     IChannelLog OpenLog(GroupId group);
 
     /// <summary>Adds a batch of another server's to a channel of an empty store; the first checkpoint makes it all durable, and nothing before that.</summary>
-    void Import(GroupId group, in RecordBatch batch, ulong logIndex) => OpenLog(group).Append(batch, logIndex);
+    void Import(GroupId group, in RecordBatch batch, ulong logIndex);
 
     /// <summary>Begins a checkpoint. May wait for what was queued before. One at a time; not to be called from a callback of the store.</summary>
     ICheckpoint BeginCheckpoint();
 
     /// <summary>Records the cluster that the silo belongs to, and the level that is in force there.</summary>
     void JoinCluster(Guid cluster, int level = 1);
-
-    /// <summary>Gives up the store with all that is in it: the next start finds an empty one, with another identity. The process has to end then.</summary>
-    void Abandon() => throw new NotSupportedException("This store belongs to no cluster of several servers.");
 
     /// <summary>From here on only servers that know this level open the store. Blocks until that is durable; one call at a time.</summary>
     void RequireLevel(int level);
@@ -162,14 +119,6 @@ public interface ISiloStore : IDisposable
     /// <summary>Drops the messages from memory that were there at the last call already. One thread at a time.</summary>
     void AgeCache();
 
-    /// <summary>
-    /// Ends a replica that cannot be trusted, and moves its data aside, where the store does not use them. Only for groups with replicas elsewhere.
-    /// </summary>
-    void Quarantine(GroupId group) => throw new NotSupportedException("This store has the only replica of each group.");
-
     /// <summary>Reads and writes about so many bytes to give back what deleted messages take. One call at a time.</summary>
-    CompactionStep Compact(long byteBudget) => new(0, IsDone: true);
-
-    /// <summary>Reads everything that a group has, and takes note of damage.</summary>
-    ScrubStep Verify(GroupId group) => default;
+    CompactionStep Compact(long byteBudget);
 }

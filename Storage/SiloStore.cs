@@ -179,10 +179,12 @@ public sealed partial class SiloStore : ISiloStore
     /// </summary>
     public event Action<GroupId>? FaultFound;
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Raised when files are no longer needed; they are removed with the next checkpoint. Any thread. A handler must be short and must not call the store.
+    /// </summary>
     public event Action? FilesGivenUp;
 
-    /// <inheritdoc/>
+    /// <summary>Called when the files of deleted groups are gone, with their length. It must be short and must not call the store.</summary>
     public event Action<long>? SpaceFreed;
 
     /// <inheritdoc/>
@@ -320,6 +322,19 @@ public sealed partial class SiloStore : ISiloStore
 
     IChannelLog ISiloStore.OpenLog(GroupId group) => OpenLog(group);
 
+    SiloStore ISiloStore.Files => this;
+
+    bool ISiloStore.IsRemote => false;
+
+    bool ISiloStore.IsAway => false;
+
+    void ISiloStore.Import(GroupId group, in RecordBatch batch, ulong logIndex) => OpenLog(group).Append(batch, logIndex);
+
+    void ISiloStore.ConfirmLosses()
+    {
+        // A store of files reports no lost messages: it refuses to open, or has other replicas mend it.
+    }
+
     /// <summary>
     /// Begins a checkpoint: the journal goes on in a new file. Waits for what was queued before. One checkpoint at a time; not to be
     /// called from a callback of the store.
@@ -372,7 +387,7 @@ public sealed partial class SiloStore : ISiloStore
         WriteIdentity();
     }
 
-    /// <inheritdoc/>
+    /// <summary>Gives up the store with all that is in it: the next start finds an empty one, with another identity. The process has to end then.</summary>
     public void Abandon()
     {
         _isAbandoned = true;

@@ -2,12 +2,15 @@ namespace Bayou.Grains.Interfaces.Messages;
 
 /// <summary>
 /// Result of a batch. Without an error every record is durable, those that were not there before from <see cref="FirstSequence"/> on, but for the ones that
-/// <see cref="Verdicts"/> name; with one none is, as far as is known, and the text is the one a STAN client is to see if <see cref="Retry"/> does not help.
+/// <see cref="Verdicts"/> name; with one none is, as far as is known, and the text is one of the <see cref="Refusals"/>.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("Bayou.PublishResult")]
 public readonly record struct PublishResult(
     [property: Id(0)] ulong FirstSequence, [property: Id(1)] string? Error, [property: Id(2)] PublishRetry Retry = PublishRetry.No)
 {
+    /// <summary>The leader was lost before it answered, so the batch may be stored or not. The next leader recognises it.</summary>
+    public static PublishResult Lost => new(0, Refusals.LeadershipLost, PublishRetry.Elsewhere);
+
     /// <summary>Records of a stream that were not stored, in their order; null for none.</summary>
     [Id(3)] public PublishVerdict[]? Verdicts { get; init; }
 }
@@ -21,7 +24,7 @@ public readonly record struct PublishResult(
 public readonly record struct PublishVerdict(
     [property: Id(0)] int Place, [property: Id(1)] PublishRefusal Reason, [property: Id(2)] ulong Sequence = 0, [property: Id(3)] string Detail = "");
 
-/// <summary>Why a stream does not store a message.</summary>
+/// <summary>Why a message is not stored. Up to <see cref="Sealed"/> the numbers stand in logs; the others are read from <see cref="Refusals"/>.</summary>
 public enum PublishRefusal
 {
     /// <summary>The channel has a message of this id already.</summary>
@@ -47,4 +50,24 @@ public enum PublishRefusal
 
     /// <summary>The channel takes no messages any more.</summary>
     Sealed,
+
+    /// <summary>No leader answered, and it is not known whether the message is stored.</summary>
+    LeadershipLost,
+
+    /// <summary>The account has stored as much as it may.</summary>
+    AccountFull,
+
+    DiskNearlyFull,
+
+    /// <summary>The channel is being deleted.</summary>
+    ChannelEnded,
+
+    /// <summary>The channel is still being copied from another server.</summary>
+    Mirror,
+
+    /// <summary>The channel does not exist, and there is no room for another.</summary>
+    TooManyChannels,
+
+    /// <summary>The verdict's detail says why.</summary>
+    Other,
 }

@@ -50,7 +50,7 @@ public sealed partial class ChannelAdministration(
             {
                 Outcome = AdminOutcome.Refused,
                 Message = $"Channel {channel} cannot be created: {error}.",
-                Allowed = error == ChannelErrors.TooManyChannels ? [$"{options.MaxChannels} channels (max_channels)"] : [],
+                Allowed = error == Refusals.TooManyChannels ? [$"{options.MaxChannels} channels (max_channels)"] : [],
             };
     });
 

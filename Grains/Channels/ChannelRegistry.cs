@@ -207,7 +207,8 @@ internal sealed class ChannelRegistry(
         if (held is { } former && former != id)
         {
             // What was promised under another id is not to be built upon; nor is it to be lost.
-            services.Store.Quarantine(placement.Group);
+            // Only a store of files has replicas elsewhere.
+            services.Store.Files!.Quarantine(placement.Group);
             services.Observer.OnRenewed(placement.Group, id);
             recovered = null;
             if (existing is not null)

@@ -67,7 +67,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         LostCount = recovered?.LostCount ?? 0;
         _inactivity = new InactivityClock(services.Now);
         _log = services.Store.OpenLog(group);
-        _replica = new Replica(group, id, founders, default, worker, services, this, _log as ChannelLog, recovered)
+        _replica = new Replica(group, id, founders, default, worker, services, this, _log.Files, recovered)
         {
             LeadingChanged = OnLeadingChanged,
         };

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using Bayou.Grains.Channels.Wire;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Streams;
 using Bayou.Links;
@@ -21,9 +20,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
     /// <summary>How long an answer is waited for: a leader whose disk is slow is asked again, and knows the batch.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    private static readonly PublishResult Lost = new(0, StanErrors.LeadershipLost, PublishRetry.Elsewhere);
-
-    private readonly OpenRequests<PublishResult> _underWay = new(time, Patience, peers.Current.FirstRequest, Lost);
+    private readonly OpenRequests<PublishResult> _underWay = new(time, Patience, peers.Current.FirstRequest, PublishResult.Lost);
 
     /// <summary>Sends a batch to the channel's leader; false if this silo leads, or no leader is known, or the leader is not alive. Any thread.</summary>
     public bool TryForward(ChannelReplica channel, BatchBytes batch, [NotNullWhen(true)] out Task<PublishResult>? answer)
@@ -92,7 +89,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
 
     private static async Task AnswerAsync(ChannelReplica channel, SiloNumber from, Publish publish)
     {
-        var result = Lost;
+        var result = PublishResult.Lost;
         if (channel.IsLeading)
         {
             try
@@ -102,7 +99,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
             catch (InvalidDataException)
             {
                 // The sender is of another version: its client is told so much that the message is not stored.
-                result = Lost with { Retry = PublishRetry.No };
+                result = PublishResult.Lost with { Retry = PublishRetry.No };
             }
         }
 

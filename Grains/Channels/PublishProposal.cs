@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Streams;
 using Bayou.Records;
@@ -71,7 +72,16 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
 
     public override void Fail(ReplicaUnavailableException reason)
     {
-        _applied.TrySetResult(new PublishResult(0, ChannelErrors.Of(reason), RetryOf(reason)));
+        _applied.TrySetResult(new PublishResult(0, ErrorOf(reason), RetryOf(reason)));
         _attached?.Fail(reason);
     }
+
+    private static string ErrorOf(ReplicaUnavailableException reason) => reason.Reason switch
+    {
+        ReplicaUnavailability.DiskNearlyFull => Refusals.DiskNearlyFull,
+        ReplicaUnavailability.Ended => Refusals.ChannelEnded,
+        ReplicaUnavailability.Mirror => Refusals.Mirror,
+        ReplicaUnavailability.AccountFull => Refusals.AccountFull,
+        _ => Refusals.LeadershipLost,
+    };
 }

@@ -22,7 +22,7 @@ internal sealed class LinkedChannel(ChannelName name, LinkedChannels channels) :
     {
         if (Volatile.Read(ref _silo) is not { } silo)
         {
-            return new PublishResult(0, StanErrors.LeadershipLost, PublishRetry.Elsewhere);
+            return PublishResult.Lost;
         }
 
         var answer = await silo.Ask(ChannelRequestKind.Append, _name, batch.Bytes.Span);

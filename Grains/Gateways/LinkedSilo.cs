@@ -20,7 +20,7 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
     private static readonly TimeSpan LongestMistrust = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(250);
-    private static readonly PublishAnswer Lost = new() { Error = StanErrors.LeadershipLost, Retry = (uint)PublishRetry.Elsewhere };
+    private static readonly PublishAnswer Lost = new() { Error = Refusals.LeadershipLost, Retry = (uint)PublishRetry.Elsewhere };
 
     private readonly OpenRequests<PublishAnswer> _requests;
     private readonly RequestLink _link;

@@ -43,7 +43,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         catch (ReplicaUnavailableException exception)
         {
             Follow(exception.Leader);
-            return new PublishResult(0, StanErrors.LeadershipLost, PublishRetry.Elsewhere);
+            return PublishResult.Lost;
         }
 
         var result = await AppendAsync(channel, batch);
@@ -72,7 +72,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
     {
         if (!await FindAsync())
         {
-            return StanErrors.UnknownChannel;
+            return Refusals.UnknownChannel;
         }
 
         return await Subscriptions.UnsubscribeAsync(request);

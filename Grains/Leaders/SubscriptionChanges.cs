@@ -22,7 +22,7 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
     {
         if (HasInvalidName(request))
         {
-            return SubscribeResult.Refused(ChannelErrors.DurableQueueName);
+            return SubscribeResult.Refused(Refusals.DurableQueueName);
         }
 
         var found = await channel.QueryAsync(machine => Locate(machine, request));
@@ -36,7 +36,7 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
         {
             if (!replaceDurable)
             {
-                return SubscribeResult.Refused(ChannelErrors.DuplicateDurable);
+                return SubscribeResult.Refused(Refusals.DuplicateDurable);
             }
 
             await RemoveMemberAsync(taken.Number, found.Members[0].Id);
@@ -47,7 +47,7 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
         var isFull = channel.Limits.MaxSubscriptions > 0 && found.SubscriptionCount >= channel.Limits.MaxSubscriptions;
         if (!resumesOffline && (isFull || channel.Room?.AllowsConsumer(found.SubscriptionCount) == false))
         {
-            return SubscribeResult.Refused(ChannelErrors.TooManySubscriptions);
+            return SubscribeResult.Refused(Refusals.TooManySubscriptions);
         }
 
         var number = found.Existing?.Number ?? found.NextNumber;
@@ -64,12 +64,12 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
         var found = await channel.QueryAsync(machine => FindMember(machine, channel.Group, request));
         if (found is not { } part)
         {
-            return ChannelErrors.InvalidSubscription;
+            return Refusals.InvalidSubscription;
         }
 
         if (part.Client != request.Client)
         {
-            return StanErrors.UnknownClient;
+            return Refusals.UnknownClient;
         }
 
         await EndAsync(part, request.Remove);

@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata.Log;
@@ -50,12 +51,12 @@ internal sealed class ChannelDirectory
 
         if (_namesByFoldedName.TryGetValue(command.Name, out var other))
         {
-            return MetadataResult.Refused(ChannelErrors.CaseClash(command.Name, other));
+            return MetadataResult.Refused(Refusals.CaseClash(command.Name, other));
         }
 
         if (command.MaxChannels > 0 && _counts.GetValueOrDefault(ChannelKey.Parse(command.Name).Account) >= command.MaxChannels)
         {
-            return MetadataResult.Refused(ChannelErrors.TooManyChannels);
+            return MetadataResult.Refused(Refusals.TooManyChannels);
         }
 
         if (command.Stream is { } stream && WhoHas(stream) is { } owner)
@@ -67,7 +68,7 @@ internal sealed class ChannelDirectory
         var replicas = _loads.Choose(silos, wanted, command.Absent);
         if (command.MaxOfAccount > 0 && CountOfAccount(command, replicas.Length) >= command.MaxOfAccount)
         {
-            return command.Stream is null ? MetadataResult.Refused(ChannelErrors.TooManyChannels) : MetadataResult.Refused(StreamOutcome.TooMany, string.Empty);
+            return command.Stream is null ? MetadataResult.Refused(Refusals.TooManyChannels) : MetadataResult.Refused(StreamOutcome.TooMany, string.Empty);
         }
 
         var placement = new ChannelPlacement(new GroupId(_nextGroup++), replicas, replicas, wanted)

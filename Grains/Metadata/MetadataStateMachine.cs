@@ -1,3 +1,4 @@
+using Bayou.Grains.Membership;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Records;
 using Bayou.Replication.Peers;
@@ -120,7 +121,7 @@ public sealed class MetadataStateMachine
         }
     }
 
-    /// <summary>Makes a silo the only one, outside the log: see <see cref="SurvivorStore"/>. Channels without a replica there are deleted.</summary>
+    /// <summary>Makes a silo the only one, outside the log: see <c>SurvivorStore</c>. Channels without a replica there are deleted.</summary>
     internal void KeepOnly(SiloNumber survivor, Func<ChannelPlacement, ReplicaId?> held)
     {
         _silos.KeepOnly(survivor);

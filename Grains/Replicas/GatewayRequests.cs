@@ -15,8 +15,6 @@ namespace Bayou.Grains.Replicas;
 /// <summary>Answers gateways in processes of their own, much as <see cref="IChannelPorts"/> serves the one in this process.</summary>
 internal sealed class GatewayRequests(ReplicaHost host)
 {
-    private static readonly PublishResult Lost = new(0, StanErrors.LeadershipLost, PublishRetry.Elsewhere);
-
     /// <summary>Does what a frame asks for, whose bytes it keeps. Any thread.</summary>
     public void Answer(OutboundFrames answers, ReadOnlyMemory<byte> frame)
     {
@@ -30,7 +28,7 @@ internal sealed class GatewayRequests(ReplicaHost host)
                 _ = AcknowledgeAsync(request, answers);
                 break;
             default:
-                Say(answers, request.Number, Lost, LeaderOf(host.Registry.PlacementOf(request.Channel)));
+                Say(answers, request.Number, PublishResult.Lost, LeaderOf(host.Registry.PlacementOf(request.Channel)));
                 answers.Flush();
                 break;
         }
@@ -49,7 +47,7 @@ internal sealed class GatewayRequests(ReplicaHost host)
         catch (InvalidDataException)
         {
             // The gateway is of another version: its client is told so much that the message is not stored.
-            result = Lost with { Retry = PublishRetry.No };
+            result = PublishResult.Lost with { Retry = PublishRetry.No };
         }
 
         Say(answers, request.Number, result, channel.IsLeading ? null : channel.LeaderName);
@@ -65,7 +63,7 @@ internal sealed class GatewayRequests(ReplicaHost host)
         var channel = host.FindChannel(group);
         var isTaken = channel is { IsLeading: true } && await host.Subscriptions.TryAcknowledgeAsync(
             new SubscriptionId(group, acks.Subscription), SubscriptionLink.Decode(acks));
-        Say(answers, request.Number, isTaken ? default : Lost, isTaken ? null : LeaderOf(host.Registry.PlacementOf(group)));
+        Say(answers, request.Number, isTaken ? default : PublishResult.Lost, isTaken ? null : LeaderOf(host.Registry.PlacementOf(group)));
         answers.Flush();
     }
 

@@ -37,7 +37,8 @@ public sealed partial class ReplicaHost : IFormationOwner
         // As with data that are outdated, the silo listens to no peer from here on, and writes no last checkpoint.
         if (Interlocked.Exchange(ref _isOutdated, 1) == 0)
         {
-            _store.Abandon();
+            // Only servers with files form a cluster of several.
+            _store.Files!.Abandon();
             Abandoned?.Invoke(peer);
         }
     }

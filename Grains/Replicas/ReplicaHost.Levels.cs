@@ -70,7 +70,7 @@ public sealed partial class ReplicaHost
 
         var quota = Rooms?.QuotaOf(name.Value, Math.Min(_services.Options.Replicas, _services.Peers.Current.Silos.Count));
         return quota is { MaxBytes: 0 }
-            ? MetadataResult.Refused(StanErrors.AccountFull)
+            ? MetadataResult.Refused(Refusals.AccountFull)
             : Note(name.Value, quota, await Metadata.CreateChannelAsync(name.Value, maxChannels, _services.Options.Replicas, quota));
     }
 
@@ -109,7 +109,7 @@ public sealed partial class ReplicaHost
 
     private MetadataResult Note(string channel, StorageQuota? quota, MetadataResult result)
     {
-        if (quota?.MaxChannels is not null && (result.StreamOutcome == StreamOutcome.TooMany || result.Error == ChannelErrors.TooManyChannels))
+        if (quota?.MaxChannels is not null && (result.StreamOutcome == StreamOutcome.TooMany || result.Error == Refusals.TooManyChannels))
         {
             Rooms!.CountRefusedChannel(channel);
         }

@@ -96,7 +96,8 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         _handOver = new HandOver(_workers, _services);
         _checkpoints = new CheckpointRun(store, WorkerOf, ReplicaOf, _unclaimed, _channels);
         _compactions = new CompactionRun(store, _services, options.CompactionRate, fail);
-        _sealTimer = environment.Time.CreateTimer(static store => ((ISiloStore)store!).Seal(), store, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _sealTimer = environment.Time.CreateTimer(
+            static store => ((ISiloStore)store!).Files?.Seal(), store, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>The metadata group. Only once the silo belongs to a cluster, which <see cref="ReadyAsync"/> waits for.</summary>
@@ -199,9 +200,13 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     {
         _store.CheckpointDue += OnCheckpointDue;
         _store.BatchCompleted += OnBatchCompleted;
-        _store.FaultFound += OnFaultFound;
-        _store.FilesGivenUp += _services.Checkpoints.WantLater;
-        _store.SpaceFreed += OnSpaceFreed;
+        if (_store.Files is { } files)
+        {
+            files.FaultFound += OnFaultFound;
+            files.FilesGivenUp += _services.Checkpoints.WantLater;
+            files.SpaceFreed += OnSpaceFreed;
+        }
+
         _store.CompactionDue += _compactions.Want;
         _store.Compacted += OnCompacted;
         _services.Scheduler.StartJournal(_store);
@@ -242,7 +247,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 
         _services.SettingsKnown.TrySetResult();
         _store.ReleaseRecovered();
-        _store.ConfirmGroups();
+        _store.Files?.ConfirmGroups();
         await Task.WhenAll(_channels.All
             .Where(channel => channel.Replica is { HasUnapplied: true, Membership.Voters.Count: 1 })
             .Select(channel => ApplyAllAsync(channel.Replica, cancellation)));
@@ -304,7 +309,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         }
         catch (ReplicaUnavailableException)
         {
-            return new PublishResult(0, StanErrors.LeadershipLost, PublishRetry.Elsewhere);
+            return PublishResult.Lost;
         }
     }
 
@@ -348,7 +353,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         if (_isStarted)
         {
             _store.CheckpointDue -= OnCheckpointDue;
-            _store.FilesGivenUp -= _services.Checkpoints.WantLater;
+            _store.Files?.FilesGivenUp -= _services.Checkpoints.WantLater;
             _store.CompactionDue -= _compactions.Want;
 
             // A data directory that was refused stays as it is.
@@ -358,8 +363,8 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
             }
 
             _store.BatchCompleted -= OnBatchCompleted;
-            _store.FaultFound -= OnFaultFound;
-            _store.SpaceFreed -= OnSpaceFreed;
+            _store.Files?.FaultFound -= OnFaultFound;
+            _store.Files?.SpaceFreed -= OnSpaceFreed;
             _store.Compacted -= OnCompacted;
         }
 

@@ -40,7 +40,7 @@ public sealed partial class ClientGrain
         {
             if (!State.IsOpen || request.Session.Value != State.Epoch)
             {
-                return SubscribeResult.Refused(StanErrors.UnknownClient);
+                return SubscribeResult.Refused(Refusals.UnknownClient);
             }
 
             // The very same request may have come before, and its answer got lost with a silo.
@@ -86,13 +86,13 @@ public sealed partial class ClientGrain
         {
             if (!State.IsOpen)
             {
-                return StanErrors.UnknownClient;
+                return Refusals.UnknownClient;
             }
 
             var wildcard = State.Wildcards.Values.FirstOrDefault(known => known.Request.Inbox == request.Inbox || known.AckInbox.ToString() == request.Inbox);
             if (wildcard is null)
             {
-                return ChannelErrors.InvalidSubscription;
+                return Refusals.InvalidSubscription;
             }
 
             await LeaveAsync(wildcard, request.Remove);
@@ -109,17 +109,17 @@ public sealed partial class ClientGrain
     {
         if (SubscriptionChanges.HasInvalidName(wildcard.Request))
         {
-            return ChannelErrors.DurableQueueName;
+            return Refusals.DurableQueueName;
         }
 
         if (!await TryReplaceAsync(wildcard))
         {
-            return ChannelErrors.DuplicateDurable;
+            return Refusals.DuplicateDurable;
         }
 
         if (State.Wildcards.Count >= MaxWildcards)
         {
-            return ChannelErrors.TooManySubscriptions;
+            return Refusals.TooManySubscriptions;
         }
 
         // Who comes back to a durable goes on with the channels that it had.
@@ -127,12 +127,12 @@ public sealed partial class ClientGrain
         var begunAt = wildcard.DurableKey is { } known ? await durables.ResumeAsync(known) : null;
         if (begunAt is null && matches.Excess > 0)
         {
-            return ChannelErrors.TooManyChannels;
+            return Refusals.TooManyChannels;
         }
 
         if (begunAt is null && wildcard.DurableKey is { } durable && !await durables.TryBeginAsync(durable, matches.Newest.Value))
         {
-            return ChannelErrors.TooManySubscriptions;
+            return Refusals.TooManySubscriptions;
         }
 
         State.Wildcards.Add(wildcard.Request.AckSecret, wildcard with { BegunAt = begunAt ?? matches.Newest.Value });
@@ -181,7 +181,7 @@ public sealed partial class ClientGrain
         var matches = await channels.MatchAsync(wildcard.Pattern, new GroupId(wildcard.JoinedTo ?? 0));
         foreach (var (_, channel) in matches.Channels.TakeLast(matches.Excess))
         {
-            LogRefused(Id, wildcard.Pattern, channel, ChannelErrors.TooManyChannels);
+            LogRefused(Id, wildcard.Pattern, channel, Refusals.TooManyChannels);
         }
 
         var answers = await Task.WhenAll(matches.Channels.SkipLast(matches.Excess).Select(async channel =>

@@ -78,7 +78,7 @@ public sealed partial class ClientGrain(
                 if (IsOfAnotherUser(request)
                     || (!await HasPriorityAsync(request) && await AskAsync(State.HeartbeatInbox, DuplicateCheckTimeout) == RequestOutcome.Replied))
                 {
-                    return new ConnectResult(default, ChannelErrors.ClientAlreadyRegistered);
+                    return new ConnectResult(default, Refusals.ClientAlreadyRegistered);
                 }
 
                 LogReplaced(Id);

@@ -98,7 +98,7 @@ internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
         {
             try
             {
-                services.Store.Verify(replica.Group);
+                services.Store.Files?.Verify(replica.Group);
             }
             finally
             {

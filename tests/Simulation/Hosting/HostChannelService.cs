@@ -64,7 +64,7 @@ internal sealed partial class HostChannelService : IDeliveryPort, IPublishPort, 
         }
         catch (ReplicaUnavailableException)
         {
-            return new PublishResult(0, StanErrors.LeadershipLost, PublishRetry.Elsewhere);
+            return PublishResult.Lost;
         }
     }
 

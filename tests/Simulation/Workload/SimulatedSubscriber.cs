@@ -1,4 +1,4 @@
-using Bayou.Grains;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Simulation.Engine;
@@ -97,7 +97,7 @@ internal sealed class SimulatedSubscriber
 
     private void OnSubscribed(SubscribeRequest request, SubscribeResult result)
     {
-        if (result.Error == ChannelErrors.DuplicateDurable)
+        if (result.Error == Refusals.DuplicateDurable)
         {
             // A request of an earlier session was carried out late.
             EndSession(request.Session.Value - 1, Subscribe);

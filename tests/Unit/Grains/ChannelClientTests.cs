@@ -15,8 +15,8 @@ public sealed class ChannelClientTests
 {
     private static readonly ChannelName Channel = new("foo");
     private static readonly PublishResult Taken = new(7, null);
-    private static readonly PublishResult Moved = new(0, StanErrors.LeadershipLost, PublishRetry.Elsewhere);
-    private static readonly PublishResult Alone = new(0, StanErrors.LeadershipLost, PublishRetry.NoQuorum);
+    private static readonly PublishResult Moved = PublishResult.Lost;
+    private static readonly PublishResult Alone = new(0, Refusals.LeadershipLost, PublishRetry.NoQuorum);
 
     private readonly FakeTimeProvider _time = new();
     private readonly ChannelClient _client;
@@ -50,7 +50,7 @@ public sealed class ChannelClientTests
     public async Task FailureOfAnotherKind_IsAnAnswer()
     {
         (var result, var patience) = await AppendAgainAsync(Moved, static () => throw new InvalidDataException("broken"));
-        Assert.Equal(new PublishResult(0, StanErrors.LeadershipLost), result);
+        Assert.Equal(new PublishResult(0, Refusals.LeadershipLost), result);
         Assert.InRange(patience.TotalSeconds, 0, 0.1);
     }
 

@@ -1,7 +1,9 @@
-namespace Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Messages;
 
-/// <summary>Error texts of the STAN protocol that the gateway sends by itself, byte for byte: users match on them.</summary>
-public static class StanErrors
+namespace Bayou.Gateway.Stan;
+
+/// <summary>Error texts of the STAN protocol, byte for byte: users match on them.</summary>
+internal static class StanErrors
 {
     public const string InvalidConnect = "stan: invalid connection request";
     public const string InvalidClientId = "stan: invalid clientID: only alphanumeric and `-` or `_` characters allowed";
@@ -21,9 +23,21 @@ public static class StanErrors
     /// <summary>More waits to be stored than the server keeps; nothing was stored.</summary>
     public const string EnqueueTimedOut = "timed out enqueuing operation";
 
-    /// <summary>The account has stored as much as it may, in the words of JetStream.</summary>
-    public const string AccountFull = "resource limits exceeded for account";
-
     /// <summary>The outcome of the operation is unknown.</summary>
     public const string LeadershipLost = "leadership lost while committing log";
+
+    /// <summary>The text of a pub ack. Clients of NATS Streaming expect nothing of a stream, so only its limits and its seal refuse them.</summary>
+    public static string Of(in PublishVerdict verdict) => verdict.Reason switch
+    {
+        PublishRefusal.LeadershipLost => LeadershipLost,
+        PublishRefusal.ChannelEnded => "stan: channel is being deleted",
+        PublishRefusal.TooManyChannels => "too many channels",
+        PublishRefusal.TooManyMessages => "maximum messages exceeded",
+        PublishRefusal.TooManyBytes => "maximum bytes exceeded",
+        PublishRefusal.TooManyOfSubject => "maximum messages per subject exceeded",
+        PublishRefusal.Sealed => "stream is sealed",
+
+        // NATS Streaming has no words of its own for the rest.
+        _ => verdict.Detail.Length > 0 ? verdict.Detail : InvalidPublish,
+    };
 }
