@@ -46,9 +46,8 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
     /// <param name="endpoints">Where.</param>
     /// <param name="path">Its path.</param>
     /// <param name="read">Gives what is shown; throws <see cref="MonitoringQueryException"/> if the query asks for what there is not.</param>
-    public static void MapPage<T>(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Task<T>> read) =>
-        endpoints.MapMethods(path, Reading, context =>
-            AnswerAsync(endpoints, context, async query => Answer(StatusCodes.Status200OK, await read(query))));
+    public static void MapPage<T>(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Task<T>> read)
+        where T : Report => endpoints.MapMethods(path, Reading, context => AnswerAsync(endpoints, context, async query => await read(query)));
 
     /// <summary>Maps a page that shows what clients sent, for those who may act.</summary>
     public void MapContents(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Task<IResult>> read) =>

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Routing;
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Key-value buckets, their keys, and changes of them. Values are no part of any log.</summary>
-internal sealed class BucketEndpoints(IBucketAdministration administration, ServerIdentity identity, TimeProvider time)
+internal sealed class BucketEndpoints(IBucketAdministration administration)
 {
     /// <summary>As long as a line of a client may be.</summary>
     private const int MaxKeyLength = 4096;
@@ -34,7 +34,7 @@ internal sealed class BucketEndpoints(IBucketAdministration administration, Serv
     private async Task<BucketsReport> ListAsync(IQueryCollection query)
     {
         var (offset, limit) = query.GetPage();
-        return BucketsReport.Of(await administration.ListAsync(offset, limit), offset, limit, identity, time);
+        return BucketsReport.Of(await administration.ListAsync(offset, limit), offset, limit);
     }
 
     private Task<IResult> ReadKeysAsync(IQueryCollection query)
@@ -67,7 +67,7 @@ internal sealed class BucketEndpoints(IBucketAdministration administration, Serv
     {
         var bucket = query.Require("bucket");
         return await read(bucket) is { } page
-            ? AdministrationResponder.Answer(StatusCodes.Status200OK, KeysReport.Of(bucket, page, identity, time))
+            ? KeysReport.Of(bucket, page)
             : AdministrationResponder.NotFound($"There is no bucket {bucket}.");
     }
 

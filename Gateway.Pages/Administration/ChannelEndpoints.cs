@@ -1,5 +1,4 @@
 using System.Text;
-using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Stan;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Grains.Interfaces;
@@ -10,7 +9,7 @@ using Microsoft.AspNetCore.Routing;
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The channels, their subscriptions and durables.</summary>
-internal sealed class ChannelEndpoints(IChannelAdministration administration, ServerIdentity identity, TimeProvider time, Partition? partition = null)
+internal sealed class ChannelEndpoints(IChannelAdministration administration, Partition? partition = null)
 {
     /// <summary>
     /// Maps <c>GET /bayou/channels</c> and <c>GET /bayou/subscriptions</c>, and <c>POST /bayou/channels/create</c>, <c>publish</c>, <c>purge</c>,
@@ -38,8 +37,6 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Se
         var page = await administration.ListAsync(filter.Pattern, filter.Offset, filter.Limit);
         return new ChannelsReport
         {
-            ServerId = identity.Id,
-            Now = GoFormat.Time(time.GetUtcNow()),
             Offset = filter.Offset,
             Limit = filter.Limit,
             Count = page.Items.Count,
@@ -56,8 +53,6 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Se
         var page = await administration.ListAsync(filter.Pattern, filter.Offset, filter.Limit);
         return new SubscriptionsReport
         {
-            ServerId = identity.Id,
-            Now = GoFormat.Time(time.GetUtcNow()),
             Offset = filter.Offset,
             Limit = filter.Limit,
             Count = page.Items.Count,

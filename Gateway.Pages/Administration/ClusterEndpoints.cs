@@ -1,4 +1,3 @@
-using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Microsoft.AspNetCore.Http;
@@ -7,7 +6,7 @@ using Microsoft.AspNetCore.Routing;
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The cluster and its groups.</summary>
-internal sealed class ClusterEndpoints(IClusterAdministration administration, ServerIdentity identity, TimeProvider time)
+internal sealed class ClusterEndpoints(IClusterAdministration administration)
 {
     /// <summary>
     /// Maps <c>GET /bayou/cluster</c> and <c>GET /bayou/groups</c>, and <c>POST /bayou/cluster/transfer</c>, <c>drain</c>, <c>add</c> and
@@ -34,9 +33,7 @@ internal sealed class ClusterEndpoints(IClusterAdministration administration, Se
         var cluster = await administration.DescribeAsync();
         return new ClusterReport
         {
-            ServerId = identity.Id,
             NodeId = cluster.NodeId,
-            Now = GoFormat.Time(time.GetUtcNow()),
             Formed = cluster.Formed,
             Level = cluster.Level,
             Silos = cluster.Silos,
@@ -53,9 +50,7 @@ internal sealed class ClusterEndpoints(IClusterAdministration administration, Se
         var page = groups.Skip(filter.Offset).Take(filter.Limit).ToList();
         return new GroupsReport
         {
-            ServerId = identity.Id,
             NodeId = cluster.NodeId,
-            Now = GoFormat.Time(time.GetUtcNow()),
             Offset = filter.Offset,
             Limit = filter.Limit,
             Count = page.Count,

@@ -3,14 +3,10 @@ using Bayou.Grains.Interfaces.Administration;
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The content of <c>/bayou/cluster</c>.</summary>
-internal sealed record ClusterReport
+internal sealed record ClusterReport : Report
 {
-    public required string ServerId { get; init; }
-
     /// <summary>The node that answers.</summary>
     public required string NodeId { get; init; }
-
-    public required string Now { get; init; }
 
     /// <summary>This server belongs to a cluster; if not, the rest is empty.</summary>
     public required bool Formed { get; init; }

@@ -1,15 +1,10 @@
-using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The content of <c>/bayou/buckets/keys</c> and <c>/bayou/buckets/revisions</c>.</summary>
-internal sealed record KeysReport
+internal sealed record KeysReport : Report
 {
-    public required string ServerId { get; init; }
-
-    public required string Now { get; init; }
-
     public required string Bucket { get; init; }
 
     /// <summary>The channel that holds the values: <c>/bayou/messages/payload</c> has them whole.</summary>
@@ -23,10 +18,8 @@ internal sealed record KeysReport
 
     public required IReadOnlyList<KeyReport> Keys { get; init; }
 
-    public static KeysReport Of(string bucket, EntryPage<KeyEntry> page, ServerIdentity identity, TimeProvider time) => new()
+    public static KeysReport Of(string bucket, EntryPage<KeyEntry> page) => new()
     {
-        ServerId = identity.Id,
-        Now = GoFormat.Time(time.GetUtcNow()),
         Bucket = bucket,
         Channel = page.Channel,
         Count = page.Entries.Count,

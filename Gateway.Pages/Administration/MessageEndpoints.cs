@@ -1,5 +1,4 @@
 using Bayou.Gateway.Monitoring;
-using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Microsoft.AspNetCore.Http;
@@ -8,7 +7,7 @@ using Microsoft.AspNetCore.Routing;
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Pages with the messages of a channel. Contents are no part of any log.</summary>
-internal sealed class MessageEndpoints(IMessageAdministration administration, ServerIdentity identity, TimeProvider time)
+internal sealed class MessageEndpoints(IMessageAdministration administration)
 {
     /// <summary>Maps <c>GET /bayou/messages</c> and <c>GET /bayou/messages/payload</c>.</summary>
     public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
@@ -33,16 +32,14 @@ internal sealed class MessageEndpoints(IMessageAdministration administration, Se
             return AdministrationResponder.NotFound($"There is no channel {channel}.");
         }
 
-        return AdministrationResponder.Answer(StatusCodes.Status200OK, new MessagesReport
+        return new MessagesReport
         {
-            ServerId = identity.Id,
-            Now = GoFormat.Time(time.GetUtcNow()),
             Channel = channel,
             FirstSeq = page.FirstSequence,
             LastSeq = page.LastSequence,
             Count = page.Messages.Count,
             Messages = [.. page.Messages.Select(MessageReport.Of)],
-        });
+        };
     }
 
     private async Task<IResult> ReadPayloadAsync(IQueryCollection query)

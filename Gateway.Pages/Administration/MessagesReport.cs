@@ -1,12 +1,8 @@
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The content of <c>/bayou/messages</c>.</summary>
-internal sealed record MessagesReport
+internal sealed record MessagesReport : Report
 {
-    public required string ServerId { get; init; }
-
-    public required string Now { get; init; }
-
     public required string Channel { get; init; }
 
     /// <summary>Sequence of the oldest message in the channel; one more than the newest where it holds none.</summary>

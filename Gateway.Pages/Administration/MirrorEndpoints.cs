@@ -1,11 +1,10 @@
-using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The copies of another server's channels.</summary>
-internal sealed class MirrorEndpoints(IMirrorAdministration administration, ServerIdentity identity, TimeProvider time)
+internal sealed class MirrorEndpoints(IMirrorAdministration administration)
 {
     /// <summary>Maps <c>GET /bayou/mirror</c> and <c>POST /bayou/mirror/finish</c>.</summary>
     public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
@@ -20,8 +19,6 @@ internal sealed class MirrorEndpoints(IMirrorAdministration administration, Serv
         var mirror = await administration.DescribeAsync();
         return new MirrorReport
         {
-            ServerId = identity.Id,
-            Now = GoFormat.Time(time.GetUtcNow()),
             Channels = mirror.Channels,
             Problem = mirror.Problem,
         };

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Routing;
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Object stores and what is in them.</summary>
-internal sealed class ObjectEndpoints(IObjectAdministration administration, ServerIdentity identity, TimeProvider time)
+internal sealed class ObjectEndpoints(IObjectAdministration administration)
 {
     /// <summary>Maps <c>GET /bayou/object_stores</c>, <c>/bayou/object_stores/objects</c> and <c>/bayou/object_stores/content</c>.</summary>
     public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
@@ -18,7 +18,7 @@ internal sealed class ObjectEndpoints(IObjectAdministration administration, Serv
     private async Task<BucketsReport> ListAsync(IQueryCollection query)
     {
         var (offset, limit) = query.GetPage();
-        return BucketsReport.Of(await administration.ListAsync(offset, limit), offset, limit, identity, time);
+        return BucketsReport.Of(await administration.ListAsync(offset, limit), offset, limit);
     }
 
     private async Task<IResult> ReadAsync(IQueryCollection query)
@@ -26,7 +26,7 @@ internal sealed class ObjectEndpoints(IObjectAdministration administration, Serv
         var store = query.Require("store");
         string? after = query["after"];
         return await administration.ReadAsync(store, string.IsNullOrEmpty(after) ? null : after, query.GetContentsLimit()) is { } page
-            ? AdministrationResponder.Answer(StatusCodes.Status200OK, ObjectsReport.Of(store, page, identity, time))
+            ? ObjectsReport.Of(store, page)
             : AdministrationResponder.NotFound($"There is no object store {store}.");
     }
 

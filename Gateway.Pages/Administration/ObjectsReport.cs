@@ -4,12 +4,8 @@ using Bayou.Grains.Interfaces.Administration;
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The content of <c>/bayou/object_stores/objects</c>.</summary>
-internal sealed record ObjectsReport
+internal sealed record ObjectsReport : Report
 {
-    public required string ServerId { get; init; }
-
-    public required string Now { get; init; }
-
     public required string Store { get; init; }
 
     /// <summary>Objects on this page.</summary>
@@ -20,10 +16,8 @@ internal sealed record ObjectsReport
 
     public required IReadOnlyList<ObjectReport> Objects { get; init; }
 
-    public static ObjectsReport Of(string store, EntryPage<StoredObject> page, ServerIdentity identity, TimeProvider time) => new()
+    public static ObjectsReport Of(string store, EntryPage<StoredObject> page) => new()
     {
-        ServerId = identity.Id,
-        Now = GoFormat.Time(time.GetUtcNow()),
         Store = store,
         Count = page.Entries.Count,
         Next = page.Next,

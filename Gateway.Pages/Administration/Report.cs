@@ -1,0 +1,46 @@
+using System.Text.Json.Serialization;
+using Bayou.Gateway.Protocol;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>The envelope of every page under <c>/bayou</c>: which server answered, and when.</summary>
+internal abstract record Report : IResult
+{
+    [JsonPropertyOrder(-2)]
+    public string ServerId { get; init; } = "";
+
+    [JsonPropertyOrder(-2)]
+    public string Now { get; init; } = "";
+
+    /// <summary>Fills in the envelope, and answers with the report.</summary>
+    public Task ExecuteAsync(HttpContext httpContext)
+    {
+        var services = httpContext.RequestServices;
+        object report = this with
+        {
+            ServerId = services.GetRequiredService<ServerIdentity>().Id,
+            Now = GoFormat.Time(services.GetRequiredService<TimeProvider>().GetUtcNow()),
+        };
+        return AdministrationResponder.Answer(StatusCodes.Status200OK, report).ExecuteAsync(httpContext);
+    }
+}
+
+/// <summary>The envelope of a page that shows a part of a list.</summary>
+internal abstract record PagedReport : Report
+{
+    [JsonPropertyOrder(-1)]
+    public required int Offset { get; init; }
+
+    [JsonPropertyOrder(-1)]
+    public required int Limit { get; init; }
+
+    /// <summary>Items on this page.</summary>
+    [JsonPropertyOrder(-1)]
+    public required int Count { get; init; }
+
+    /// <summary>Items that pass the filters.</summary>
+    [JsonPropertyOrder(-1)]
+    public required int Total { get; init; }
+}
