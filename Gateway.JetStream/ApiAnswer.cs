@@ -8,8 +8,14 @@ namespace Bayou.Gateway.JetStream;
 /// <summary>The JSON of an answer: its type, and behind that the fields of its content or an error.</summary>
 internal static class ApiAnswer
 {
-    public static byte[] Write<T>(ApiOperation operation, T content)
+    /// <summary>The answer to a request. Its content is an <see cref="ApiError"/>, or of any type that <see cref="ApiJson"/> lists.</summary>
+    public static byte[] Write(ApiOperation operation, object content)
     {
+        if (content is ApiError error)
+        {
+            return Refuse(operation, error);
+        }
+
         var name = operation == ApiOperation.ConsumerDurableCreate ? ApiOperation.ConsumerCreate : operation;
         var head = $$"""{"type":"io.nats.jetstream.api.v1.{{JsonNamingPolicy.SnakeCaseLower.ConvertName(name.ToString())}}_response",""";
         return [.. Encoding.UTF8.GetBytes(head), .. ApiJson.Write(content).AsSpan(1)];

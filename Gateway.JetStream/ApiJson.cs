@@ -53,7 +53,8 @@ namespace Bayou.Gateway.JetStream;
 [JsonSerializable(typeof(JetStreamReport))]
 internal sealed partial class ApiJson : JsonSerializerContext
 {
-    public static byte[] Write<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, TypeOf<T>());
+    /// <exception cref="InvalidOperationException">The value's type is not listed above.</exception>
+    public static byte[] Write(object value) => JsonSerializer.SerializeToUtf8Bytes(value, value.GetType(), Default);
 
     /// <summary>False where the body is not JSON, or has a field of another type.</summary>
     public static bool TryRead<T>(ReadOnlySpan<byte> body, [NotNullWhen(true)] out T? value)

@@ -4,6 +4,7 @@ namespace Bayou.Gateway.JetStream;
 internal readonly record struct ApiSubject(ApiOperation Operation, string Stream = "", string Consumer = "", string Filter = "")
 {
     public const string Prefix = "$JS.API.";
+    public const string ConsumerPrefix = Prefix + "CONSUMER.";
 
     /// <summary>Null where there is no such request.</summary>
     public static ApiSubject? Parse(string subject) => !subject.StartsWith(Prefix, StringComparison.Ordinal) ? null : subject[Prefix.Length..].Split('.') switch
@@ -34,7 +35,7 @@ internal readonly record struct ApiSubject(ApiOperation Operation, string Stream
     };
 }
 
-/// <summary>The requests; all but the last two are answered in JSON, whose type has the name of the request.</summary>
+/// <summary>The requests, in no order. All but pulls and direct gets are answered in JSON, whose type has the name of the request.</summary>
 internal enum ApiOperation
 {
     AccountInfo,

@@ -20,14 +20,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
     public async Task<byte[]> HandleAsync(ApiSubject subject, ReadOnlyMemory<byte> body)
     {
         var answer = await streams.FindAsync(subject.Stream) is { } stream ? await HandleAsync(subject, stream, body) : ApiErrors.StreamNotFound;
-        return answer switch
-        {
-            ApiError error => ApiAnswer.Refuse(subject.Operation, error),
-            ConsumerInfo info => ApiAnswer.Write(subject.Operation, info),
-            ConsumerNames names => ApiAnswer.Write(subject.Operation, names),
-            ConsumerList list => ApiAnswer.Write(subject.Operation, list),
-            _ => ApiAnswer.Write(subject.Operation, new Done()),
-        };
+        return ApiAnswer.Write(subject.Operation, answer);
     }
 
     /// <summary>A client asks for messages. What it is to be told at once, as headers; null where the consumer sees to it.</summary>

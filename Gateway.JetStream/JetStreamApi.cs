@@ -133,7 +133,7 @@ internal sealed partial class JetStreamApi
                     return Count(await _restores.HandleAsync(request.Stream, body));
                 case ApiOperation.DirectGet:
                     return await GetDirectAsync(request, body);
-                case >= ApiOperation.ConsumerCreate:
+                case var _ when subject.StartsWith(ApiSubject.ConsumerPrefix, StringComparison.Ordinal):
                     return Count(await Consumers.HandleAsync(request, body));
                 default:
                     return Count(await Streams.HandleAsync(request, body));
@@ -149,7 +149,7 @@ internal sealed partial class JetStreamApi
 
     private async Task<Answer?> HandleEarlyAsync(Task<bool> held, string subject, byte[] body, string replyTo) =>
         await held ? await HandleAsync(subject, body, replyTo)
-        : ApiSubject.Parse(subject)?.Operation is { } operation and < ApiOperation.ConsumerMsgNext
+        : ApiSubject.Parse(subject)?.Operation is { } operation and not (ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet)
             ? Count(ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail))
             : Answer.Status("503");
 

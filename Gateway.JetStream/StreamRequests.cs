@@ -35,17 +35,7 @@ internal sealed class StreamRequests(
             ApiOperation.StreamList => await ListAsync(body),
             _ => await FindAsync(subject.Stream) is { } stream ? await HandleAsync(subject.Operation, stream, body) : ApiErrors.StreamNotFound,
         };
-        return answer switch
-        {
-            ApiError error => ApiAnswer.Refuse(subject.Operation, error),
-            AccountInfo account => ApiAnswer.Write(subject.Operation, account),
-            StreamInfo info => ApiAnswer.Write(subject.Operation, info),
-            StreamNames names => ApiAnswer.Write(subject.Operation, names),
-            StreamList list => ApiAnswer.Write(subject.Operation, list),
-            PurgeResult purged => ApiAnswer.Write(subject.Operation, purged),
-            MessageGetResult message => ApiAnswer.Write(subject.Operation, message),
-            _ => ApiAnswer.Write(subject.Operation, new Done()),
-        };
+        return ApiAnswer.Write(subject.Operation, answer);
     }
 
     private Task<object> HandleAsync(ApiOperation operation, StreamSettings stream, ReadOnlyMemory<byte> body) => operation switch

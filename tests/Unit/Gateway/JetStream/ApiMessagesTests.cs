@@ -227,5 +227,5 @@ public sealed class ApiMessagesTests
 
     private static void AssertAnswer(string expected, byte[] answer) => Assert.Equal(Normal(expected), Normal(Encoding.UTF8.GetString(answer)));
 
-    private static string Text<T>(T value) => Encoding.UTF8.GetString(ApiJson.Write(value));
+    private static string Text(object value) => Encoding.UTF8.GetString(ApiJson.Write(value));
 }

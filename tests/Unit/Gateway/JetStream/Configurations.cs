@@ -19,7 +19,7 @@ internal static class Configurations
             return $"{error.Code}/{error.ErrorCode} {error.Description}";
         }
 
-        var (fields, others) = (JsonNode.Parse(ApiJson.Write(stored))!.AsObject(), JsonNode.Parse(usual)!.AsObject());
+        var (fields, others) = (JsonNode.Parse(ApiJson.Write(stored!))!.AsObject(), JsonNode.Parse(usual)!.AsObject());
         var changed = fields.Where(field => !JsonNode.DeepEquals(field.Value, others[field.Key])).Select(static field => (field.Key, field.Value?.DeepClone()));
         var missing = others.Where(field => !fields.ContainsKey(field.Key)).Select(static field => (field.Key, (JsonNode?)null));
         return Normal(new JsonObject(changed.Concat(missing).Select(static field => KeyValuePair.Create(field.Item1, field.Item2))).ToJsonString());
