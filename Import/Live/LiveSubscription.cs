@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Bayou.Import.Wire;
+using NATS.Client.Core;
 
 namespace Bayou.Import.Live;
 
@@ -9,7 +10,7 @@ public sealed class LiveSubscription : IAsyncDisposable
     private readonly SourceSession _session;
     private readonly string _channel;
     private readonly Channel<FeedMessage> _messages;
-    private int _subscription;
+    private IAsyncDisposable? _subscription;
     private string _ackInbox = "";
 
     internal LiveSubscription(SourceSession session, string channel, int maxInFlight)
@@ -30,7 +31,7 @@ public sealed class LiveSubscription : IAsyncDisposable
     {
         try
         {
-            await _session.CloseAsync(_channel, _ackInbox, _subscription);
+            await _session.CloseAsync(_channel, _ackInbox, _subscription!);
         }
         catch (SourceException)
         {
@@ -38,13 +39,13 @@ public sealed class LiveSubscription : IAsyncDisposable
         }
     }
 
-    internal void Begin(int subscription, string ackInbox) => (_subscription, _ackInbox) = (subscription, ackInbox);
+    internal void Begin(IAsyncDisposable subscription, string ackInbox) => (_subscription, _ackInbox) = (subscription, ackInbox);
 
-    internal ValueTask OnMessage(NatsMessage message)
+    internal Task OnMessage(NatsMsg<byte[]> message)
     {
-        var content = MsgProto.Parser.ParseFrom(message.Payload);
+        var content = MsgProto.Parser.ParseFrom(message.Data ?? []);
         _messages.Writer.TryWrite(new FeedMessage(
             new SourceMessage(content.Sequence, content.Timestamp, content.Reply.Memory, content.Data.Memory), content.Redelivered));
-        return ValueTask.CompletedTask;
+        return Task.CompletedTask;
     }
 }

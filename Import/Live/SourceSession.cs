@@ -72,7 +72,7 @@ public sealed class SourceSession : IAsyncDisposable
         catch (SourceException)
         {
             // If the server has created the subscription all the same, it finds that the inbox has no subscriber.
-            await _link.UnsubscribeAsync(subscription);
+            await subscription.DisposeAsync();
             throw;
         }
     }
@@ -99,14 +99,13 @@ public sealed class SourceSession : IAsyncDisposable
         await _link.DisposeAsync();
     }
 
-    internal Task AcknowledgeAsync(string channel, string ackInbox, IEnumerable<ulong> sequences) => _link.SendAsync(sequences
-        .SelectMany(sequence => NatsLink.Publish(ackInbox, new Acknowledgement { Channel = channel, Sequence = sequence }.ToByteArray()))
-        .ToArray());
+    internal Task AcknowledgeAsync(string channel, string ackInbox, IEnumerable<ulong> sequences) =>
+        _link.PublishAsync(ackInbox, sequences.Select(sequence => new Acknowledgement { Channel = channel, Sequence = sequence }.ToByteArray()));
 
     /// <summary>Ends a subscription; a durable stays.</summary>
-    internal async Task CloseAsync(string channel, string ackInbox, int subscription)
+    internal async Task CloseAsync(string channel, string ackInbox, IAsyncDisposable subscription)
     {
-        await _link.UnsubscribeAsync(subscription);
+        await subscription.DisposeAsync();
         var request = new EndSubscription { ClientId = _client, Channel = channel, Inbox = ackInbox };
         await _link.RequestAsync(_subjects.CloseSubscription, request.ToByteArray());
     }
@@ -130,7 +129,7 @@ public sealed class SourceSession : IAsyncDisposable
     private async Task OpenAsync(string cluster)
     {
         var heartbeats = NatsLink.NewInbox();
-        await _link.SubscribeAsync(heartbeats, async message => await _link.SendAsync(NatsLink.Publish(message.ReplyTo, [])));
+        await _link.SubscribeAsync(heartbeats, message => message.ReplyTo is { } inbox ? _link.PublishAsync(inbox, [[]]) : Task.CompletedTask);
         var request = new ConnectRequest { ClientId = _client, HeartbeatInbox = heartbeats, Protocol = 1, ConnId = _connId, PingInterval = 5, PingMaxOut = 3 };
         var answer = ConnectResponse.Parser.ParseFrom(await _link.RequestAsync($"_STAN.discover.{cluster}", request.ToByteArray()));
         _subjects = answer.Error.Length == 0 ? answer : throw new SourceException($"The other server does not accept client {_client}: {answer.Error}");
