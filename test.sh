@@ -317,7 +317,7 @@ all() {
   run_suites -trait- Stage=long
   finish_patient
   if check "Server" start_server; then
-    for scenario in pub pubsub request stan-pub stan-consume stan-replay; do check "Load: $scenario" load "$scenario"; done
+    for scenario in pub pubsub request stan-pub stan-consume stan-group stan-replay; do check "Load: $scenario" load "$scenario"; done
   fi
   say "The largest source files. Is there a second idea in one of them?"
   git ls-files -z '*.cs' | xargs -0 wc -l | sort -rn | sed -n 2,11p

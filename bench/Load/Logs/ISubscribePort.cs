@@ -3,10 +3,13 @@ using Bayou.Load.Protocol;
 
 namespace Bayou.Load.Logs;
 
-/// <summary>The receiving side of one connection to a durable log, with one subscription.</summary>
+/// <summary>The receiving side of one connection to a durable log, with one subscription or queue group.</summary>
 public interface ISubscribePort
 {
     NatsConnection Connection { get; }
+
+    /// <summary>False for the members of a queue group.</summary>
+    bool IsOrdered => true;
 
     /// <summary>
     /// Takes a delivered message apart and appends its acknowledgement to <paramref name="acks"/>.

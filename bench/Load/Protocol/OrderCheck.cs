@@ -2,12 +2,15 @@ namespace Bayou.Load.Protocol;
 
 /// <summary>
 /// Check of the messages that one subscriber receives: from every publisher 0, 1, 2, ... without a gap, a repetition or a changed byte, ending with the one
-/// that is marked as the last.
+/// that is marked as the last. The members of a queue group get them in no order among each other: there each must come once.
 /// </summary>
-public sealed class OrderCheck(int publishers, int size)
+public sealed class OrderCheck(int publishers, int size, bool isOrdered = true)
 {
     private readonly long[] _next = new long[publishers];
     private readonly byte[] _pattern = Payload.Create(size);
+
+    /// <summary>Messages that came before an earlier one, and whether each is its publisher's last.</summary>
+    private readonly Dictionary<(int Publisher, long Number), bool> _early = [];
     private int _unfinished = publishers;
 
     /// <summary>True when the last message of every publisher has been seen.</summary>
@@ -29,23 +32,24 @@ public sealed class OrderCheck(int publishers, int size)
             throw new LoadException($"A message of publisher {stamp.Publisher} arrived, which does not exist in this run.");
         }
 
-        if (stamp.Number != _next[stamp.Publisher])
+        var isNext = stamp.Number == _next[stamp.Publisher];
+        if (!isNext && (isOrdered || stamp.Number < _next[stamp.Publisher] || !_early.TryAdd((stamp.Publisher, stamp.Number), stamp.IsLast)))
         {
             throw new LoadException(Describe(stamp));
         }
 
-        _next[stamp.Publisher]++;
         Count++;
-        if (stamp.IsLast)
+        for (var isLast = stamp.IsLast; isNext; isNext = _early.Count > 0 && _early.Remove((stamp.Publisher, _next[stamp.Publisher]), out isLast))
         {
-            _unfinished--;
+            _next[stamp.Publisher]++;
+            _unfinished -= isLast ? 1 : 0;
         }
     }
 
     private string Describe(Stamp stamp)
     {
         var expected = _next[stamp.Publisher];
-        var what = stamp.Number < expected ? "a duplicate or a late one" : "lost or overtaken";
+        var what = stamp.Number < expected || !isOrdered ? "a duplicate or a late one" : "lost or overtaken";
         return $"Publisher {stamp.Publisher}: expected message {expected}, got {stamp.Number} ({what}).";
     }
 }

@@ -30,11 +30,11 @@ public sealed class StanOptions
         return count >= 1 ? _ => new StanChannel(cluster, channel, maxInFlight: 1, count) : throw new LoadException("--channels must be at least 1.");
     }
 
-    public Func<Crew, IDurableLog> Bind(ParseResult parse, int maxInFlight)
+    public Func<Crew, IDurableLog> Bind(ParseResult parse, int maxInFlight, int members = 0)
     {
         var cluster = parse.GetRequiredValue(ClusterId);
         var channel = parse.GetRequiredValue(Channel);
-        return _ => new StanChannel(cluster, channel, maxInFlight);
+        return _ => new StanChannel(cluster, channel, maxInFlight, members: members);
     }
 
     /// <summary>Every run gets a channel of its own.</summary>

@@ -56,9 +56,9 @@ public sealed class StanSession
     }
 
     /// <summary>Subscribes <paramref name="inbox"/> to a channel and returns the inbox for acknowledgements.</summary>
-    public string Subscribe(string channel, string inbox, int maxInFlight, StartPosition start, TimeSpan? ackWait = null)
+    public string Subscribe(string channel, string inbox, int maxInFlight, StartPosition start, TimeSpan? ackWait = null, string group = "")
     {
-        var request = new ProtobufWriter().Field(1, ClientId).Field(2, channel).Field(4, inbox).Field(5, maxInFlight)
+        var request = new ProtobufWriter().Field(1, ClientId).Field(2, channel).Field(3, group).Field(4, inbox).Field(5, maxInFlight)
             .Field(6, (int)(ackWait ?? DefaultAckWait).TotalSeconds).Field(10, (long)start);
         var response = new ProtobufReader(Request(_subjects.Subscribe, request));
         var ackInbox = "";
