@@ -71,3 +71,13 @@ public sealed record ChannelPolicy
         return wait > ackWait ? wait : ackWait;
     }
 }
+
+/// <summary>How long the messages of a channel stay, within its limits.</summary>
+public enum Retention
+{
+    /// <summary>Until a limit takes them, as in NATS Streaming.</summary>
+    Limits,
+
+    /// <summary>Until every subscription has acknowledged them.</summary>
+    Acknowledged,
+}

@@ -35,3 +35,10 @@ public interface IChannelAdministration
     /// <summary>Removes a durable with its position. Where clients receive, only with <paramref name="force"/>.</summary>
     Task<AdminResult> DeleteDurableAsync(string channel, DurableKey durable, bool force, bool dryRun);
 }
+
+/// <summary>Messages of the channels, for their operator. Who looks changes nothing.</summary>
+public interface IMessageAdministration
+{
+    /// <summary>Some of the messages that a channel holds; null if there is no such channel.</summary>
+    Task<MessagePage?> ReadAsync(string channel, MessageSelection selection);
+}

@@ -30,3 +30,10 @@ public interface IClusterAdministration
     /// <summary>Moves everything that a node has to others, and then takes it out of the cluster.</summary>
     Task<AdminResult> RemoveAsync(string node, bool dryRun);
 }
+
+/// <summary>The clients of the streaming side for their operator, wherever they are connected.</summary>
+public interface IClientAdministration
+{
+    /// <summary>Ends a client's session with its subscriptions, and its connection. Durables stay; a client that is well may come back at once.</summary>
+    Task<AdminResult> CloseAsync(string client, bool dryRun);
+}

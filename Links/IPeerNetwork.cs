@@ -12,3 +12,49 @@ public interface IPeerNetwork
     /// </summary>
     void Send(string peer, PeerLane lane, ReadOnlyMemory<byte> frame);
 }
+
+/// <summary>Takes what arrives over the links of this process. Called on any thread.</summary>
+public interface ILinkReceiver
+{
+    /// <summary>A frame has arrived, whose bytes are the receiver's from here on.</summary>
+    /// <param name="peer">The name under which the sender's link is known.</param>
+    /// <param name="frame">What the other side gave to <see cref="IPeerNetwork.Send"/>.</param>
+    /// <exception cref="InvalidDataException">The frame is whole, and its content is not understood: the peer is of another version.</exception>
+    void Receive(string peer, ReadOnlyMemory<byte> frame);
+
+    /// <summary>The address of a peer has become known, or has changed.</summary>
+    void OnPeerFound(string peer);
+
+    /// <summary>The link to a peer broke, and it refuses a new one: its process is gone.</summary>
+    void OnLinkDown(string peer);
+
+    /// <summary>A process without replicas asks something over a <see cref="RequestLink"/>. The frame's bytes are the receiver's.</summary>
+    void OnRequest(OutboundFrames answers, ReadOnlyMemory<byte> frame);
+}
+
+/// <summary>
+/// The ways from one silo to another. What is urgent never waits behind what is large; between lanes there is no order.
+/// </summary>
+public enum PeerLane
+{
+    /// <summary>Heartbeats, votes and everything else that is small and urgent.</summary>
+    Control,
+
+    /// <summary>Entries and their acknowledgements.</summary>
+    Append,
+
+    /// <summary>Snapshots and pieces of segments.</summary>
+    Bulk,
+
+    /// <summary>Requests of a process without replicas, and the answers, on one connection. Version 0.1.0 refuses it.</summary>
+    Requests,
+}
+
+/// <summary>The network of a server alone.</summary>
+public sealed class NoPeers : IPeerNetwork
+{
+    public static readonly NoPeers Instance = new();
+
+    public void Send(string peer, PeerLane lane, ReadOnlyMemory<byte> frame) =>
+        throw new InvalidOperationException($"There is no peer {peer}: this server is alone.");
+}

@@ -111,3 +111,42 @@ public interface IRaftObserver
     /// <summary>A follower could not be reached.</summary>
     void OnUnreachable(RaftNode node, Progress progress) { }
 }
+
+/// <summary>Why a replica does not campaign although its time has come.</summary>
+public enum CampaignRefusal : byte
+{
+    /// <summary>The replica is no voter, or is installing a snapshot.</summary>
+    NotPromotable,
+
+    /// <summary>A committed membership change is not applied yet, so it does not know who votes.</summary>
+    UnappliedConfChange,
+
+    /// <summary>Its disk lost something, and it may not lead before the log is back or the driver says so.</summary>
+    VoteRestricted,
+}
+
+/// <summary>Answers of a replica to a request for its vote.</summary>
+public enum VoteAnswer : byte
+{
+    /// <summary>The replica votes for the candidate.</summary>
+    Granted,
+
+    /// <summary>The replica voted for another one, or its own log, or what that once was, is ahead.</summary>
+    Rejected,
+
+    /// <summary>The replica has heard from a leader within the election timeout and does not answer.</summary>
+    LeaseNotExpired,
+}
+
+/// <summary>The stages of an election.</summary>
+internal enum CampaignKind : byte
+{
+    /// <summary>Would I win? Terms stay as they are.</summary>
+    PreElection,
+
+    /// <summary>A campaign in a new term.</summary>
+    Election,
+
+    /// <summary>A campaign in a new term at the leader's own wish, which overrides its lease.</summary>
+    Transfer,
+}

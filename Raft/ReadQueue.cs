@@ -48,3 +48,8 @@ internal sealed class ReadQueue : IAcknowledgedIndexes
         _confirmed = 0;
     }
 }
+
+/// <summary>A read that waits to be confirmed.</summary>
+/// <param name="From">The replica that asks; 0 or the leader itself for a local one.</param>
+/// <param name="Context">The number that the asking replica gave it.</param>
+internal readonly record struct ReadRequest(ulong From, ulong Context);

@@ -58,3 +58,28 @@ public readonly struct Ready
     /// </summary>
     public bool MustSync { get; internal init; }
 }
+
+/// <summary>State that is reported but need not be stored.</summary>
+/// <param name="Leader">The leader as this replica knows it; 0 for none.</param>
+/// <param name="Role">What this replica is.</param>
+/// <param name="IsQuiesced">
+/// The leader has put the group to sleep, and this follower has found and applied what the leader says: <see cref="RaftNode.TryHibernate"/> may
+/// be called.
+/// </param>
+public readonly record struct SoftState(ulong Leader, RaftRole Role, bool IsQuiesced = false);
+
+/// <summary>The part a replica plays at the moment.</summary>
+public enum RaftRole : byte
+{
+    /// <summary>Answers leaders and candidates.</summary>
+    Follower,
+
+    /// <summary>Asks for votes in its current term.</summary>
+    Candidate,
+
+    /// <summary>Replicates its log to the others.</summary>
+    Leader,
+
+    /// <summary>Asks whether it would get the votes, before it raises its term.</summary>
+    PreCandidate,
+}

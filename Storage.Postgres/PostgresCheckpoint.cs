@@ -21,3 +21,6 @@ internal sealed class PostgresCheckpoint(IReadOnlyList<GroupId> dirty, Func<Grou
 
     public void Complete() => complete(_groups);
 }
+
+/// <summary>A group as its owner gave it to a checkpoint, and which messages it had then.</summary>
+internal sealed record CheckedInGroup(GroupCheckpoint Group, MessageRange Messages);

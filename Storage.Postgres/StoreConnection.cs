@@ -242,3 +242,9 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         copy.Write(row.Entry.Data, NpgsqlDbType.Bytea);
     }
 }
+
+/// <summary>An entry of a channel's log that holds messages: a row of its own, which is where they stay.</summary>
+internal readonly record struct MessageRow(GroupId Group, ulong LogIndex, ulong Term, RecordBatch Batch);
+
+/// <summary>An entry of a group's log that is needed until it is applied and a checkpoint says so.</summary>
+internal readonly record struct StoredEntry(GroupId Group, JournalEntry Entry);

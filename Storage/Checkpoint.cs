@@ -53,3 +53,8 @@ public sealed class Checkpoint : ICheckpoint
     /// </summary>
     public void Complete() => _store.Complete(this);
 }
+
+/// <param name="Group">What its owner gave.</param>
+/// <param name="Channel">Its messages at the same log index.</param>
+/// <param name="RecordBytes">Size of its record in the file.</param>
+internal sealed record CheckpointGroup(GroupCheckpoint Group, ChannelManifest Channel, int RecordBytes);

@@ -117,3 +117,6 @@ public sealed class SegmentImport : IDisposable
         }
     }
 }
+
+/// <summary>Consecutive bytes of one segment.</summary>
+public readonly record struct SegmentRange(ulong SegmentFirst, long Offset, long Length, ulong Generation = 0);

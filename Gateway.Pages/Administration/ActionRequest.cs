@@ -19,3 +19,99 @@ internal sealed record ActionRequest : IActionRequest
     /// <summary>Only say what would be done.</summary>
     public bool DryRun { get; init; }
 }
+
+/// <summary>The body of <c>/bayou/clients/close</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record CloseClientRequest : IActionRequest
+{
+    public string? ClientId { get; init; }
+
+    public bool DryRun { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/channels/create</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record CreateChannelRequest : IActionRequest
+{
+    public string? Channel { get; init; }
+
+    public bool DryRun { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/channels/delete</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record DeleteChannelRequest : IActionRequest
+{
+    public string? Channel { get; init; }
+
+    /// <summary>Also if clients receive from it.</summary>
+    public bool Force { get; init; }
+
+    public bool DryRun { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/channels/delete_durable</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record DeleteDurableRequest : IActionRequest
+{
+    public string? Channel { get; init; }
+
+    public string? DurableName { get; init; }
+
+    /// <summary>Whose it is; of a durable that one client has.</summary>
+    public string? ClientId { get; init; }
+
+    /// <summary>Which queue group it is; of a durable that many clients share.</summary>
+    public string? QueueGroup { get; init; }
+
+    /// <summary>Also if clients receive.</summary>
+    public bool Force { get; init; }
+
+    public bool DryRun { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/channels/delete_message</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record DeleteMessageRequest : IActionRequest
+{
+    public string? Channel { get; init; }
+
+    public ulong? Sequence { get; init; }
+
+    public bool DryRun { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/channels/publish</c>; the content is a text or bytes.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record PublishMessageRequest : IActionRequest
+{
+    public string? Channel { get; init; }
+
+    public string? Text { get; init; }
+
+    public byte[]? Base64 { get; init; }
+
+    public bool DryRun { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/channels/purge</c>; without a bound everything goes.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record PurgeChannelRequest : IActionRequest
+{
+    public string? Channel { get; init; }
+
+    /// <summary>Messages below this sequence go.</summary>
+    public ulong? Before { get; init; }
+
+    /// <summary>So many of the newest stay.</summary>
+    public ulong? Keep { get; init; }
+
+    public bool DryRun { get; init; }
+}
+
+/// <summary>The body of an action.</summary>
+internal interface IActionRequest
+{
+    /// <summary>Only say what would be done.</summary>
+    bool DryRun { get; }
+}

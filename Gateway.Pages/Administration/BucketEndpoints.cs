@@ -1,8 +1,10 @@
 using System.Buffers;
 using System.Text;
+using System.Text.Json.Serialization;
 using Bayou.Gateway.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Messages;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
@@ -90,4 +92,51 @@ internal sealed class BucketEndpoints(IBucketAdministration administration)
 
     private static Task<AdminResult> Refuse(string message, params string[] allowed) =>
         Task.FromResult(new AdminResult { Outcome = AdminOutcome.Incomplete, Message = message, Allowed = allowed });
+}
+
+/// <summary>The content of <c>/bayou/buckets</c> and <c>/bayou/object_stores</c>.</summary>
+internal sealed record BucketsReport : PagedReport
+{
+    public required IReadOnlyList<BucketSummary> Buckets { get; init; }
+
+    public static BucketsReport Of(FigurePage<BucketSummary> page, int offset, int limit) => new()
+    {
+        Offset = offset,
+        Limit = limit,
+        Count = page.Items.Count,
+        Total = page.Total,
+        Buckets = page.Items,
+    };
+}
+
+/// <summary>The body of <c>/bayou/buckets/delete_key</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record DeleteKeyRequest : IActionRequest
+{
+    public string? Bucket { get; init; }
+
+    public string? Key { get; init; }
+
+    /// <summary>The revision that the key has.</summary>
+    public ulong? Revision { get; init; }
+
+    public bool DryRun { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/buckets/put</c>; the value is a text or bytes.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record PutKeyRequest : IActionRequest
+{
+    public string? Bucket { get; init; }
+
+    public string? Key { get; init; }
+
+    /// <summary>The revision that the value takes the place of; 0 for a new key.</summary>
+    public ulong? Revision { get; init; }
+
+    public string? Text { get; init; }
+
+    public byte[]? Base64 { get; init; }
+
+    public bool DryRun { get; init; }
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Gateway.Monitoring;
 using Bayou.Gateway.Stan;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Grains.Interfaces;
@@ -111,4 +112,23 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Pa
 
     private static Task<AdminResult> Refuse(AdminOutcome outcome, string message, IReadOnlyList<string> allowed) =>
         Task.FromResult(new AdminResult { Outcome = outcome, Message = message, Allowed = allowed });
+}
+
+/// <summary>Which channels a page is asked for.</summary>
+internal sealed record ChannelFilter(string Pattern, int Offset, int Limit)
+{
+    /// <exception cref="MonitoringQueryException">The query asks for what there is not.</exception>
+    public static ChannelFilter Parse(IQueryCollection query)
+    {
+        string? pattern = query["channel"];
+        if (!string.IsNullOrEmpty(pattern) && !ChannelPattern.IsValid(pattern))
+        {
+            throw new MonitoringQueryException(
+                $"\"{pattern}\" is neither a channel nor a pattern. Allowed are: tokens separated by dots; * in the place of one token; > in the place of "
+                    + "the last ones");
+        }
+
+        var (offset, limit) = query.GetPage();
+        return new ChannelFilter(string.IsNullOrEmpty(pattern) ? ChannelPattern.All : pattern, offset, limit);
+    }
 }

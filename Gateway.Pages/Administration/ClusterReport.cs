@@ -21,3 +21,15 @@ internal sealed record ClusterReport : Report
     /// <summary>Nodes that did not answer in time: what only they know is missing.</summary>
     public required IReadOnlyList<string> Unanswered { get; init; }
 }
+
+/// <summary>How many groups there are, and how many of them need attention.</summary>
+internal sealed record GroupCounts(int Total, int WithoutQuorum, int WithoutLeader, int UnderReplicated, int Moving, int Damaged)
+{
+    public static GroupCounts Of(IReadOnlyCollection<GroupSummary> groups) => new(
+        groups.Count,
+        groups.Count(group => !group.Quorum),
+        groups.Count(group => group.Leader is null),
+        groups.Count(group => group.UnderReplicated),
+        groups.Count(group => group.Moving),
+        groups.Count(group => group.Damaged));
+}

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Administration;
 
@@ -39,4 +41,50 @@ internal sealed record MessageReport
             Unreadable = message.Payload is null ? true : null,
         };
     }
+}
+
+/// <summary>The content of <c>/bayou/messages</c>.</summary>
+internal sealed record MessagesReport : Report
+{
+    public required string Channel { get; init; }
+
+    /// <summary>Sequence of the oldest message in the channel; one more than the newest where it holds none.</summary>
+    public required ulong FirstSeq { get; init; }
+
+    public required ulong LastSeq { get; init; }
+
+    /// <summary>Messages on this page.</summary>
+    public required int Count { get; init; }
+
+    /// <summary>Oldest first.</summary>
+    public required IReadOnlyList<MessageReport> Messages { get; init; }
+}
+
+/// <summary>Tells payloads that are text from those that people are better shown as bytes.</summary>
+public static class TextPayload
+{
+    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    /// <summary>False if it is no UTF-8, or has control characters that texts do not have.</summary>
+    public static bool TryRead(ReadOnlySpan<byte> payload, [NotNullWhen(true)] out string? text)
+    {
+        try
+        {
+            text = Strict.GetString(payload);
+            if (!text.Any(IsBinary))
+            {
+                return true;
+            }
+        }
+        catch (DecoderFallbackException)
+        {
+            // No text.
+        }
+
+        text = null;
+        return false;
+    }
+
+    /// <summary>All but BEL to CR, and ESC, which colours the lines of logs.</summary>
+    private static bool IsBinary(char character) => character is < '\a' or (> '\r' and < ' ' and not '\e') or '\x7f';
 }

@@ -1,4 +1,6 @@
+using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
@@ -23,4 +25,26 @@ internal sealed class MirrorEndpoints(IMirrorAdministration administration)
             Problem = mirror.Problem,
         };
     }
+}
+
+/// <summary>The body of <c>/bayou/mirror/finish</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record FinishMirrorRequest : IActionRequest
+{
+    /// <summary>The channel that is finished; all that are copied if missing.</summary>
+    public string? Channel { get; init; }
+
+    /// <summary>Also if something is missing, or cannot be known.</summary>
+    public bool Force { get; init; }
+
+    public bool DryRun { get; init; }
+}
+
+/// <summary>The content of <c>/bayou/mirror</c>.</summary>
+internal sealed record MirrorReport : Report
+{
+    public required IReadOnlyList<MirroredChannel> Channels { get; init; }
+
+    /// <summary>Why it is not known how far the other server is; null if it is.</summary>
+    public string? Problem { get; init; }
 }

@@ -1,4 +1,6 @@
+using Bayou.Gateway.Monitoring;
 using Bayou.Grains.Interfaces.Messages;
+using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Pages.Administration;
 
@@ -59,5 +61,54 @@ internal sealed record SubscriptionOverview
 
         var colon = view.IsDurable ? view.QueueName.IndexOf(':', StringComparison.Ordinal) : -1;
         return colon < 0 ? (null, view.QueueName) : (view.QueueName[..colon], view.QueueName[(colon + 1)..]);
+    }
+}
+
+/// <summary>How a subscription fares.</summary>
+internal enum SubscriptionHealth
+{
+    /// <summary>A receiver takes more messages.</summary>
+    Active,
+
+    /// <summary>A durable whose client, or whose group's last one, is gone.</summary>
+    Offline,
+
+    /// <summary>Every receiver has as many messages in flight as it may.</summary>
+    Stalled,
+}
+
+/// <summary>A receiver of a subscription. The ack wait is in seconds.</summary>
+internal sealed record SubscriptionMember(
+    string ClientId, string Inbox, ulong LastSent, long Pending, int MaxInFlight, int AckWait, bool Stalled)
+{
+    public static SubscriptionMember Of(MemberView view) =>
+        new(view.ClientId, view.Inbox, view.LastSent, view.PendingCount, view.MaxInFlight, view.AckWaitSeconds, view.IsStalled);
+}
+
+/// <summary>The content of <c>/bayou/subscriptions</c>. It is paged by channels, not by subscriptions.</summary>
+internal sealed record SubscriptionsReport : PagedReport
+{
+    public required IReadOnlyList<SubscriptionOverview> Subscriptions { get; init; }
+
+    /// <summary>Nodes that did not answer in time: what they lead is shown as the one that answers knows it.</summary>
+    public required IReadOnlyList<string> Unanswered { get; init; }
+}
+
+/// <summary>Which subscriptions <c>/bayou/subscriptions</c> is asked for.</summary>
+internal static class SubscriptionFilter
+{
+    private static readonly IReadOnlyDictionary<string, SubscriptionHealth> States = Enum.GetValues<SubscriptionHealth>()
+        .ToDictionary(static state => state.ToString().ToLowerInvariant());
+
+    /// <exception cref="MonitoringQueryException">The query asks for what there is not.</exception>
+    public static Func<SubscriptionOverview, bool> Parse(IQueryCollection query)
+    {
+        string? client = query["client"];
+        var isOfOneState = query.TryGetState(States, out var wanted);
+        var isDurable = query.GetBool("durable");
+        return subscription =>
+            (!isOfOneState || subscription.State == wanted)
+            && (string.IsNullOrEmpty(client) || subscription.Members.Any(member => member.ClientId == client))
+            && (!isDurable || subscription.DurableName is not null);
     }
 }

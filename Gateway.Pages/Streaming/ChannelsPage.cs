@@ -1,3 +1,4 @@
+using System.Globalization;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Microsoft.AspNetCore.Http;
@@ -55,4 +56,39 @@ internal sealed class ChannelsPage(Func<IMonitoringGrain> monitoring, PageHead h
         Count = count,
         Total = total,
     };
+}
+
+/// <summary>The content of <c>/streaming/channelsz</c>; an empty list is left out.</summary>
+internal sealed record ChannelszReport
+{
+    public required string ClusterId { get; init; }
+    public required string ServerId { get; init; }
+    public required string Now { get; init; }
+    public int Offset { get; init; }
+    public int Limit { get; init; }
+    public int Count { get; init; }
+    public int Total { get; init; }
+
+    /// <summary>Nodes that did not answer in time, so that the page may lack something; left out where all did.</summary>
+    public IReadOnlyList<string>? Unanswered { get; init; }
+    public IReadOnlyList<string>? Names { get; init; }
+    public IReadOnlyList<ChannelReport>? Channels { get; init; }
+}
+
+/// <summary>Which part of a list a page is asked for. What cannot be understood counts as not given, as in NATS Streaming.</summary>
+internal readonly record struct PageQuery(int Offset, int Limit, bool WithSubscriptions)
+{
+    private const int DefaultLimit = 1024;
+
+    public static PageQuery Parse(IQueryCollection query) => new(
+        Math.Max(0, Number(query, "offset")),
+        Number(query, "limit") is var limit and > 0 ? limit : DefaultLimit,
+        Text(query, "subs") == "1");
+
+    /// <summary>The first value of that name; null where there is none or an empty one.</summary>
+    public static string? Text(IQueryCollection query, string name) =>
+        query[name] is [{ Length: > 0 } first, ..] ? first : null;
+
+    private static int Number(IQueryCollection query, string name) =>
+        int.TryParse(Text(query, name), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) ? value : 0;
 }

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Microsoft.AspNetCore.Http;
@@ -26,4 +28,59 @@ internal sealed class StorePage(Func<IMonitoringGrain> monitoring, StreamingOpti
     /// <summary>The store of a server in a cluster has a name of its own, though here it is the same store.</summary>
     private string TypeOf(StreamingTotals totals) =>
         options.Store == StoreKind.File && totals.Role is not null ? "RAFT_FILE" : options.Store.ToString().ToUpperInvariant();
+}
+
+/// <summary>The limits of a channel. Times are nanoseconds; 0 means no limit.</summary>
+internal record ChannelLimitsReport
+{
+    public ChannelLimitsReport(ChannelLimits limits)
+    {
+        MaxMsgs = limits.MaxMessages;
+        MaxBytes = limits.MaxBytes;
+        MaxAge = GoFormat.Nanoseconds(limits.MaxAge);
+        MaxSubscriptions = limits.MaxSubscriptions;
+        MaxInactivity = GoFormat.Nanoseconds(limits.MaxInactivity);
+    }
+
+    public long MaxMsgs { get; }
+    public long MaxBytes { get; }
+    public long MaxAge { get; }
+    public int MaxSubscriptions { get; }
+    public long MaxInactivity { get; }
+}
+
+/// <summary>The limits of the server, in <c>/streaming/storez</c>: those of any channel, between how many there may be and the exceptions.</summary>
+internal sealed record StoreLimitsReport : ChannelLimitsReport
+{
+    public StoreLimitsReport(LimitFigures figures)
+        : base(figures.Global)
+    {
+        MaxChannels = figures.MaxChannels;
+        Channels = figures.Channels.Count == 0
+            ? null
+            : new OrderedDictionary<string, ChannelLimitsReport>(
+                figures.Channels.Select(static entry => KeyValuePair.Create(entry.Name, new ChannelLimitsReport(entry.Limits))));
+    }
+
+    [JsonPropertyOrder(-1)]
+    public int MaxChannels { get; }
+
+    /// <summary>By channel name or wildcard; left out when there are none.</summary>
+    [JsonPropertyOrder(1)]
+    public IReadOnlyDictionary<string, ChannelLimitsReport>? Channels { get; }
+}
+
+/// <summary>The content of <c>/streaming/storez</c>.</summary>
+internal sealed record StoreReport
+{
+    public required string ClusterId { get; init; }
+    public required string ServerId { get; init; }
+    public required string Now { get; init; }
+    public required string Type { get; init; }
+    public required StoreLimitsReport Limits { get; init; }
+    public long TotalMsgs { get; init; }
+    public long TotalBytes { get; init; }
+
+    /// <summary>Nodes that did not answer in time, so that the sums may lack something; left out where all did.</summary>
+    public IReadOnlyList<string>? Unanswered { get; init; }
 }

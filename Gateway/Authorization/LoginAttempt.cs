@@ -34,3 +34,33 @@ internal abstract record LoginAttempt(UserRules? Rules)
     /// <summary>Whether it is true.</summary>
     public abstract bool IsTrue();
 }
+
+/// <summary>With a password or token: the one that is expected, and the one that the client gave.</summary>
+internal sealed record PasswordAttempt(string Expected, string Given, UserRules? Rules) : LoginAttempt(Rules)
+{
+    public override bool IsSlow => Secret.IsSlow(Expected);
+
+    public override bool IsTrue() => Secret.IsSame(Expected, Given);
+}
+
+/// <summary>With a signature: by whom it should be, what was to be signed, and what the client gave.</summary>
+internal sealed record SignatureAttempt(UserKey Key, ReadOnlyMemory<byte> Nonce, string Signature, UserRules? Rules) : LoginAttempt(Rules)
+{
+    public override bool IsTrue() => Key.HasSigned(Nonce, Signature);
+}
+
+/// <summary>An attempt that fails whatever is signed.</summary>
+/// <param name="Reason">The reason, for the log.</param>
+/// <param name="Notice">What a client is told that was let in before; nothing for <see cref="ProtocolError.None"/>.</param>
+internal sealed record RefusedAttempt(string Reason, ProtocolError Notice = ProtocolError.AuthorizationViolation) : LoginAttempt(Rules: null)
+{
+    /// <summary>Whether the login might succeed after its account has been fetched again.</summary>
+    public bool MayChange { get; init; }
+
+    public override bool IsTrue() => false;
+}
+
+/// <summary>When a login ends by itself.</summary>
+/// <param name="Time">Seconds since 1970.</param>
+/// <param name="Notice">What the client is told then.</param>
+internal sealed record LoginEnd(long Time, ProtocolError Notice);

@@ -20,3 +20,26 @@ public sealed record UserPermissions
     /// <summary>Whether they may do everything.</summary>
     public bool AreUnrestricted => Publish.AreUnrestricted && Subscribe.AreUnrestricted && Responses is null;
 }
+
+/// <summary>Subjects that are allowed, and those of them that are not. Patterns may have wildcards.</summary>
+public sealed record SubjectPermissions
+{
+    /// <summary>Subjects that are allowed; empty for all.</summary>
+    public IReadOnlyList<string> Allow { get; init; } = [];
+
+    /// <summary>Subjects that are denied, whatever <see cref="Allow"/> says.</summary>
+    public IReadOnlyList<string> Deny { get; init; } = [];
+
+    /// <summary>Whether everything is allowed.</summary>
+    public bool AreUnrestricted => Allow.Count == 0 && Deny.Count == 0;
+}
+
+/// <summary>How a client may answer a request that it received, at a subject where it may not publish otherwise.</summary>
+public sealed record ResponsePermission
+{
+    /// <summary>Answers to one request; negative for no limit. Default 1.</summary>
+    public int MaxMessages { get; init; } = 1;
+
+    /// <summary>How long after the request; negative for no limit. Default 2 minutes.</summary>
+    public TimeSpan Expires { get; init; } = TimeSpan.FromMinutes(2);
+}

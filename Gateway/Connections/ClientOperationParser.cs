@@ -15,3 +15,10 @@ internal sealed class ClientOperationParser<THandler>(GatewayOptions options, TH
 
     public void Limit(int maxControlLineBytes, int maxPayloadBytes) => _parser = new(maxControlLineBytes, maxPayloadBytes);
 }
+
+/// <summary>A parser of what clients send, whose limits can be changed while it is used.</summary>
+internal interface IClientOperationParser : IOperationParser
+{
+    /// <summary>Has these limits hold from one of the next operations on. Any thread.</summary>
+    void Limit(int maxControlLineBytes, int maxPayloadBytes);
+}

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Bayou.Gateway.Protocol;
@@ -224,4 +225,31 @@ public abstract class Connection
 
     /// <summary>Takes back everything that this connection subscribed to.</summary>
     private protected abstract void EndInterest();
+}
+
+/// <summary>The number of one TCP connection, counted from 1 in this process; <c>cid</c> in monitoring.</summary>
+public readonly record struct ConnectionId(ulong Value)
+{
+    /// <inheritdoc/>
+    public override string ToString() => Value.ToString(CultureInfo.InvariantCulture);
+}
+
+/// <summary>Counters of a connection for <c>/connz</c>. Written by its read loop once per read; read by anyone.</summary>
+internal sealed class ConnectionStatistics(Moment start)
+{
+    public Moment Start { get; } = start;
+
+    /// <summary>When the peer sent anything, by the monotonic clock.</summary>
+    public TimeSpan LastHeard { get; set; } = start.Monotonic;
+
+    /// <summary>When the peer sent a message or changed a subscription, by the monotonic clock.</summary>
+    public TimeSpan LastUse { get; set; } = start.Monotonic;
+
+    public Moment? Stop { get; set; }
+
+    public TimeSpan RoundTripTime { get; set; }
+
+    public long InMessageCount { get; set; }
+
+    public long InBytes { get; set; }
 }

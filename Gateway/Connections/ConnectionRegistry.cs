@@ -1,5 +1,8 @@
 using System.Collections.Concurrent;
+using System.Net;
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Tls;
 
 namespace Bayou.Gateway.Connections;
 
@@ -147,3 +150,16 @@ internal sealed class ConnectionRegistry(int maxClosedCount)
         }
     }
 }
+
+/// <summary>Summary of a connection that has ended.</summary>
+internal sealed record ClosedConnection(
+    ConnectionId Id,
+    string Account,
+    IPEndPoint? RemoteEndPoint,
+    ConnectionEncryption? Encryption,
+    ConnectOptions Options,
+    ConnectionStatistics Statistics,
+    ConnectionTotals Totals,
+    Moment LastActivity,
+    string[] Subjects,
+    ClosedReason Reason);

@@ -20,3 +20,12 @@ internal interface IConnectionTransport : IOutboundTransport
     /// <summary>Ends the connection without writing anything more. Any thread.</summary>
     void Abort();
 }
+
+/// <summary>Where a connection's outbound bytes go.</summary>
+internal interface IOutboundTransport
+{
+    /// <summary>
+    /// Writes all of the bytes; they belong to the caller again when the task completes. Not called again before that.
+    /// </summary>
+    ValueTask WriteAsync(ReadOnlyMemory<byte> bytes);
+}

@@ -55,3 +55,6 @@ internal sealed class ClientConnectionHandler(ConnectionServices services) : Con
         return requested.Register(static state => ((ClientConnection)state!).CloseAfterFlush(ClosedReason.ServerShutdown), client);
     }
 }
+
+/// <summary>The feature of a connection whose client was greeted before the handshake.</summary>
+internal sealed record GreetedClient(Greeting Greeting);

@@ -6,6 +6,7 @@ using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Operators;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Tls;
+using NATS.NKeys;
 
 namespace Bayou.Gateway.Logins;
 
@@ -181,4 +182,27 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
             user.IsKey ? UserKey.TryParse(user.Name) ?? throw new ArgumentException($"\"{user.Name}\" is no public key of a user.") : null,
             rules);
     }
+}
+
+/// <summary>With a JWT: its account must have signed it, and the user what it was told, unless the JWT is enough.</summary>
+internal sealed record JwtAttempt(string Jwt, string Issuer, string User, bool IsBearer, string? Nonce, string? Signature, UserRules? Rules)
+    : LoginAttempt(Rules)
+{
+    public override string? Login => User;
+
+    public override bool IsTrue() => UserKey.TryParse(User) is { } key && JwtReader.IsSigned(Jwt, Issuer, PrefixByte.Account)
+        && (IsBearer || (Nonce is not null && Signature is not null && key.HasSigned(Encoding.ASCII.GetBytes(Nonce), Signature)));
+}
+
+/// <summary>Authenticators of clients over TCP and of those that speak WebSocket, for whom other rules may hold.</summary>
+internal sealed class ClientAuthenticators(GatewayOptions options, OperatorAccounts? accounts = null)
+{
+    private readonly Authenticator _others = new(options, accounts, areMappedElsewhere: options.WebSocket.MapsUsers);
+
+    private readonly Authenticator? _webSockets = options.WebSocket.Port is null
+        ? null
+        : new Authenticator(options.WebSocket.OverLoginOf(options), accounts, areMappedElsewhere: options.Tls is { MapUsers: true });
+
+    /// <summary>Authenticator of one kind of clients.</summary>
+    public Authenticator For(bool isWebSocket) => isWebSocket && _webSockets is not null ? _webSockets : _others;
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Bayou.Gateway.Protocol;
 using Microsoft.AspNetCore.Http;
 
@@ -35,4 +36,25 @@ internal sealed class AbsentFeatures(ServerIdentity identity, TimeProvider time)
     }
 
     private string Now() => GoFormat.Time(time.GetUtcNow());
+}
+
+/// <summary>The content of <c>/gatewayz</c> without gateways.</summary>
+internal sealed record GatewayzReport
+{
+    public required string ServerId { get; init; }
+    public required string Now { get; init; }
+    public VarzReport.EmptySection OutboundGateways { get; init; } = VarzReport.EmptySection.Instance;
+    public VarzReport.EmptySection InboundGateways { get; init; } = VarzReport.EmptySection.Instance;
+}
+
+/// <summary>The content of <c>/leafz</c> without leaf nodes.</summary>
+internal sealed record LeafzReport
+{
+    public required string ServerId { get; init; }
+    public required string Now { get; init; }
+    public int Leafnodes { get; init; }
+
+    /// <summary>Written as null, which is an empty list to Go.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
+    public IReadOnlyList<string>? Leafs { get; init; }
 }

@@ -37,3 +37,13 @@ internal sealed class AccountzPage(AccountTable accounts, CurrentSettings settin
         };
     }
 }
+
+/// <summary>The content of <c>/accountz</c>.</summary>
+internal sealed record AccountzReport
+{
+    public required string ServerId { get; init; }
+    public required string Now { get; init; }
+    public required string SystemAccount { get; init; }
+    public IReadOnlyList<string>? Accounts { get; init; }
+    public AccountReport? AccountDetail { get; init; }
+}

@@ -33,3 +33,11 @@ internal sealed class AccstatzPage(ConnectionRegistry registry, AccountTable acc
         SlowConsumers = totals.SlowConsumerCount,
     };
 }
+
+/// <summary>The content of <c>/accstatz</c>.</summary>
+internal sealed record AccstatzReport
+{
+    public required string ServerId { get; init; }
+    public required string Now { get; init; }
+    public required IReadOnlyList<AccountStatistics> AccountStatz { get; init; }
+}

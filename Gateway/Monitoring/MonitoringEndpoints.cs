@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Text;
 using System.Text.Json;
@@ -131,4 +132,35 @@ public static class MonitoringEndpoints
 
         return page.Append("</ul></body></html>").ToString();
     }
+}
+
+/// <summary>How often each page was asked for.</summary>
+internal sealed class RequestCounter
+{
+    private readonly ConcurrentDictionary<string, long> _counts = new(StringComparer.Ordinal);
+
+    public void Count(string path) => _counts.AddOrUpdate(path, 1, static (_, count) => count + 1);
+
+    public IReadOnlyDictionary<string, long> Snapshot() => new SortedDictionary<string, long>(_counts.ToDictionary(), StringComparer.Ordinal);
+}
+
+/// <summary>
+/// Takes <c>//varz</c> for <c>/varz</c>, before anything looks at the path: tools put it behind an address that ends in a slash. nats-server redirects them,
+/// which not every tool follows.
+/// </summary>
+internal sealed class RepeatedSlashes : IStartupFilter
+{
+    public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app =>
+    {
+        app.Use(static (context, following) =>
+        {
+            while (context.Request.Path.Value is { } path && path.Contains("//", StringComparison.Ordinal))
+            {
+                context.Request.Path = path.Replace("//", "/", StringComparison.Ordinal);
+            }
+
+            return following(context);
+        });
+        next(app);
+    };
 }

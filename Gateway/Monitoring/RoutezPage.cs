@@ -22,3 +22,12 @@ internal sealed class RoutezPage(RouteMesh? mesh, ServerIdentity identity, TimeP
         };
     }
 }
+
+/// <summary>The content of <c>/routez</c>.</summary>
+internal sealed record RoutezReport
+{
+    public required string ServerId { get; init; }
+    public required string Now { get; init; }
+    public int NumRoutes { get; init; }
+    public required IReadOnlyList<RouteReport> Routes { get; init; }
+}

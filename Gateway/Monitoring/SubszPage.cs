@@ -46,3 +46,19 @@ internal sealed class SubszPage(AccountTable accounts, ConnectionRegistry regist
             .Select(static subscription => SubscriptionReport.Of(subscription, subscription.Connection.Account.Name)),
     ];
 }
+
+/// <summary>The content of <c>/subsz</c>.</summary>
+internal sealed record SubszReport : SublistReport
+{
+    public SubszReport(SubjectTreeStatistics tree)
+        : base(tree)
+    {
+    }
+
+    public required string ServerId { get; init; }
+    public required string Now { get; init; }
+    public int? Total { get; init; }
+    public int? Offset { get; init; }
+    public int? Limit { get; init; }
+    public IReadOnlyList<SubscriptionReport>? SubscriptionsList { get; init; }
+}

@@ -9,6 +9,7 @@ using Bayou.Gateway.Routing;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using NATS.NKeys;
 
 namespace Bayou.Gateway.Operators;
 
@@ -341,4 +342,18 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
     {
         public string Text => Encoding.UTF8.GetString(Body);
     }
+}
+
+/// <summary>Content of a JWT by which an operator deletes accounts. It names no kind.</summary>
+internal sealed record DeletionClaims : IClaims
+{
+    public static string Kind => "";
+
+    public static PrefixByte Issuer => PrefixByte.Operator;
+
+    public IReadOnlyList<string> Accounts { get; init; } = [];
+
+    public string Type { get; init; } = "";
+
+    public int Version { get; init; }
 }

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 
@@ -87,4 +88,32 @@ internal sealed partial class RouteSession : IDisposable
             ? new RouteOperationParser<TracingRouteCommands>(_services.Options, new TracingRouteCommands(commands, trace))
             : new RouteOperationParser<RouteCommands>(_services.Options, commands);
     }
+}
+
+/// <summary>Parses what other servers send.</summary>
+internal sealed class RouteOperationParser<THandler>(GatewayOptions options, THandler handler) : IOperationParser
+    where THandler : struct, IRouteCommandHandler
+{
+    /// <summary>An INFO that names many servers, or a message for many queue groups, is longer than what clients send.</summary>
+    private const int MaxControlLineBytes = 256 * 1024;
+
+    // No server of the cluster allows its clients more than may be pending for one of them.
+    private readonly RouteParser<THandler> _parser = new(MaxControlLineBytes, (int)Math.Min(options.MaxPendingBytes, int.MaxValue));
+    private THandler _handler = handler;
+
+    public ParseStatus Parse(ReadOnlySpan<byte> input, out int consumed, out int needed, out ProtocolError error) =>
+        _parser.Parse(input, ref _handler, out consumed, out needed, out error);
+}
+
+/// <summary>Decides whether what a server gave in CONNECT is enough.</summary>
+internal sealed class RouteAuthenticator(ClusterOptions options)
+{
+    /// <summary>Whether servers that dial this one must give credentials.</summary>
+    public bool IsRequired => options.User is not null;
+
+    public TimeSpan Timeout => options.AuthTimeout;
+
+    /// <summary>Where certificates say who a server is, the handshake has seen to it.</summary>
+    public bool Accepts(RouteConnect connect) => options.Tls is { MapUsers: true } or { ChecksKnownUrls: true }
+        || options.User is not { } user || (user == connect.User && Secret.IsSame(options.Password ?? "", connect.Password ?? ""));
 }

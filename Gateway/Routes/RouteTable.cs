@@ -102,3 +102,34 @@ internal sealed class RouteTable(string serverId, string serverName, string clus
         return added.IsSolicited == isOursToDial;
     }
 }
+
+/// <summary>Whether two servers can be of one cluster, by the names that each has for it.</summary>
+internal enum ClusterMatch
+{
+    Same,
+
+    /// <summary>The other server will take over this one's name.</summary>
+    OtherAdopts,
+
+    /// <summary>This server has taken over the other one's name, and cannot keep routes made under the old one.</summary>
+    Adopted,
+
+    /// <summary>Neither gives way.</summary>
+    Conflict,
+}
+
+/// <summary>Verdict on a connection whose server has said who it is.</summary>
+internal enum RouteVerdict
+{
+    /// <summary>The connection is the route to that server from now on.</summary>
+    Registered,
+
+    /// <summary>Another route to that server exists, and stays.</summary>
+    Duplicate,
+
+    /// <summary>This server dialed itself.</summary>
+    Self,
+
+    /// <summary>Another server has this server's name.</summary>
+    DuplicateName,
+}

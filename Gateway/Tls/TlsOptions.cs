@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
 
 namespace Bayou.Gateway.Tls;
 
@@ -106,4 +107,44 @@ public sealed record TlsOptions
 
     /// <summary>Whether that must be one of the roots'.</summary>
     internal bool RequiresValidCertificate => VerifyClients || MapUsers;
+}
+
+/// <summary>A certificate and its key.</summary>
+/// <param name="CertificateFile">PEM file with the certificate, and behind it those between it and a root (<c>cert_file</c>).</param>
+/// <param name="KeyFile">PEM file with the private key, not encrypted (<c>key_file</c>).</param>
+public sealed record CertificateFiles(string CertificateFile, string KeyFile);
+
+/// <summary>Which certificate of the stores of Windows is the server's, instead of one in files.</summary>
+public sealed record StoreOptions
+{
+    /// <summary>Store of the user or of the machine (<c>cert_store</c>); null for none.</summary>
+    public StoreLocation? Location { get; init; }
+
+    /// <summary>Property of the certificate that has <see cref="Match"/> (<c>cert_match_by</c>). Default: the subject.</summary>
+    public X509FindType MatchBy { get; init; } = X509FindType.FindBySubjectName;
+
+    /// <summary>Text by which the certificate is known (<c>cert_match</c>). The first one that has it counts.</summary>
+    public string Match { get; init; } = "";
+
+    /// <summary>Whether those that have expired are passed over (<c>cert_match_skip_invalid</c>). Default false.</summary>
+    public bool SkipsInvalid { get; init; }
+
+    /// <summary>Parts of the subjects of the roots of others' certificates (<c>ca_certs_match</c>); empty for <see cref="TlsOptions.CaFile"/>.</summary>
+    public IReadOnlyList<string> Authorities { get; init; } = [];
+}
+
+/// <summary>Which certificates of the server come with a statement of their authority that they are still good (OCSP stapling).</summary>
+public enum OcspMode
+{
+    /// <summary>None, and no authority is asked.</summary>
+    Never,
+
+    /// <summary>Certificates that demand it themselves.</summary>
+    Auto,
+
+    /// <summary>Certificates that demand it themselves. The server ends when one of them is revoked.</summary>
+    Must,
+
+    /// <summary>All of them. The server ends when one of them is revoked.</summary>
+    Always,
 }

@@ -239,3 +239,9 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
     [LoggerMessage(1409, LogLevel.Information, "Another server of the cluster now serves the streaming clients")]
     private static partial void LogTurnEnded(ILogger logger);
 }
+
+/// <summary>A connection over which this server has logged in.</summary>
+/// <param name="Transport">The connection.</param>
+/// <param name="Url">Where it leads.</param>
+/// <param name="Info">What the other side said about itself.</param>
+internal sealed record UplinkLink(DialedTransport Transport, RouteUrl Url, UplinkInfo Info);

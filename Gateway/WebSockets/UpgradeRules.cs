@@ -80,3 +80,8 @@ internal static class UpgradeRules
     private static bool IsSame(Uri origin, string allowed) => Uri.TryCreate(allowed, UriKind.Absolute, out var other)
         && origin.Scheme == other.Scheme && origin.Port == other.Port && string.Equals(origin.IdnHost, other.IdnHost, StringComparison.OrdinalIgnoreCase);
 }
+
+/// <summary>Why a client gets no WebSocket.</summary>
+/// <param name="Status">What it is told, a status of HTTP.</param>
+/// <param name="Reason">What the log is told.</param>
+internal sealed record UpgradeRefusal(int Status, string Reason);

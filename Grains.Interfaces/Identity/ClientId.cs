@@ -6,3 +6,26 @@ public readonly record struct ClientId([property: Id(0)] string Value)
 {
     public override string ToString() => Value;
 }
+
+/// <summary>
+/// The bytes a STAN client chose to identify one connect, as lower-case hexadecimal digits; empty for clients of protocol 0,
+/// which send none.
+/// </summary>
+[GenerateSerializer, Immutable, Alias("Bayou.ConnId")]
+public readonly record struct ConnId([property: Id(0)] string Hex)
+{
+    public static readonly ConnId None = new(string.Empty);
+
+    public bool IsNone => string.IsNullOrEmpty(Hex);
+
+    public static ConnId FromBytes(ReadOnlySpan<byte> bytes) => bytes.IsEmpty ? None : new(Convert.ToHexStringLower(bytes));
+
+    public override string ToString() => Hex;
+}
+
+/// <summary>
+/// Counts the sessions that one client id has had. What a session did carries its epoch, so that a session that was replaced
+/// cannot touch what belongs to its successor.
+/// </summary>
+[GenerateSerializer, Immutable, Alias("Bayou.SessionEpoch")]
+public readonly record struct SessionEpoch([property: Id(0)] ulong Value);

@@ -19,3 +19,7 @@ public readonly record struct SubscriptionId(GroupId Group, ulong Number)
 
     public override string ToString() => ToGrainKey();
 }
+
+/// <summary>Names one receiver of a subscription; a plain subscription has one, a queue group any number. Never used twice.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.MemberId")]
+public readonly record struct MemberId([property: Id(0)] ulong Value);

@@ -16,3 +16,26 @@ public sealed record ChannelFigures(
     /// <summary>Whether it is a copy of a channel on another server.</summary>
     [Id(7)] public MirrorStage Mirror { get; init; }
 }
+
+/// <summary>Sums over some channels.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.ChannelSums")]
+public readonly record struct ChannelSums([property: Id(0)] int Subscriptions, [property: Id(1)] long Messages, [property: Id(2)] long Bytes)
+{
+    /// <summary>Messages that there ever were; null where a server does not count them.</summary>
+    [Id(3)] public long? Stored { get; init; }
+
+    /// <summary>Consumers of JetStream's clients.</summary>
+    [Id(4)] public int Consumers { get; init; }
+}
+
+/// <summary>Which messages a channel holds.</summary>
+/// <param name="FirstSequence">The oldest; one more than the newest where there is none.</param>
+/// <param name="LastSequence">The newest.</param>
+/// <param name="Gaps">Sequences in between under which there is no message, or none any more; in order.</param>
+/// <param name="Since">The first one that was stored at the time that was asked for, or later; one more than the newest where there is none.</param>
+[GenerateSerializer, Immutable, Alias("Bayou.HeldMessages")]
+public sealed record HeldMessages(
+    [property: Id(0)] ulong FirstSequence,
+    [property: Id(1)] ulong LastSequence,
+    [property: Id(2)] IReadOnlyList<SequenceRange> Gaps,
+    [property: Id(3)] ulong Since);

@@ -7,3 +7,19 @@ public sealed record ClientFigures(
     [property: Id(1)] string HeartbeatInbox,
     [property: Id(2)] int SubscriptionCount,
     [property: Id(3)] IReadOnlyList<ChannelSubscriptions> Subscriptions);
+
+/// <summary>The subscriptions that one client has on one channel.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.ChannelSubscriptions")]
+public sealed record ChannelSubscriptions(
+    [property: Id(0)] string Channel,
+    [property: Id(1)] IReadOnlyList<MemberView> Subscriptions);
+
+/// <summary>Subscriptions of some clients to one channel.</summary>
+/// <param name="Channel">Its name.</param>
+/// <param name="Counts">How many subscriptions each client has on it; clients without any are missing.</param>
+/// <param name="Views">The subscriptions, where they were asked for.</param>
+[GenerateSerializer, Immutable, Alias("Bayou.SubscribedChannel")]
+public sealed record SubscribedChannel(
+    [property: Id(0)] string Channel,
+    [property: Id(1)] IReadOnlyDictionary<string, int> Counts,
+    [property: Id(2)] IReadOnlyList<MemberView> Views);

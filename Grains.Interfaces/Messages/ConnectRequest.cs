@@ -24,3 +24,20 @@ public sealed record ConnectRequest
     /// <summary>Whether it may not take the place of another user's client, whether that lives or not.</summary>
     [Id(6)] public bool IsRestricted { get; init; }
 }
+
+/// <summary>The new session's epoch, or the error text for the client.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.ConnectResult")]
+public readonly record struct ConnectResult([property: Id(0)] SessionEpoch Session, [property: Id(1)] string? Error);
+
+/// <summary>A session that exists at the time of the answer.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.SessionInfo")]
+public sealed record SessionInfo(
+    [property: Id(0)] ClientId Client,
+    [property: Id(1)] SessionEpoch Session,
+    [property: Id(2)] ConnId ConnId,
+    [property: Id(3)] string HeartbeatInbox,
+    [property: Id(4)] string User = "")
+{
+    /// <summary>Whether an operator ended the session, so that the client's connection is to end with it.</summary>
+    [Id(5)] public bool IsCutOff { get; init; }
+}

@@ -6,3 +6,7 @@ public sealed record LimitFigures(
     [property: Id(0)] int MaxChannels,
     [property: Id(1)] ChannelLimits Global,
     [property: Id(2)] IReadOnlyList<NamedLimits> Channels);
+
+/// <summary>The limits of one channel name or wildcard.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.NamedLimits")]
+public sealed record NamedLimits([property: Id(0)] string Name, [property: Id(1)] ChannelLimits Limits);

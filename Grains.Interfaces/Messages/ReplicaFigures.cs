@@ -43,3 +43,19 @@ public sealed record ReplicaFigures
     [Id(10)]
     public IReadOnlyList<MemberPosition> Members { get; init; } = [];
 }
+
+/// <summary>How far a member of a group is, as its leader knows.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.MemberPosition")]
+public readonly record struct MemberPosition([property: Id(0)] ulong Replica, [property: Id(1)] ulong MatchIndex);
+
+/// <summary>Roles of a replica in its group.</summary>
+[GenerateSerializer, Alias("Bayou.ReplicaRole")]
+public enum ReplicaRole
+{
+    Follower,
+    Candidate,
+    Leader,
+
+    /// <summary>The replica differs from its leader, and takes no part until it has started over with an empty log.</summary>
+    Diverged,
+}

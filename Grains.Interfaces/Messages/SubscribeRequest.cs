@@ -33,3 +33,39 @@ public sealed record SubscribeRequest
     /// <summary>Secret of the ack inbox, drawn by the gateway.</summary>
     [Id(10)] public required ulong AckSecret { get; init; }
 }
+
+/// <summary>Either where to send acks and which member to start, or the error text for the client.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.SubscribeResult")]
+public sealed record SubscribeResult
+{
+    [Id(0)] public string? Error { get; init; }
+
+    [Id(1)] public string AckInbox { get; init; } = string.Empty;
+
+    [Id(2)] public ulong MemberId { get; init; }
+
+    public static SubscribeResult Refused(string error) => new() { Error = error };
+}
+
+/// <summary>Where a new subscription begins. Names and numbers are those of the STAN protocol.</summary>
+public enum StartPosition
+{
+    NewOnly = 0,
+    LastReceived = 1,
+    TimeDeltaStart = 2,
+    SequenceStart = 3,
+    First = 4,
+}
+
+/// <summary>Ends one member's part in a subscription.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.UnsubscribeRequest")]
+public sealed record UnsubscribeRequest
+{
+    [Id(0)] public required ClientId Client { get; init; }
+
+    /// <summary>The member's ack inbox or delivery inbox.</summary>
+    [Id(1)] public required string Inbox { get; init; }
+
+    /// <summary>True forgets the position of a durable; false keeps it for a later resume.</summary>
+    [Id(2)] public required bool Remove { get; init; }
+}

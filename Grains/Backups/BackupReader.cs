@@ -83,3 +83,9 @@ public sealed class BackupReader
         return read == count ? bytes : throw new IOException($"The backup ends after {_offset} bytes, and is not complete.");
     }
 }
+
+/// <summary>Summary of a backup.</summary>
+/// <param name="Channels">How many channels.</param>
+/// <param name="Messages">Messages in them.</param>
+/// <param name="Bytes">Its length.</param>
+public readonly record struct BackupSummary(int Channels, long Messages, long Bytes);

@@ -345,3 +345,6 @@ public sealed class MetadataStateMachine
 
     private ulong CurrentVersion(string key) => _rows.TryGetValue(key, out var row) ? row.Version : 0;
 }
+
+/// <summary>One row of grain state. Versions only grow, so a row that was removed and written again never repeats one.</summary>
+public readonly record struct MetadataRow(ulong Version, ReadOnlyMemory<byte> Value);

@@ -555,3 +555,6 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     [LoggerMessage(2203, LogLevel.Debug, "Leads channel {Channel}")]
     private partial void LogLed(ChannelName channel);
 }
+
+/// <summary>A channel of this silo, or the error text for the client that asked for it.</summary>
+public readonly record struct OpenedChannel(ChannelReplica? Channel, string? Error);

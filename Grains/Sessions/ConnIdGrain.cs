@@ -23,3 +23,10 @@ public sealed class ConnIdGrain([PersistentState("connid", MetadataGrainStorage.
     public Task<ClientId?> FindAsync() =>
         Task.FromResult<ClientId?>(state.State.Client is { Length: > 0 } client ? new ClientId(client) : null);
 }
+
+/// <summary>The client id behind a connID.</summary>
+[GenerateSerializer, Alias("Bayou.ConnIdState")]
+public sealed class ConnIdState
+{
+    [Id(0)] public string Client { get; set; } = string.Empty;
+}

@@ -37,3 +37,9 @@ internal sealed class ConfigReport
     /// <summary>Where a setting got its value last; <see cref="ConfigOrigin.None"/> for a default.</summary>
     public ConfigOrigin OriginOf(string path) => _origins.GetValueOrDefault(path, ConfigOrigin.None);
 }
+
+/// <summary>Something to tell the operator about a setting, with the place where it stands.</summary>
+internal readonly record struct ConfigDiagnostic(ConfigOrigin Origin, string Message)
+{
+    public override string ToString() => Origin.Source.Length == 0 ? Message : $"{Origin}: {Message}";
+}

@@ -111,3 +111,72 @@ internal sealed record ServerOptions
     /// <summary>The name alone: there are secrets among the rest.</summary>
     public override string ToString() => nameof(ServerOptions);
 }
+
+/// <summary>This server's part in a cluster that keeps channels: the <c>streaming { cluster { } }</c> block of NATS Streaming, or what routes imply.</summary>
+internal sealed record PeerOptions
+{
+    /// <summary>
+    /// The name under which its peers know this server (<c>node_id</c>). It must be the server's for as long as its directory lasts;
+    /// one that was not given is made of the directory's identity.
+    /// </summary>
+    public string NodeId { get; init; } = string.Empty;
+
+    /// <summary>The names of those that form the cluster together with this server (<c>peers</c>).</summary>
+    public IReadOnlyList<string> Peers { get; init; } = [];
+
+    /// <summary>Forms a cluster alone, which others join later (<c>bootstrap</c>). Default false.</summary>
+    public bool Bootstrap { get; init; }
+
+    /// <summary>
+    /// The routes form the cluster, as with nats-server's <c>cluster</c> and <c>jetstream</c>. Then <see cref="NodeId"/> is the server's name, and may change.
+    /// </summary>
+    public bool ByRoutes { get; init; }
+
+    /// <summary>These options of a server with that data directory.</summary>
+    public PeerOptions For(Guid directory) => NodeId.Length > 0 ? this : this with { NodeId = directory.ToString("N") };
+}
+
+/// <summary>A store in a database (<c>streaming { store: sql, sql { } }</c>).</summary>
+internal sealed record SqlOptions
+{
+    /// <summary>The kind of database (<c>driver</c>): <c>postgres</c>, the default and the only one.</summary>
+    public string Driver { get; init; } = "postgres";
+
+    /// <summary>
+    /// Where it is (<c>source</c>): <c>host=db user=stan dbname=stan</c>, <c>postgres://stan@db/stan</c> or a connection string of Npgsql. The environment
+    /// variable BAYOU_POSTGRES has the last word. Default empty, with which a SQL store is refused.
+    /// </summary>
+    public string Source { get; init; } = "";
+
+    /// <summary>The same for people: the database and its host, and nothing that may be secret.</summary>
+    public string Location { get; init; } = "";
+
+    /// <summary>Connections at a time (<c>max_open_conns</c>). Default 0: 100. One writes; the others read for subscribers who are behind.</summary>
+    public int MaxConnections { get; init; }
+
+    /// <summary>The name alone: there are secrets among the rest.</summary>
+    public override string ToString() => nameof(SqlOptions);
+}
+
+/// <summary>Where metrics are sent (<c>bayou { telemetry { } }</c>). The standard variables <c>OTEL_*</c> come before all of it.</summary>
+internal sealed record TelemetryOptions
+{
+    /// <summary>URL of a collector that takes OTLP, such as <c>http://host:4317</c> (<c>otlp</c>). Default null: nothing is sent.</summary>
+    public Uri? Otlp { get; init; }
+
+    /// <summary>How the collector is spoken to: <c>grpc</c> or <c>http/protobuf</c> (<c>protocol</c>). Default <c>grpc</c>.</summary>
+    public string Protocol { get; init; } = "grpc";
+
+    /// <summary>How often metrics are sent (<c>interval</c>). Default 15 s.</summary>
+    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(15);
+}
+
+/// <summary>Roles of a process in its cluster.</summary>
+internal enum ServerRole
+{
+    /// <summary>Everything: it serves clients and keeps channels.</summary>
+    Server,
+
+    /// <summary>The process serves clients and keeps nothing. What it needs to know it asks the servers to which it has routes.</summary>
+    Gateway,
+}

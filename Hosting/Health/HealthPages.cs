@@ -1,7 +1,11 @@
+using Bayou.Gateway;
+using Bayou.Gateway.Stan;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Diagnostics.HealthChecks;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Health;
@@ -31,4 +35,22 @@ internal static class HealthPages
         endpoints.MapHealthChecks("/startupz", new HealthCheckOptions { Predicate = static check => check.Tags.Contains(Startup) });
         endpoints.MapHealthChecks("/readyz", new HealthCheckOptions { Predicate = static check => check.Tags.Contains(Readiness) });
     }
+}
+
+/// <summary>New clients are welcome: the streaming side serves, and the server is not on its way out.</summary>
+internal sealed class ReadinessCheck(StanGateway gateway, LameDuck lameDuck, IHostApplicationLifetime application) : IHealthCheck
+{
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+        Task.FromResult(
+            lameDuck.IsActive || application.ApplicationStopping.IsCancellationRequested ? HealthCheckResult.Unhealthy("The server is on its way out.")
+            : !gateway.ReachesClients ? HealthCheckResult.Unhealthy("The NATS system is out of reach.")
+            : gateway.IsServing ? HealthCheckResult.Healthy()
+            : HealthCheckResult.Unhealthy("Streaming is not available."));
+}
+
+/// <summary>The server has come up: its channels are there, and clients have been served.</summary>
+internal sealed class StartupCheck(StanGateway gateway) : IHealthCheck
+{
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+        Task.FromResult(gateway.HasServed ? HealthCheckResult.Healthy() : HealthCheckResult.Unhealthy("The channels are not there yet."));
 }

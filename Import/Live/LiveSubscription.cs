@@ -49,3 +49,8 @@ public sealed class LiveSubscription : IAsyncDisposable
         return Task.CompletedTask;
     }
 }
+
+/// <summary>A message as a subscriber gets it.</summary>
+/// <param name="Message">What is in the channel.</param>
+/// <param name="IsRedelivered">It was sent before, and not acknowledged.</param>
+public readonly record struct FeedMessage(SourceMessage Message, bool IsRedelivered);

@@ -109,3 +109,50 @@ public sealed record ConfChange
     /// <inheritdoc />
     public override int GetHashCode() => HashCode.Combine(Transition, Steps.Count, Context.Length);
 }
+
+/// <summary>Whether a change goes through a joint configuration.</summary>
+public enum ConfChangeTransition : byte
+{
+    /// <summary>Only if it changes more than one replica; it is then left automatically.</summary>
+    Auto,
+
+    /// <summary>Always; it is left automatically.</summary>
+    JointImplicit,
+
+    /// <summary>Always; it is left by a second proposal, <see cref="ConfChange.LeaveJoint"/>.</summary>
+    JointExplicit,
+}
+
+/// <summary>Kinds of changes of one replica.</summary>
+public enum ConfChangeKind : byte
+{
+    /// <summary>The replica becomes a voter, be it new or a learner.</summary>
+    AddVoter,
+
+    /// <summary>The replica leaves the group.</summary>
+    Remove,
+
+    /// <summary>Nothing, for the core; the change carries news about the replica for the application.</summary>
+    Update,
+
+    /// <summary>The replica becomes a learner, be it new or a voter.</summary>
+    AddLearner,
+}
+
+/// <summary>One replica's part in a change.</summary>
+/// <param name="Kind">What happens to it.</param>
+/// <param name="Replica">Its id; a step for replica 0 is skipped.</param>
+public readonly record struct ConfChangeStep(ConfChangeKind Kind, ulong Replica);
+
+/// <summary>Why a leader does not take a membership change now.</summary>
+public enum ConfChangeRefusal : byte
+{
+    /// <summary>An earlier change is in the log and perhaps not applied yet.</summary>
+    AnotherIsPending,
+
+    /// <summary>The joint configuration must be left first.</summary>
+    MustLeaveJointFirst,
+
+    /// <summary>No joint configuration is there to leave.</summary>
+    NotJoint,
+}

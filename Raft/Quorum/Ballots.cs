@@ -28,3 +28,10 @@ internal sealed class Ballots : IBallots
         return null;
     }
 }
+
+/// <summary>Answers of the voters.</summary>
+internal interface IBallots
+{
+    /// <summary>Yes, no, or null while the voter has not answered.</summary>
+    bool? AnswerOf(ulong voter);
+}

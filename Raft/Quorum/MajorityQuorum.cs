@@ -61,3 +61,23 @@ internal static class MajorityQuorum
             : VoteResult.Lost;
     }
 }
+
+/// <summary>How far each voter has got.</summary>
+internal interface IAcknowledgedIndexes
+{
+    /// <summary>Index that the voter has acknowledged; 0 if it has never been heard of.</summary>
+    ulong AcknowledgedBy(ulong voter);
+}
+
+/// <summary>Where a vote stands.</summary>
+internal enum VoteResult : byte
+{
+    /// <summary>The missing answers decide.</summary>
+    Pending,
+
+    /// <summary>A quorum can no longer be reached.</summary>
+    Lost,
+
+    /// <summary>A quorum said yes.</summary>
+    Won,
+}

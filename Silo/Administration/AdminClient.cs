@@ -1,7 +1,9 @@
+using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
+using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 
@@ -65,4 +67,14 @@ internal sealed class AdminClient : IDisposable
             throw new HttpRequestException($"No answer within {Patience.TotalSeconds} seconds.", exception);
         }
     }
+}
+
+/// <summary>Answer of a server.</summary>
+internal sealed record AdminAnswer(HttpStatusCode Status, string Text, JsonElement Content)
+{
+    public bool IsSuccess => (int)Status is >= 200 and < 300;
+
+    public int ExitCode => IsSuccess ? AdminExitCode.Done
+        : Status == HttpStatusCode.ServiceUnavailable ? AdminExitCode.Unavailable
+        : AdminExitCode.Refused;
 }

@@ -69,3 +69,13 @@ internal sealed class DirectoryTarget : IImportTarget
         _store = null;
     }
 }
+
+/// <summary>Store that an import creates: complete, or not at all.</summary>
+internal interface IImportTarget : IAsyncDisposable
+{
+    /// <summary>An empty store to write to.</summary>
+    ISiloStore Store { get; }
+
+    /// <summary>Everything has been written: from now on a server may start on it.</summary>
+    Task CompleteAsync();
+}

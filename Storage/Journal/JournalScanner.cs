@@ -188,3 +188,44 @@ internal sealed class JournalScanner(ulong siloSeed, JournalReplay replay, Damag
         return true;
     }
 }
+
+/// <summary>A place in the journal where a batch should be and no whole one is.</summary>
+/// <param name="File">Number of the file.</param>
+/// <param name="Offset">Where the batch begins.</param>
+/// <param name="Header">Its header, if that can still be read.</param>
+/// <param name="Directory">What it held, if its directory can still be read.</param>
+/// <param name="Damage">Why it may have been durable once; null for a write that was never finished, or a place never written.</param>
+/// <param name="IsCertain">It was durable, and has been reported.</param>
+internal sealed record BadBatch(
+    ulong File, long Offset, BatchHeader? Header, DirectoryEntry[]? Directory, StorageCorruptException? Damage, bool IsCertain)
+{
+    /// <summary>Whether something may be lost here, as opposed to never written.</summary>
+    public bool MayBeLoss => IsCertain || Damage is not null;
+}
+
+/// <summary>How one journal file ends.</summary>
+/// <param name="Bytes">Bytes of the part with batches.</param>
+internal readonly record struct JournalScan(long Bytes)
+{
+    /// <summary>The file says that it has a successor.</summary>
+    public bool Rolled { get; init; }
+
+    /// <summary>A batch reaches to the end of the file, which the writer leaves to the batch that rolls.</summary>
+    public bool EndsWithBatch { get; init; }
+
+    /// <summary>Nothing was ever written to the file in this life.</summary>
+    public bool IsEmpty { get; init; }
+}
+
+/// <summary>States of a sector in a journal file.</summary>
+internal enum SectorState
+{
+    /// <summary>Whole, and of this life of the file.</summary>
+    Current,
+
+    /// <summary>Never written in this life of the file: zeros, or whole but of a former life.</summary>
+    Old,
+
+    /// <summary>Anything else: its checksum fails.</summary>
+    Damaged,
+}

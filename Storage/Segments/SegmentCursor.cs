@@ -122,3 +122,8 @@ internal sealed class SegmentCursor(SegmentReader read, int chunkBytes, bool reu
         return new(_key.Path, Offset, reason);
     }
 }
+
+/// <summary>
+/// Reads bytes of a segment, fewer than asked for at its end; <see cref="FileNotFoundException"/> when there is no such file.
+/// </summary>
+internal delegate int SegmentReader(SegmentKey key, Span<byte> buffer, long offset);

@@ -67,3 +67,5 @@ internal sealed class SparseIndex(long from)
         return _entries.Count == 0 ? 0 : _entries[low].Sequence;
     }
 }
+
+internal readonly record struct SparseIndexEntry(ulong Sequence, long Timestamp, long Offset);

@@ -1,3 +1,6 @@
+using System.Runtime.InteropServices;
+using Bayou.Records;
+
 namespace Bayou.Storage.Segments;
 
 /// <summary>The newest batches of a channel, oldest first. Guarded by the channel's lock.</summary>
@@ -57,4 +60,15 @@ internal sealed class TailRing
 
         return low;
     }
+}
+
+/// <summary>A recent batch in memory, and where its frame lies in the active segment or its predecessor.</summary>
+internal readonly record struct TailBatch(RecordBatch Batch, ulong LogIndex, long Offset)
+{
+    /// <summary>An estimate of what the bytes of a batch hang on.</summary>
+    public const int Overhead = 96;
+
+    /// <summary>Bytes of the batch against the cache. One that was built for itself keeps its whole array, which may be much longer.</summary>
+    public int CachedBytes =>
+        Overhead + (MemoryMarshal.TryGetArray(Batch.Bytes, out var part) && part.Offset == 0 ? part.Array!.Length : Batch.Bytes.Length);
 }

@@ -1,3 +1,4 @@
+using Bayou.ClusterTests;
 using Bayou.ClusterTests.Chaos;
 using Bayou.ClusterTests.Failover;
 using Bayou.ClusterTests.WalkThrough;

@@ -51,3 +51,8 @@ internal sealed record ConfigOption<T> : IOptionName
     /// <summary>The same option, whose value no message shows. It is kept in these properties of <see cref="ServerOptions"/>.</summary>
     public ConfigOption<T> Secret(params string[] properties) => this with { IsSecret = true, SecretProperties = properties };
 }
+
+/// <summary>A property that a reload of the configuration can change.</summary>
+/// <param name="Path">The way to it from <see cref="ServerOptions"/>, with dots between them; in a block of TLS from there on.</param>
+/// <param name="ShownAs">Its name in the log, which is that of nats-server.</param>
+internal sealed record ReloadedProperty(string Path, string ShownAs);

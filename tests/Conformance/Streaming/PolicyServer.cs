@@ -1,3 +1,4 @@
+using Bayou.Conformance.Streaming;
 using Xunit;
 
 [assembly: AssemblyFixture(typeof(PolicyServer))]

@@ -1,4 +1,5 @@
 using Bayou.Conformance.Streaming;
+using Bayou.Conformance.Uplinks;
 using Bayou.Gateway;
 using Bayou.TestKit;
 using Xunit;
