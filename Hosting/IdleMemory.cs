@@ -17,6 +17,9 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
     /// <summary>Growth of the process that is worth a collection.</summary>
     private const long GrowthBytes = 16 << 20;
 
+    /// <summary>Growth of a working server's heap that is worth a short stop.</summary>
+    private const long SlackBytes = 8 << 20;
+
     /// <summary>To compact a larger heap would stop the server for so long that others could suspect it.</summary>
     private const long MaxCompactedBytes = 96 << 20;
 
@@ -30,6 +33,9 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
 
     /// <summary>Full collections up to the last <see cref="Sweep"/>.</summary>
     private int _collections;
+
+    /// <summary>The smallest heap that a <see cref="Sweep"/> has found since the last one that compacted.</summary>
+    private long _usualBytes = long.MaxValue;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -58,34 +64,49 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
             else if (steps is 2 or 8 || Environment.WorkingSet > settled + GrowthBytes)
             {
                 // Twice after work: grains and caches of what has ended go within half a minute.
-                Compact();
+                TryCompact();
+                TrimNativeMemory();
                 settled = Environment.WorkingSet;
             }
         }
     }
 
     /// <summary>
-    /// A server with steady, modest work is never at rest, and the runtime lets dead buffers gather for many minutes before it looks at them. This collection
-    /// runs beside the server's work.
+    /// A server with steady, modest work is never at rest, and the runtime lets dead buffers gather for many minutes before it looks at them. They are
+    /// collected beside the server's work. That leaves holes, so a heap that has outgrown its usual size, as after a burst, is compacted.
     /// </summary>
     private void Sweep(bool isAtRest)
     {
-        if (!isAtRest && GC.CollectionCount(GC.MaxGeneration) == _collections && GC.GetTotalMemory(forceFullCollection: false) <= MaxSweptBytes)
+        // The small heap of a server at rest says nothing about the heap that its work needs.
+        var committed = GC.GetGCMemoryInfo().TotalCommittedBytes;
+        _usualBytes = isAtRest ? _usualBytes : Math.Min(_usualBytes, committed);
+        if (!isAtRest && committed - _usualBytes > SlackBytes && TryCompact())
+        {
+            _usualBytes = long.MaxValue;
+        }
+        else if (!isAtRest && GC.CollectionCount(GC.MaxGeneration) == _collections && GC.GetTotalMemory(forceFullCollection: false) <= MaxSweptBytes)
         {
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
         }
 
+        TrimNativeMemory();
         _collections = GC.CollectionCount(GC.MaxGeneration);
     }
 
-    private static unsafe void Compact()
+    private static bool TryCompact()
     {
-        if (GC.GetTotalMemory(forceFullCollection: false) <= MaxCompactedBytes)
+        var isSmall = GC.GetTotalMemory(forceFullCollection: false) <= MaxCompactedBytes;
+        if (isSmall)
         {
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         }
 
-        // The C library of most Linux systems keeps what the compiler has freed.
+        return isSmall;
+    }
+
+    /// <summary>The C library of most Linux systems keeps what the compiler has freed.</summary>
+    private static unsafe void TrimNativeMemory()
+    {
         if (OperatingSystem.IsLinux() && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out var trim))
         {
             ((delegate* unmanaged<nuint, int>)trim)(0);

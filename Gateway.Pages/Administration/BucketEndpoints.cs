@@ -65,7 +65,7 @@ internal sealed class BucketEndpoints(IBucketAdministration administration)
             : throw new MonitoringQueryException($"\"{key}\" is no key");
     }
 
-    private async Task<IResult> AnswerAsync(IQueryCollection query, Func<string, Task<EntryPage<KeyEntry>?>> read)
+    private static async Task<IResult> AnswerAsync(IQueryCollection query, Func<string, Task<EntryPage<KeyEntry>?>> read)
     {
         var bucket = query.Require("bucket");
         return await read(bucket) is { } page

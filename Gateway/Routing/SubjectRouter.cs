@@ -1,6 +1,5 @@
 using System.Text;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routes;
 using Bayou.Gateway.Uplinks;

@@ -2,7 +2,6 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
-using Bayou.Raft.Replication;
 using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Storage;

@@ -1,5 +1,4 @@
 using Bayou.Grains.Channels;
-using Bayou.Raft.Replication;
 using Bayou.Replication;
 
 namespace Bayou.Grains.Consumers;

@@ -35,6 +35,21 @@ public sealed class OrderCheckTests
     }
 
     [Fact]
+    public void MessagesOfAQueueGroup_MayOvertakeEachOther_ButComeOnce()
+    {
+        var check = new OrderCheck(publishers: 1, Size, isOrdered: false);
+        check.Accept(Message(0, 2, isLast: true));
+        Assert.Throws<LoadException>(() => check.Accept(Message(0, 2, isLast: true)));
+        check.Accept(Message(0, 0));
+        Assert.Throws<LoadException>(() => check.Accept(Message(0, 0)));
+        Assert.False(check.IsComplete);
+        check.Accept(Message(0, 1));
+
+        Assert.True(check.IsComplete);
+        Assert.Equal(3, check.Count);
+    }
+
+    [Fact]
     public void UnknownPublisher_Throws() =>
         Assert.Throws<LoadException>(() => new OrderCheck(publishers: 1, Size).Accept(Message(1, 0)));
 
