@@ -203,7 +203,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         catch (Exception exception) when (known.Config is not null && LeaderCalls.IsPassing(exception))
         {
             // A silo is being replaced. The pull does not wait for that, and goes by the limits that were read last.
-            return (known.Config, known.Channel);
+            return (known.Config, found!.Channel);
         }
 
         if (found is null || consumers is not [var figures, ..])

@@ -18,12 +18,13 @@ internal sealed class GoneMessages(IChannelView channel, ConsumerPlan plan, Acti
 
     private Reports? _reports;
     private ulong _goneCount;
+    private bool _isDisposed;
 
     public void EndAll()
     {
         if (_reports is { } reports && (reports.AreIncomplete || plan.UnacknowledgedCount <= MaxWalked / 2))
         {
-            Dispose();
+            StopListening();
         }
 
         if (_reports is not null)
@@ -37,13 +38,20 @@ internal sealed class GoneMessages(IChannelView channel, ConsumerPlan plan, Acti
         if (count != _goneCount)
         {
             // Listening begins before the walk, so that no removal falls between the two.
-            _reports = plan.UnacknowledgedCount > MaxWalked ? new Reports(channel) : null;
+            _reports = plan.UnacknowledgedCount > MaxWalked && !_isDisposed ? new Reports(channel) : null;
             _goneCount = count;
             plan.FindUnacknowledged(channel.IsDeleted).ForEach(end);
         }
     }
 
+    /// <summary>A consumer that has stopped may still be asked for its figures, but must leave no listener on the channel.</summary>
     public void Dispose()
+    {
+        _isDisposed = true;
+        StopListening();
+    }
+
+    private void StopListening()
     {
         _reports?.Dispose();
         _reports = null;

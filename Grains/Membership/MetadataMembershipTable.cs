@@ -23,7 +23,7 @@ namespace Bayou.Grains.Membership;
 /// </summary>
 public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails own, TimeProvider time) : IMembershipTable
 {
-    internal const string Key = "orleans/membership";
+    internal const string Key = MetadataStateMachine.MembershipKey;
 
     /// <summary>Attempts of what must succeed although others write at the same time.</summary>
     private const int MaxAttempts = 20;

@@ -1,4 +1,3 @@
-using Bayou.Grains.Membership;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Records;
 using Bayou.Replication.Peers;
@@ -10,6 +9,9 @@ namespace Bayou.Grains.Metadata;
 /// <summary>State that the entries of the metadata group lead to: the silos, the channels and where they are, and the rows of grain state. Pure.</summary>
 public sealed class MetadataStateMachine
 {
+    /// <summary>The row that holds Orleans' membership table.</summary>
+    internal const string MembershipKey = "orleans/membership";
+
     /// <summary>More voters would make the metadata slower without making it safer in practice.</summary>
     private const int MaxVoters = 5;
 
@@ -127,7 +129,7 @@ public sealed class MetadataStateMachine
         _silos.KeepOnly(survivor);
         _channels.KeepOnly(held);
         _voters = [new ReplicaId(survivor).Value];
-        _rows.Remove(MetadataMembershipTable.Key);
+        _rows.Remove(MembershipKey);
     }
 
     /// <summary>State after a command; nothing changes here.</summary>

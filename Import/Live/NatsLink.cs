@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Threading.Channels;
 using NATS.Client.Core;
@@ -33,6 +34,9 @@ internal sealed class NatsLink : IAsyncDisposable
             SubPendingChannelFullMode = BoundedChannelFullMode.Wait,
         });
         _connection.ConnectionDisconnected += async (_, _) => await _ended.CancelAsync();
+
+        // After a refused publish the connection would stay, and acks would vanish unnoticed.
+        _connection.ServerError += async (_, _) => await _ended.CancelAsync();
     }
 
     /// <summary>Cancelled when the connection ends, whichever side ended it.</summary>
@@ -52,19 +56,22 @@ internal sealed class NatsLink : IAsyncDisposable
         for (var tls = server.Scheme == "tls" ? TlsMode.Require : TlsMode.Disable; ; tls = TlsMode.Require)
         {
             var link = new NatsLink(server, tls);
+            var connecting = link._connection.ConnectAsync().AsTask();
             try
             {
-                await link._connection.ConnectAsync().AsTask().WaitAsync(Patience, cancellation);
+                await connecting.WaitAsync(Patience, cancellation);
                 return link;
             }
             catch (Exception exception) when (exception is NatsException or TimeoutException or OperationCanceledException)
             {
+                // If it was given up, it fails later; that is reported below already.
+                _ = connecting.ContinueWith(static task => task.Exception, TaskScheduler.Default);
                 var needsTls = tls == TlsMode.Disable && link._connection.ServerInfo is { TlsRequired: true };
                 await link.DisposeAsync();
                 cancellation.ThrowIfCancellationRequested();
                 if (!needsTls)
                 {
-                    var reason = exception is NatsException ? exception.GetBaseException().Message : "no answer in time";
+                    var reason = exception is NatsException ? await ExplainAsync(server, exception, cancellation) : "no answer in time";
                     throw new SourceException($"{server.Host}:{server.Port} cannot be reached: {reason}", exception);
                 }
             }
@@ -112,6 +119,23 @@ internal sealed class NatsLink : IAsyncDisposable
     {
         await _ended.CancelAsync();
         await _connection.DisposeAsync();
+    }
+
+    /// <summary>The library does not say why a socket could not connect, so a second socket finds out.</summary>
+    private static async Task<string> ExplainAsync(Uri server, Exception failure, CancellationToken cancellation)
+    {
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        patience.CancelAfter(TimeSpan.FromSeconds(1));
+        try
+        {
+            await socket.ConnectAsync(server.Host, server.Port, patience.Token);
+            return failure.GetBaseException().Message;
+        }
+        catch (Exception exception) when (exception is SocketException or OperationCanceledException)
+        {
+            return exception is SocketException ? exception.Message : "no answer in time";
+        }
     }
 
     private async Task<T> UseAsync<T>(Func<Task<T>> use)

@@ -100,6 +100,20 @@ public sealed class DeliveryPumpTests
         Assert.Equal(70_000, _channel.Run(consumer.InspectAsync()).AckPendingCount);
     }
 
+    [Fact]
+    public void StoppedConsumer_LeavesNoListenerOnTheChannel_AlthoughItIsInspected()
+    {
+        var consumer = BeginConsumer(Worker, receivers: 1);
+        _channel.Publish(5000);
+        _channel.Remove(2, 2);
+        _channel.Run(consumer.InspectAsync());
+        Assert.True(_channel.IsWatchedForRemovals);
+        consumer.Stop(ReceiverNotice.ConsumerDeleted);
+        _channel.Remove(4, 4);
+        _channel.Run(consumer.InspectAsync());
+        Assert.False(_channel.IsWatchedForRemovals);
+    }
+
     private long StepsOfMessages(Kind kind, int receivers)
     {
         const int Messages = 50;

@@ -36,6 +36,8 @@ internal sealed class FakeChannel : IChannelView, IReplicaScheduler
     /// <summary>How often the delivery asked the other replicas whether this one leads.</summary>
     public int Confirmations { get; private set; }
 
+    public bool IsWatchedForRemovals => _removals.All.ToArray().Any(static listener => listener is not null);
+
     /// <summary>Reports of progress that are in the log.</summary>
     public List<Progress> Log { get; } = [];
 

@@ -1,0 +1,53 @@
+using System.Reflection.Metadata;
+using System.Reflection.PortableExecutable;
+using Xunit;
+
+namespace Bayou.Unit.Tidy;
+
+/// <summary>The protocols and the pages use the NATS server through a few types. A new one is added here, so that it is a decision.</summary>
+public sealed class SurfaceTests
+{
+    private static readonly string[] Projects = ["Channels", "Stan", "JetStream", "Pages"];
+
+    private static readonly string[] Surface =
+    [
+        // Subscribing and publishing inside the server.
+        "IInternalSubscriber", "InterestScope", "InternalPublisher", "InternalPublishers", "InternalSubscription", "PublishOutcome", "PublishedMessage",
+        "SubjectPredicate", "SubjectRouter", "Subscription",
+
+        // The sender of a message.
+        "ClientConnection", "ConnectOptions", "Connection", "ConnectionPermissions", "ConnectionReader", "IOpenRequests",
+
+        // Accounts and users.
+        "Account", "AccountNames", "AccountTable", "GatewayUser", "Secret", "StorageLimits",
+
+        // The server and its settings.
+        "ClientGate", "ClusterOptions", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment", "ServerIdentity",
+
+        // Pages.
+        "DashboardConnection", "IJetStreamReports", "MonitoringQuery", "MonitoringQueryException",
+
+        // Subjects and texts as nats-server has them.
+        "GoDuration", "GoFormat", "GoQuote", "ServerWriter", "SubjectRules", "Utf8KeyComparer",
+    ];
+
+    [Fact]
+    public void ProjectsOnTopOfTheServer_UseOnlyItsSurface()
+    {
+        var used = Projects.SelectMany(UsedTypes).ToHashSet(StringComparer.Ordinal);
+        Assert.Empty(used.Except(Surface).Select(static type => $"+{type}").Concat(Surface.Except(used).Select(static type => $"-{type}")));
+    }
+
+    private static List<string> UsedTypes(string project)
+    {
+        using var file = new PEReader(File.OpenRead(Path.Combine(AppContext.BaseDirectory, $"Bayou.Gateway.{project}.dll")));
+        var metadata = file.GetMetadataReader();
+        return
+        [
+            .. metadata.TypeReferences.Select(metadata.GetTypeReference)
+                .Where(type => type.ResolutionScope.Kind == HandleKind.AssemblyReference
+                    && metadata.StringComparer.Equals(metadata.GetAssemblyReference((AssemblyReferenceHandle)type.ResolutionScope).Name, "Bayou.Gateway"))
+                .Select(type => metadata.GetString(type.Name)),
+        ];
+    }
+}
