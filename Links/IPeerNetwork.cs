@@ -2,23 +2,22 @@ namespace Bayou.Links;
 
 /// <summary>
 /// Carries frames between the servers of a cluster, which are addressed by their configured names. It may lose, repeat and
-/// reorder frames; it must not change them unnoticed. What arrives goes to an <see cref="ILinkReceiver"/>.
+/// reorder frames; it must not change them unnoticed. Received frames go to an <see cref="ILinkReceiver"/>.
 /// </summary>
 public interface IPeerNetwork
 {
     /// <summary>
-    /// Sends a frame, or drops it where that would mean to wait. Never blocks; any thread. The bytes are the caller's again when
-    /// the call returns.
+    /// Sends a frame, or drops it if sending would have to wait. Never blocks; any thread. The caller may reuse the bytes when the call returns.
     /// </summary>
     void Send(string peer, PeerLane lane, ReadOnlyMemory<byte> frame);
 }
 
-/// <summary>Takes what arrives over the links of this process. Called on any thread.</summary>
+/// <summary>Receives the frames and events of this process's links. Called on any thread.</summary>
 public interface ILinkReceiver
 {
-    /// <summary>A frame has arrived, whose bytes are the receiver's from here on.</summary>
+    /// <summary>Handles a frame that has arrived. The receiver owns its bytes from here on.</summary>
     /// <param name="peer">The name under which the sender's link is known.</param>
-    /// <param name="frame">What the other side gave to <see cref="IPeerNetwork.Send"/>.</param>
+    /// <param name="frame">The bytes that the sender gave to <see cref="IPeerNetwork.Send"/>.</param>
     /// <exception cref="InvalidDataException">The frame is whole, and its content is not understood: the peer is of another version.</exception>
     void Receive(string peer, ReadOnlyMemory<byte> frame);
 
@@ -28,13 +27,11 @@ public interface ILinkReceiver
     /// <summary>The link to a peer broke, and it refuses a new one: its process is gone.</summary>
     void OnLinkDown(string peer);
 
-    /// <summary>A process without replicas asks something over a <see cref="RequestLink"/>. The frame's bytes are the receiver's.</summary>
+    /// <summary>Handles a request that a process without replicas sent over a <see cref="RequestLink"/>. The receiver owns the frame's bytes.</summary>
     void OnRequest(OutboundFrames answers, ReadOnlyMemory<byte> frame);
 }
 
-/// <summary>
-/// The ways from one silo to another. What is urgent never waits behind what is large; between lanes there is no order.
-/// </summary>
+/// <summary>The separate connections from one silo to another, so that urgent frames never wait behind large ones. There is no order between lanes.</summary>
 public enum PeerLane
 {
     /// <summary>Heartbeats, votes and everything else that is small and urgent.</summary>

@@ -9,7 +9,7 @@ internal static class InboundFrames
     private const uint BytesPerTurn = 16 << 10;
     private const uint SmallestPinnedFrame = 32 << 10;
 
-    /// <summary>Hands on each frame with its bytes, until the connection ends or <paramref name="cancellation"/> comes, either of which throws.</summary>
+    /// <summary>Passes each frame to the callback, until the connection ends or <paramref name="cancellation"/> fires, either of which throws.</summary>
     public static async Task ReadAsync(Stream stream, int maxFrameBytes, Action<ReadOnlyMemory<byte>> onFrame, CancellationToken cancellation)
     {
         // Not disposed of: that would close the stream while the sending task still writes to it.
@@ -25,12 +25,12 @@ internal static class InboundFrames
                 throw new InvalidDataException($"It announced a frame of {length} bytes, more than {maxFrameBytes}.");
             }
 
-            // Consensus and segments keep slices of it, for as long as they like. Large ones are not to be moved by each collection meanwhile.
+            // Consensus and segments keep slices of the frame indefinitely. Large frames are pinned, so that garbage collections do not keep moving them.
             var frame = GC.AllocateUninitializedArray<byte>((int)length, pinned: length >= SmallestPinnedFrame);
             await buffered.ReadExactlyAsync(frame, cancellation);
             if (!Thread.CurrentThread.IsThreadPoolThread && (++frames % FramesPerTurn == 0 || length > BytesPerTurn))
             {
-                // The thread that hears of sockets is for all of them.
+                // The socket event thread serves all sockets, so it must not be held for long.
                 await Task.Yield();
             }
 

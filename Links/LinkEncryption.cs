@@ -4,16 +4,17 @@ using System.Net.Sockets;
 namespace Bayou.Links;
 
 /// <summary>TLS on links, before the greeting.</summary>
-/// <param name="Accept">What a handshake goes by that another silo begins. Asked for each, as certificates are renewed.</param>
-/// <param name="Call">What one goes by that this silo begins. The address of a peer is learnt over a route, so there is no name to expect in its
-/// certificate.</param>
+/// <param name="Accept">Returns the TLS options for an incoming connection. Called for each handshake, as certificates are renewed.</param>
+/// <param name="Call">
+/// Returns the TLS options for an outgoing connection. A peer's address is learnt over a route, so there is no name to expect in its certificate.
+/// </param>
 public sealed record LinkEncryption(Func<SslServerAuthenticationOptions> Accept, Func<SslClientAuthenticationOptions> Call)
 {
-    /// <summary>The bytes of a call that came in. The stream owns the socket.</summary>
+    /// <summary>Opens the stream of an incoming connection, with TLS if configured. The stream owns the socket.</summary>
     internal static Task<Stream> AcceptAsync(LinkEncryption? encryption, Socket socket, CancellationToken cancellation) =>
         OpenAsync(socket, encryption is null ? null : secured => secured.AuthenticateAsServerAsync(encryption.Accept(), cancellation));
 
-    /// <summary>The bytes of a call that this silo makes. The stream owns the socket.</summary>
+    /// <summary>Opens the stream of an outgoing connection, with TLS if configured. The stream owns the socket.</summary>
     internal static Task<Stream> CallAsync(LinkEncryption? encryption, Socket socket, CancellationToken cancellation) =>
         OpenAsync(socket, encryption is null ? null : secured => secured.AuthenticateAsClientAsync(encryption.Call(), cancellation));
 

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Links;
 
 /// <summary>
-/// The connection on which this silo sends to one peer on one lane: calls, greets, writes what waits, and calls again when the
-/// connection breaks. A peer that refuses a call after a connection broke is no longer running, which is said at once.
+/// The connection on which this silo sends to one peer on one lane: connects, greets, writes queued frames, and reconnects when the connection breaks. A peer
+/// that refuses a connection after one broke is no longer running, which is reported at once.
 /// </summary>
 internal sealed partial class LinkLane(
     string peer, PeerLane lane, LinkOptions options, Func<LinkAddress?> address, TimeProvider time, Action<long> onRefused, Action<long> onConnected,
@@ -22,10 +22,10 @@ internal sealed partial class LinkLane(
 
     public bool IsConnected => _isConnected;
 
-    /// <summary>Why the last call failed; null after a call that was taken.</summary>
+    /// <summary>Why the last connection attempt failed; null after a successful one.</summary>
     public string? Failure => Volatile.Read(ref _lastReason);
 
-    /// <summary>Drops the frame while there is no connection, and when too much waits.</summary>
+    /// <summary>Sends a frame, or drops it while there is no connection or the queue is full.</summary>
     public void Send(ReadOnlySpan<byte> frame)
     {
         if (TryAdd(frame, content: default))
@@ -73,7 +73,7 @@ internal sealed partial class LinkLane(
             }
             catch (Exception exception)
             {
-                // Whatever it was: without this lane the peer would hear nothing more of this silo.
+                // Keep reconnecting after any failure: without this lane the peer would hear nothing more from this silo.
                 LogFailed(exception, peer, lane);
             }
             finally
@@ -127,7 +127,7 @@ internal sealed partial class LinkLane(
         }
     }
 
-    /// <summary>The other side never says anything after its welcome; when a read ends all the same, it is gone.</summary>
+    /// <summary>Detects the end of the connection: the peer sends nothing after its welcome, so a read that completes means that it is gone.</summary>
     private static async Task WatchAsync(Stream stream, CancellationTokenSource over)
     {
         try
@@ -165,7 +165,7 @@ internal sealed partial class LinkLane(
             onRefused(begun);
         }
 
-        // The same reason again and again is no news.
+        // Log a reason only when it changes.
         var reason = exception is OperationCanceledException ? "the connection was closed, or took too long" : exception.Message;
         if (reason != _lastReason)
         {
@@ -175,7 +175,7 @@ internal sealed partial class LinkLane(
 
         if (_wasConnected && lane == PeerLane.Control)
         {
-            // The lanes break together, and one line says it.
+            // The lanes break together, so only the control lane logs the loss.
             _wasConnected = false;
             LogLost(peer, reason);
         }

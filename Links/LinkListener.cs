@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Links;
 
-/// <summary>Takes the calls of other silos and hands on the frames that they send.</summary>
+/// <summary>Accepts connections from other silos and passes on the frames that they send.</summary>
 internal sealed partial class LinkListener : IAsyncDisposable
 {
     private readonly LinkOptions _options;
@@ -18,7 +18,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
     private readonly HashSet<Task> _calls = [];
     private bool _isOpen;
 
-    /// <summary>Listens from here on; calls are taken after <see cref="Start"/>.</summary>
+    /// <summary>Binds the port at once; connections are accepted after <see cref="Start"/>.</summary>
     public LinkListener(
         LinkOptions options, Action<string, ReadOnlyMemory<byte>> onFrame, Action<OutboundFrames, ReadOnlyMemory<byte>> onRequest, TimeProvider time,
         ILogger logger)
@@ -30,7 +30,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
         _port = options.Listen is { } address ? PeerPort.Open("peers", address, time, logger) : null;
     }
 
-    /// <summary>With the port that was taken; null without a port of its own.</summary>
+    /// <summary>The address with the port actually bound; null if the listener has no port of its own.</summary>
     public IPEndPoint? Endpoint => _port?.Endpoint;
 
     public void Start()
@@ -43,7 +43,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
         _port?.Start(Take);
     }
 
-    /// <summary>Serves a call. Before the start and after the end it hangs up.</summary>
+    /// <summary>Serves a connection. Before the start and after disposal it closes the socket instead.</summary>
     public void Take(Socket caller)
     {
         Task call;
@@ -116,7 +116,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
         }
         catch (Exception exception)
         {
-            // A frame that is not understood, or a mistake of this server. The caller calls again, and consensus repeats what matters.
+            // A frame that is not understood, or a bug in this server. The peer reconnects, and consensus resends what is needed.
             LogBroken(exception, name);
         }
     }

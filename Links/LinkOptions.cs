@@ -11,13 +11,13 @@ public sealed record LinkOptions
     /// <summary>This silo's name among its peers.</summary>
     public required string Name { get; init; }
 
-    /// <summary>Where to listen, for a process that does. Port 0 takes a free one; null where all calls come over the port of the routes.</summary>
+    /// <summary>Where to listen, if the process listens. Port 0 takes a free port; null if all connections come over the route port.</summary>
     public IPEndPoint? Listen { get; init; } = new(IPAddress.Loopback, 0);
 
     /// <summary>How links are encrypted; null for not at all.</summary>
     public LinkEncryption? Encryption { get; init; }
 
-    /// <summary>Bytes that may wait to be sent on one lane to one peer; what comes on top is dropped, and consensus sends it again. Default 64 MiB.</summary>
+    /// <summary>Bytes that may wait to be sent on one lane to one peer; further frames are dropped, and consensus sends them again. Default 64 MiB.</summary>
     public int MaxQueuedBytes { get; init; } = 64 << 20;
 
     /// <summary>Largest frame that is taken, in bytes. A snapshot of the metadata must fit. Default 256 MiB.</summary>
@@ -26,7 +26,7 @@ public sealed record LinkOptions
     /// <summary>How long a connection attempt may take. Default 1 s.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long the handshake and the greeting may take. A busy machine is late with them. Default 10 s.</summary>
+    /// <summary>How long the handshake and the greeting may take, which can be long on a busy machine. Default 10 s.</summary>
     public TimeSpan GreetingTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The longest pause between two attempts to reach a peer. Default 500 ms.</summary>

@@ -8,12 +8,12 @@ internal static class LinkSocket
     private const int TcpLevel = 6;
 
     /// <summary>
-    /// Bytes that a peer does not confirm for so long end the connection. Without it a connection that was cut off waits, after the
-    /// network is whole again, for as long as the network was away, and only then goes on.
+    /// Seconds after which unacknowledged bytes end the connection. Without this limit, a connection that was cut off would stall after the network recovers,
+    /// for as long as the outage lasted.
     /// </summary>
     private const int UnconfirmedSeconds = 3;
 
-    /// <summary>Seconds of silence after which the system asks whether the other side is there, and between the questions.</summary>
+    /// <summary>Seconds of silence before the first keep-alive probe, and between probes.</summary>
     private const int KeepAliveSeconds = 5;
 
     public static void SetUp(Socket socket)

@@ -3,12 +3,12 @@ namespace Bayou.Links;
 /// <summary>
 /// Requests to other silos that are not answered yet. Answers get lost with links and silos, so each request ends by itself: with <paramref name="lost"/>, once
 /// its silo is gone or <paramref name="patience"/> is over. An answer to an earlier start of this silo, which numbered from another
-/// <paramref name="firstNumber"/>, matches no request. What follows an answer runs on a thread of the pool, or at once with
-/// <paramref name="isFollowedAtOnce"/>. Any thread.
+/// <paramref name="firstNumber"/>, matches no request. The continuation of an answer runs on a pool thread, or inline with <paramref name="isFollowedAtOnce"/>.
+/// Any thread.
 /// </summary>
 public sealed class OpenRequests<TAnswer>(TimeProvider time, TimeSpan patience, ulong firstNumber, TAnswer lost, bool isFollowedAtOnce = false)
 {
-    /// <summary>After such a time the request or its answer may have been lost with a link.</summary>
+    /// <summary>Time after which a request is repeated, since it or its answer may have been lost with a link.</summary>
     private static readonly TimeSpan RepeatInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
@@ -16,8 +16,8 @@ public sealed class OpenRequests<TAnswer>(TimeProvider time, TimeSpan patience, 
     private ulong _nextNumber = firstNumber;
 
     /// <summary>
-    /// A new request: the number that its answer is to bear, and the answer. <paramref name="isLost"/> says that none will come; <paramref name="repeat"/> asks
-    /// again, where that does no harm.
+    /// Registers a request; returns the number that its answer must carry, and a task for the answer. <paramref name="isLost"/> tells when no answer will come;
+    /// <paramref name="repeat"/> resends a request that is safe to repeat.
     /// </summary>
     public (ulong Number, Task<TAnswer> Answer) Add(Func<bool> isLost, Action<ulong>? repeat = null)
     {

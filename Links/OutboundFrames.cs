@@ -4,11 +4,11 @@ using System.Threading.Channels;
 namespace Bayou.Links;
 
 /// <summary>
-/// Frames that wait to be written to one lane: any thread adds, one takes everything at once. Two buffers change places, so what
-/// gathers while one is written goes out with a single call, and nothing is allocated per frame.
+/// Frames that wait to be written to one lane: any thread adds, and one writer takes all of them at once. Two buffers are swapped, so frames that gather during
+/// a write go out with a single call, and nothing is allocated per frame.
 /// </summary>
-/// <param name="maxBytes">How much may wait.</param>
-/// <param name="isWrittenByFlush">Whether <see cref="Flush"/> lends its thread to the one who writes, which saves a change of threads.</param>
+/// <param name="maxBytes">How many bytes may wait.</param>
+/// <param name="isWrittenByFlush">Whether <see cref="Flush"/> runs the writer on the calling thread, which saves a thread switch.</param>
 public sealed class OutboundFrames(int maxBytes, bool isWrittenByFlush = false)
 {
     /// <summary>A buffer that grew beyond this in a busy moment is not kept.</summary>
@@ -44,7 +44,7 @@ public sealed class OutboundFrames(int maxBytes, bool isWrittenByFlush = false)
         }
     }
 
-    /// <summary>Has what was added written. To be called without holding a lock.</summary>
+    /// <summary>Wakes the writer to send the added frames. To be called without holding a lock.</summary>
     public void Flush()
     {
         if (!IsEmpty)
@@ -53,7 +53,7 @@ public sealed class OutboundFrames(int maxBytes, bool isWrittenByFlush = false)
         }
     }
 
-    /// <summary>Writes what is flushed, until that fails or is cancelled.</summary>
+    /// <summary>Writes flushed frames to the stream, until a write fails or is cancelled.</summary>
     internal async Task WriteToAsync(Stream stream, CancellationToken cancellation)
     {
         while (true)
@@ -69,7 +69,7 @@ public sealed class OutboundFrames(int maxBytes, bool isWrittenByFlush = false)
         }
     }
 
-    /// <summary>Waits until there is something and takes it all; valid until the next call.</summary>
+    /// <summary>Waits for flushed frames and takes all of them; the bytes are valid until the next call.</summary>
     public async ValueTask<ReadOnlyMemory<byte>> TakeAsync(CancellationToken cancellation)
     {
         while (true)
@@ -90,7 +90,7 @@ public sealed class OutboundFrames(int maxBytes, bool isWrittenByFlush = false)
         }
     }
 
-    /// <summary>Forgets what waits: it was meant for a connection that is gone.</summary>
+    /// <summary>Drops the waiting frames, which were meant for a connection that is gone.</summary>
     public void Clear()
     {
         lock (_gate)

@@ -7,7 +7,7 @@ namespace Bayou.Links;
 
 /// <summary>
 /// The network between silos over TCP. To each peer this silo keeps one connection per lane and sends on it; the peer does the
-/// same, so a connection carries frames one way. Addresses are told from outside, as they become known.
+/// same, so a connection carries frames one way. Addresses are supplied from outside, as they become known.
 /// </summary>
 public sealed class PeerLinks : IPeerNetwork, IAsyncDisposable
 {
@@ -22,7 +22,7 @@ public sealed class PeerLinks : IPeerNetwork, IAsyncDisposable
     private ILinkReceiver? _receiver;
     private bool _isDisposed;
 
-    /// <summary>Listens from here on. <see cref="IOException"/> if the address is taken.</summary>
+    /// <summary>Binds the port at once. Throws <see cref="IOException"/> if the address is taken.</summary>
     public PeerLinks(LinkOptions options, TimeProvider time, ILogger<PeerLinks> logger)
     {
         _options = options;
@@ -35,14 +35,14 @@ public sealed class PeerLinks : IPeerNetwork, IAsyncDisposable
     /// <summary>Where this silo is listening; null without a port of its own.</summary>
     public IPEndPoint? Endpoint => _listener.Endpoint;
 
-    /// <summary>Serves a call that came over the port of the routes.</summary>
+    /// <summary>Serves a connection that came in over the route port.</summary>
     public void Take(Socket caller) => _listener.Take(caller);
 
-    /// <summary>Where a peer is called in vain, and why; null if it takes calls, or was not called yet. Any thread.</summary>
+    /// <summary>The address at which a peer cannot be reached, and why; null if it accepts connections, or was not tried yet. Any thread.</summary>
     public string? FailureOf(string peer) =>
         _peers.TryGetValue(peer, out var known) && known.Lanes[(int)PeerLane.Control].Failure is { } failure ? $"{known.Address}: {failure}" : null;
 
-    /// <summary>Begins to take calls, for <paramref name="receiver"/>.</summary>
+    /// <summary>Starts accepting connections, and passes their frames to <paramref name="receiver"/>.</summary>
     public void Start(ILinkReceiver receiver)
     {
         Volatile.Write(ref _receiver, receiver);
@@ -53,7 +53,7 @@ public sealed class PeerLinks : IPeerNetwork, IAsyncDisposable
         }
     }
 
-    /// <summary>A peer is to be found at <paramref name="address"/>, from now on and until another is told. Any thread.</summary>
+    /// <summary>Sets or replaces the <paramref name="address"/> of a peer, and starts connecting to it. Any thread.</summary>
     public void SetAddress(string peer, LinkAddress address)
     {
         var entry = _peers.GetOrAdd(peer, static (name, links) => new Peer(name, links), this);
@@ -71,10 +71,10 @@ public sealed class PeerLinks : IPeerNetwork, IAsyncDisposable
         }
     }
 
-    /// <summary>Hangs up.</summary>
+    /// <summary>Closes all connections and the port.</summary>
     public async ValueTask DisposeAsync()
     {
-        // A container that knows them under two names disposes of them twice.
+        // A service container that registers the links under two types disposes of them twice.
         if (_isDisposed)
         {
             return;

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Links;
 
-/// <summary>A port on which other servers call. It hands on each connection as it was accepted.</summary>
+/// <summary>A port to which other servers connect. It passes on each accepted socket untouched.</summary>
 public sealed partial class PeerPort : IAsyncDisposable
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
@@ -17,7 +17,7 @@ public sealed partial class PeerPort : IAsyncDisposable
     private Task _accepting = Task.CompletedTask;
     private int _isClosed;
 
-    /// <summary>Listens from here on; calls are taken after <see cref="Start"/>.</summary>
+    /// <summary>Binds the port at once; connections are accepted after <see cref="Start"/>.</summary>
     /// <exception cref="SocketException">The address is taken, or is not one of this machine.</exception>
     public PeerPort(IPEndPoint address, TimeProvider time, ILogger logger)
     {
@@ -42,7 +42,7 @@ public sealed partial class PeerPort : IAsyncDisposable
         }
     }
 
-    /// <summary>The address, with the port that was taken.</summary>
+    /// <summary>The address, with the port actually bound.</summary>
     public IPEndPoint Endpoint { get; }
 
     /// <summary>Opens a port; <paramref name="callers"/> names its callers in the message of a failure.</summary>
@@ -91,7 +91,7 @@ public sealed partial class PeerPort : IAsyncDisposable
             }
             catch (SocketException exception)
             {
-                // A call broke off while it was taken, or there is no descriptor for it. Without a pause this loop would keep the thread of all sockets busy.
+                // A connection broke during accept, or no file descriptor is left. Without a pause this loop would keep the socket event thread busy.
                 LogNotAccepted(exception.Message, (int)pause.TotalMilliseconds);
                 await Task.Delay(pause, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;

@@ -9,8 +9,8 @@ internal sealed class PeerPresence
     private readonly Lock _gate = new();
     private long? _connectedAt;
 
-    /// <summary>A call was taken.</summary>
-    /// <param name="now">A timestamp of the same clock as that of the calls.</param>
+    /// <summary>Records a successful connection.</summary>
+    /// <param name="now">A timestamp of the same clock that times the connection attempts.</param>
     public void OnConnected(long now)
     {
         lock (_gate)
@@ -19,8 +19,8 @@ internal sealed class PeerPresence
         }
     }
 
-    /// <summary>A call was refused. True if that means that the process is gone, and is news.</summary>
-    /// <param name="begun">When the call was made.</param>
+    /// <summary>Records a refused connection. True for the first refusal that shows that the process is gone.</summary>
+    /// <param name="begun">When the connection attempt began.</param>
     public bool OnRefused(long begun)
     {
         lock (_gate)

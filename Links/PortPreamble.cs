@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 namespace Bayou.Links;
 
 /// <summary>
-/// First bytes of a call to the port of the routes that is not a route. The call then goes on as on a port of its own, with TLS if the cluster has it.
+/// First bytes of a connection to the route port that is not a route. The connection then goes on as on a dedicated port, with TLS if the cluster has it.
 /// <code>
 ///   'B' 'Y' 'P'   u8 use   ticket, 16 bytes
 /// </code>

@@ -12,14 +12,14 @@ public sealed class RequestLink : IAsyncDisposable
     private readonly LinkLane _lane;
     private readonly Task _running;
 
-    /// <summary>Begins to call the silo, and goes on until it is disposed.</summary>
+    /// <summary>Starts connecting to the silo, and keeps reconnecting until it is disposed.</summary>
     public RequestLink(string silo, LinkAddress address, IAnswerReceiver receiver, LinkOptions options, TimeProvider time, ILogger logger)
     {
         _lane = new LinkLane(silo, PeerLane.Requests, options, () => address, time, static _ => { }, static _ => { }, logger, receiver);
         _running = Task.Run(() => _lane.RunAsync(_stopping.Token));
     }
 
-    /// <summary>Whether the silo can be asked. Any thread.</summary>
+    /// <summary>Whether requests can be sent now. Any thread.</summary>
     public bool IsConnected => _lane.IsConnected;
 
     /// <summary>Adds a request for the next <see cref="Flush"/>; false where it cannot be sent. Any thread.</summary>
@@ -36,10 +36,10 @@ public sealed class RequestLink : IAsyncDisposable
     }
 }
 
-/// <summary>Takes what a silo answers over a <see cref="RequestLink"/>. Called on any thread, without a lock.</summary>
+/// <summary>Receives a silo's answers over a <see cref="RequestLink"/>. Called on any thread, without a lock.</summary>
 public interface IAnswerReceiver
 {
-    /// <summary>An answer has arrived, whose bytes are the receiver's.</summary>
+    /// <summary>Handles an answer that has arrived. The receiver owns its bytes.</summary>
     void OnAnswer(ReadOnlyMemory<byte> frame);
 
     /// <summary>The connection is gone, and with it every request that was not answered.</summary>

@@ -6,7 +6,7 @@ namespace Bayou.Raft;
 /// </summary>
 public sealed record ConfState
 {
-    /// <summary>No members: a replica that waits to be told.</summary>
+    /// <summary>No members: for a replica that has yet to learn its membership.</summary>
     public static readonly ConfState Empty = new();
 
     /// <summary>Voters; in a joint configuration those who will go on voting.</summary>

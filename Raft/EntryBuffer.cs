@@ -61,7 +61,7 @@ internal sealed class EntryBuffer
         }
         else if (_start > _items.Length / 2)
         {
-            // The dead half holds on to data; leave room, since entries that come next would move everything again.
+            // Compact, since the dead half keeps data alive. Leave spare room, or the next entries would move everything again.
             MoveTo(Count + (Count / 2));
         }
     }
@@ -73,7 +73,7 @@ internal sealed class EntryBuffer
         _end = 0;
     }
 
-    /// <summary>How many entries from <paramref name="entries"/>' start fit into <paramref name="maxBytes"/>, at least one.</summary>
+    /// <summary>The longest prefix of <paramref name="entries"/> that fits into <paramref name="maxBytes"/>, but at least one entry.</summary>
     public static ReadOnlyMemory<Entry> Limit(ReadOnlyMemory<Entry> entries, ulong maxBytes)
     {
         if (entries.IsEmpty || maxBytes == ulong.MaxValue)

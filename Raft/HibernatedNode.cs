@@ -22,7 +22,7 @@ public readonly struct HibernatedNode
     /// <summary>The current term, which is also that of the last entry.</summary>
     public ulong Term { get; }
 
-    /// <summary>Whom the replica voted for in it.</summary>
+    /// <summary>The replica that this one voted for in that term.</summary>
     public ulong Vote { get; }
 
     /// <summary>The leader; the replica itself if it leads.</summary>

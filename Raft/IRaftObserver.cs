@@ -57,7 +57,7 @@ public interface IRaftObserver
     /// <summary>The follower is told to forget its leader, which it still knows during this call.</summary>
     void OnForgettingLeader(RaftNode node) { }
 
-    /// <summary>The leader is kept in mind since reads rest on its lease.</summary>
+    /// <summary>The follower refuses to forget its leader, since reads rely on the leader's lease.</summary>
     void OnForgetLeaderRefused(RaftNode node) { }
 
     /// <summary>The leader begins to hand over.</summary>
@@ -72,13 +72,13 @@ public interface IRaftObserver
     /// <summary>A leader's entry contradicts the log.</summary>
     void OnConflict(RaftNode node, ulong index, ulong existingTerm, ulong conflictingTerm) { }
 
-    /// <summary>Uncommitted entries from <paramref name="index"/> on were dropped; <paramref name="isWholeTail"/>: all that were not stable.</summary>
+    /// <summary>Uncommitted entries from <paramref name="index"/> on were dropped; with <paramref name="isWholeTail"/>, the whole unstable tail.</summary>
     void OnSuffixTruncated(RaftNode node, ulong index, bool isWholeTail) { }
 
-    /// <summary>A write was answered for an entry that is no longer in the unstable tail.</summary>
+    /// <summary>A write was reported durable for an entry that is no longer in the unstable tail.</summary>
     void OnUnknownEntryStable(RaftNode node, ulong index) { }
 
-    /// <summary>A write was answered for an entry that another one has replaced meanwhile.</summary>
+    /// <summary>A write was reported durable for an entry that has been replaced meanwhile.</summary>
     void OnReplacedEntryStable(RaftNode node, ulong index, ulong stableTerm, ulong currentTerm) { }
 
     /// <summary>A leader's snapshot is about to replace the log.</summary>
@@ -87,7 +87,7 @@ public interface IRaftObserver
     /// <summary>A leader's snapshot has replaced the log.</summary>
     void OnSnapshotRestored(RaftNode node, Snapshot snapshot) { }
 
-    /// <summary>A leader's snapshot is not needed: what it covers is committed here.</summary>
+    /// <summary>A leader's snapshot is not needed: the entries that it covers are committed here.</summary>
     void OnSnapshotIgnored(RaftNode node, Snapshot snapshot) { }
 
     /// <summary>The log does not match a leader's append.</summary>
@@ -96,16 +96,16 @@ public interface IRaftObserver
     /// <summary>A follower's log does not match this leader's append.</summary>
     void OnRejection(RaftNode node, in RaftMessage message) { }
 
-    /// <summary>The leader goes back in what it sends to a follower.</summary>
+    /// <summary>The leader lowers the next index to send to a follower.</summary>
     void OnProgressRetreated(RaftNode node, Progress progress) { }
 
     /// <summary>A snapshot is about to be sent to a follower that needs entries which are compacted.</summary>
     void OnSnapshotSending(RaftNode node, Snapshot snapshot, Progress progress) { }
 
-    /// <summary>A snapshot was sent; nothing else is until it is installed.</summary>
+    /// <summary>A snapshot was sent; the follower is sent no entries until it is installed.</summary>
     void OnSnapshotSent(RaftNode node, Progress progress) { }
 
-    /// <summary>A follower has what the snapshot was sent for, and gets entries again.</summary>
+    /// <summary>A follower no longer needs the snapshot, and gets entries again.</summary>
     void OnSnapshotRecovered(RaftNode node, Progress progress) { }
 
     /// <summary>A follower could not be reached.</summary>
@@ -118,10 +118,10 @@ public enum CampaignRefusal : byte
     /// <summary>The replica is no voter, or is installing a snapshot.</summary>
     NotPromotable,
 
-    /// <summary>A committed membership change is not applied yet, so it does not know who votes.</summary>
+    /// <summary>A committed membership change is not applied yet, so the replica does not know the voters.</summary>
     UnappliedConfChange,
 
-    /// <summary>Its disk lost something, and it may not lead before the log is back or the driver says so.</summary>
+    /// <summary>The replica's disk lost data, and it may not lead until the log is restored or the driver lifts the restriction.</summary>
     VoteRestricted,
 }
 
@@ -131,7 +131,7 @@ public enum VoteAnswer : byte
     /// <summary>The replica votes for the candidate.</summary>
     Granted,
 
-    /// <summary>The replica voted for another one, or its own log, or what that once was, is ahead.</summary>
+    /// <summary>The replica voted for another candidate, or its log is ahead of the candidate's, or was before a loss.</summary>
     Rejected,
 
     /// <summary>The replica has heard from a leader within the election timeout and does not answer.</summary>
@@ -141,7 +141,7 @@ public enum VoteAnswer : byte
 /// <summary>The stages of an election.</summary>
 internal enum CampaignKind : byte
 {
-    /// <summary>Would I win? Terms stay as they are.</summary>
+    /// <summary>Asks whether the replica would win, without changing any term.</summary>
     PreElection,
 
     /// <summary>A campaign in a new term.</summary>

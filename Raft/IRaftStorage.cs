@@ -35,11 +35,11 @@ public interface IRaftStorage
     bool TryGetEntries(ulong low, ulong high, ulong maxBytes, out ReadOnlyMemory<Entry> entries);
 }
 
-/// <summary>State that a replica remembers of its earlier life.</summary>
-/// <param name="HardState">The last one that was stored.</param>
+/// <summary>The stored state from which a replica starts.</summary>
+/// <param name="HardState">The last hard state that was stored.</param>
 /// <param name="ConfState">
-/// The membership as of <see cref="RaftOptions.Applied"/>, or of the compacted part if that is later. For a log from its first entry on, be it
-/// of a replica that joins later, it is the membership with which the group was founded, since no entry says that.
+/// The membership as of <see cref="RaftOptions.Applied"/>, or of the compacted part if that is later. For a log that starts at its first entry, even on a
+/// replica that joins later, it is the founding membership of the group, since no entry records that.
 /// </param>
 public readonly record struct RaftInitialState(HardState HardState, ConfState ConfState);
 

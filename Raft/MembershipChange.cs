@@ -75,7 +75,7 @@ internal sealed class MembershipChange
         return change.Finish();
     }
 
-    /// <summary>The outgoing voters lose their say: some become learners, those without another part leave.</summary>
+    /// <summary>Leaves the joint configuration: outgoing voters that are not also incoming voters become learners or leave the group.</summary>
     public static (MemberSet Members, ProgressTable Progress) LeaveJoint(
         MemberSet members, ProgressTable progress, Func<ulong, bool, Progress> newProgress)
     {
@@ -165,7 +165,7 @@ internal sealed class MembershipChange
             return;
         }
 
-        // It keeps its progress. An outgoing voter goes on voting until the joint configuration is left, so it cannot be a learner yet.
+        // The member keeps its progress. An outgoing voter goes on voting until the joint configuration is left, so it cannot be a learner yet.
         Remove(id);
         var mustWait = _outgoing.Contains(id);
         _progress[id] = known.As(isLearner: !mustWait);

@@ -11,11 +11,11 @@ public sealed class MemoryLog : IRaftStorage
     private ConfState _confState;
     private Snapshot? _snapshot;
 
-    /// <summary>Position of the entry before the first: all before it and itself are compacted.</summary>
+    /// <summary>Index of the last compacted entry, just before the first entry held.</summary>
     private ulong _compactedIndex;
     private ulong _compactedTerm;
 
-    /// <summary>An untouched log whose members are <paramref name="confState"/>; without it, of a replica that waits to be told.</summary>
+    /// <summary>An untouched log whose members are <paramref name="confState"/>; null for a replica that has yet to learn its membership.</summary>
     public MemoryLog(ConfState? confState = null) => _confState = confState ?? ConfState.Empty;
 
     /// <summary>A log as recovered: everything up to <paramref name="compactedIndex"/> is no longer held as entries.</summary>
@@ -102,8 +102,8 @@ public sealed class MemoryLog : IRaftStorage
     }
 
     /// <summary>
-    /// Drops the entries up to and with <paramref name="index"/>, and a snapshot that no longer reaches the first one left. A no-op if they are
-    /// gone already.
+    /// Drops the entries up to and including <paramref name="index"/>, and the snapshot if it is older than that index. A no-op if the entries are gone
+    /// already.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The index lies past the end.</exception>
     public void Compact(ulong index)

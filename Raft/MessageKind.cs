@@ -34,8 +34,8 @@ public enum MessageKind : byte
     HeartbeatResponse,
 
     /// <summary>
-    /// The leader puts the group to sleep: everybody's log ends at (LogTerm, Index), which is also the commit index. Answered only by whom it does
-    /// not fit, as a heartbeat.
+    /// The leader puts the group to sleep: every member's log ends at (LogTerm, Index), which is also the commit index. Only a follower whose log differs
+    /// answers, as it would a heartbeat.
     /// </summary>
     Quiesce,
 

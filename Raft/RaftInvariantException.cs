@@ -11,7 +11,7 @@ public sealed class RaftInvariantException : Exception
     {
     }
 
-    /// <summary>Says which rule is broken, and by what.</summary>
+    /// <summary>Says which rule is broken, and the exception that caused it.</summary>
     public RaftInvariantException(string message, Exception innerException) : base(message, innerException)
     {
     }

@@ -24,7 +24,7 @@ public readonly record struct RaftMessage
     /// <summary>The receiver: a replica, <see cref="AppendThread"/> or <see cref="ApplyThread"/>.</summary>
     public ulong To { get; init; }
 
-    /// <summary>The sender's term; 0 for local and forwarded messages. Of a pre-vote, the term after it.</summary>
+    /// <summary>The sender's term; 0 for local and forwarded messages. In a pre-vote, the next term.</summary>
     public ulong Term { get; init; }
 
     /// <summary>The term of the entry at <see cref="Index"/>; of a rejected append, the term at <see cref="RejectHint"/>.</summary>
@@ -34,8 +34,8 @@ public readonly record struct RaftMessage
     public ulong Index { get; init; }
 
     /// <summary>
-    /// The sender's commit index, or the one to store. In a refused vote of a replica that votes no more, what it knows to be committed,
-    /// with <see cref="LogTerm"/> the term of that entry.
+    /// The sender's commit index, or the commit index to store. In a vote refused by a replica that is no longer a voter, that replica's commit index, with
+    /// <see cref="LogTerm"/> the term of that entry.
     /// </summary>
     public ulong Commit { get; init; }
 
@@ -46,7 +46,7 @@ public readonly record struct RaftMessage
     public ulong RejectHint { get; init; }
 
     /// <summary>
-    /// Context of a read: the caller's number of the request. Of heartbeats and their answers: how many reads of this term the round confirms. Of
+    /// In a read: the caller's request number. In heartbeats and their answers: how many reads of this term the round confirms. In
     /// <see cref="MessageKind.TransferLeader"/>: the successor.
     /// </summary>
     public ulong Context { get; init; }

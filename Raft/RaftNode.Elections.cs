@@ -9,8 +9,8 @@ public sealed partial class RaftNode
     private const ulong ScanPageBytes = 1024 * 1024;
 
     /// <summary>
-    /// Its own vote is on the way to a disk that takes longer than an election may. Another election would need a vote on the same disk, and make this one
-    /// worthless.
+    /// Whether this candidate's own vote is still being written, on a disk slower than the election timeout. A new election would wait for the same disk, and
+    /// make this one worthless.
     /// </summary>
     private bool AwaitsOwnVote => Role is RaftRole.PreCandidate or RaftRole.Candidate && _ballots.AnswerOf(Id) is null;
 
@@ -64,7 +64,7 @@ public sealed partial class RaftNode
         {
             if (voter == Id)
             {
-                // Our own vote counts when it is durable, like anybody's.
+                // Our own vote counts when it is durable, like any other.
                 Send(new RaftMessage { Kind = isPre ? MessageKind.PreVoteResponse : MessageKind.VoteResponse, To = Id, Term = term });
                 continue;
             }
@@ -94,8 +94,8 @@ public sealed partial class RaftNode
             && VoteRestriction.IsMetBy(request.LogTerm, request.Index);
         _observer?.OnVoteAnswered(this, request, isGranted ? VoteAnswer.Granted : VoteAnswer.Rejected);
 
-        // A leader that removed itself may be the only one who knows that this is committed, and its longer log keeps it from voting for
-        // those who still count on it. It lets them know how far they may commit, so that they need it no more.
+        // A leader that removed itself may be the only replica that knows that the removal is committed, and its longer log keeps it from voting for candidates
+        // that still count it as a voter. It sends them its commit index, so that they no longer need its vote.
         var isAdvice = !isGranted && !_members.HasVoter(Id);
         Send(new RaftMessage
         {

@@ -72,7 +72,7 @@ public sealed partial class RaftNode
     {
         if (message.Index < _log.Committed)
         {
-            // What is committed matches the leader's log for certain: an old or repeated message, answered with how far we are.
+            // An old or repeated message. Committed entries match the leader's log for certain, so answer with our commit index.
             Acknowledge(message.From, _log.Committed, message.Commit);
             return;
         }
@@ -118,7 +118,7 @@ public sealed partial class RaftNode
         _observer?.OnAppendRejected(this, message);
 
         // The leader's terms before (Index, LogTerm) are at most LogTerm, so entries of ours with a later term cannot match: one answer
-        // takes it past all of them instead of one index at a time.
+        // takes the leader past all of them instead of one index at a time.
         var (index, term) = _log.FindMatchAtMost(Math.Min(message.Index, LastIndex), message.LogTerm);
         Send(new RaftMessage
         {
@@ -148,8 +148,8 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Replaces the log and the membership by a snapshot. False if it brings nothing. It may be older than the change that made us a member:
-    /// the entries after it hold that change.
+    /// Replaces the log and the membership by a snapshot. False if the log already has its entries. The snapshot may be older than the change that made us a
+    /// member: the entries after it hold that change.
     /// </summary>
     private bool TryRestore(Snapshot snapshot)
     {
@@ -160,7 +160,7 @@ public sealed partial class RaftNode
 
         if (_log.Matches(snapshot.Index, snapshot.Term))
         {
-            // All of it is in our log already; we only learn that it is committed.
+            // The snapshot's entries are in our log already; we only learn that they are committed.
             _log.CommitTo(snapshot.Index);
             return false;
         }
@@ -171,7 +171,7 @@ public sealed partial class RaftNode
         return true;
     }
 
-    /// <summary>Says that the log equals the leader's up to an index; without a vote only up to what the leader has committed anyway.</summary>
+    /// <summary>Acknowledges that the log equals the leader's up to an index; under <c>NoVote</c>, only up to the leader's commit index.</summary>
     private void Acknowledge(ulong leader, ulong index, ulong leaderCommit) =>
         AnswerAppend(leader, VoteRestriction.IsNoVote ? Math.Min(index, leaderCommit) : index);
 

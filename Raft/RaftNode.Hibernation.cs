@@ -3,22 +3,21 @@ using Bayou.Raft.Replication;
 namespace Bayou.Raft;
 
 // Groups that have nothing to do sleep: no ticks, no heartbeats, and in memory only a HibernatedNode. Sleep rests on no promise: any
-// message, proposal, read or tick wakes a replica, and a woken one follows the ordinary rules with the state that it had. A lost or stale
-// Quiesce therefore costs a few messages. The replica that stays awake asks for pre-votes, which the others refuse since they wake with a fresh
-// lease, and the leader that it wakes sends heartbeats again. Without pre-vote and CheckQuorum it would cost an election.
+// message, proposal, read or tick wakes a replica, and a woken replica follows the ordinary rules with the state that it had. A lost or stale Quiesce therefore
+// costs only a few messages: the replica that stays awake asks for pre-votes, the others refuse since they wake with a fresh lease, and the woken leader sends
+// heartbeats again. Without pre-vote and CheckQuorum it would cost an election.
 public sealed partial class RaftNode
 {
-    /// <summary>The leader has put the group to sleep when the log was what it is now, and nothing was heard since.</summary>
+    /// <summary>The leader has put the group to sleep at the current end of the log, and no message has arrived since.</summary>
     private bool _isQuiesced;
 
     /// <summary>The state went into a <see cref="HibernatedNode"/>; this object may no longer act.</summary>
     private bool _isHibernated;
 
     /// <summary>
-    /// Whether the node may be put to sleep now; cheap enough to ask with every tick. A leader may if every member has its whole log, all of that
-    /// is committed and applied here, and nothing waits: no proposal, read, transfer or joint configuration, and no Ready. A follower may if
-    /// in addition its leader has said so and it has found the same; then <see cref="SoftState.IsQuiesced"/> is set. Never with reads by lease:
-    /// a sleeper's lease proves nothing.
+    /// Whether the node may be put to sleep now; cheap enough to ask with every tick. A leader may sleep if every member has its whole log, the whole log is
+    /// committed and applied here, and nothing waits: no proposal, read, transfer or joint configuration, and no Ready. A follower may sleep once its leader
+    /// has said so and its own log agrees; then <see cref="SoftState.IsQuiesced"/> is set. Never with reads by lease: a sleeping leader's lease proves nothing.
     /// </summary>
     public bool CanHibernate =>
         !_isHibernated
@@ -47,9 +46,9 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Puts the node to sleep if it may, and if the driver has finished all storage work that it was given. On a leader one last
-    /// <see cref="Ready"/> follows, whose messages send the others to sleep. Then this object has no more to say and is dropped; every member has the
-    /// whole log, so it may also be compacted to its end.
+    /// Puts the node to sleep if it may, and if the driver has finished all storage work that it was given. On a leader one last <see cref="Ready"/> follows,
+    /// whose messages put the followers to sleep. After that this object is dropped. Every member has the whole log, so the log may also be compacted to its
+    /// end.
     /// </summary>
     public bool TryHibernate(out HibernatedNode state)
     {
@@ -74,10 +73,10 @@ public sealed partial class RaftNode
     /// leader. All timers are reset. If the leader has died meanwhile, the driver calls <see cref="ForgetLeader"/> and
     /// <see cref="Campaign"/>; it must also do so when the leader's process was started again.
     /// </summary>
-    /// <param name="state">The state; only the last one, and only once.</param>
+    /// <param name="state">The state from the node's latest hibernation; it may be used only once.</param>
     /// <param name="options">As for the constructor; Applied and VoteRestriction are taken from the state.</param>
-    /// <param name="storage">The same log; of its entries it needs only the last one's term.</param>
-    /// <exception cref="ArgumentException">The options are wrong, or the state is none that <see cref="TryHibernate"/> gave.</exception>
+    /// <param name="storage">The same log; only the term of its last entry is needed.</param>
+    /// <exception cref="ArgumentException">The options are wrong, or the state did not come from <see cref="TryHibernate"/>.</exception>
     /// <exception cref="RaftInvariantException">The log is not the one that went to sleep.</exception>
     public static RaftNode Wake(in HibernatedNode state, RaftOptions options, IRaftStorage storage) =>
         state.Members is not null ? new(options, storage, state) : throw new ArgumentException("This is no sleeping replica.", nameof(state));
@@ -120,7 +119,7 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Checks the leader's word about our log against its durable part; then its commit index holds too. Otherwise this is a heartbeat, whose answer wakes the
+    /// Accepts a Quiesce, and its commit index, if our durable log ends where the leader says. Otherwise treats it as a heartbeat, whose answer wakes the
     /// leader.
     /// </summary>
     private void OnQuiesce(in RaftMessage message)
@@ -135,7 +134,7 @@ public sealed partial class RaftNode
         _isQuiesced = true;
     }
 
-    /// <summary>Throws if the state was given away: a node that acts after that could contradict the one that is woken from it.</summary>
+    /// <summary>Throws if the node was used after it hibernated: it could contradict the node that is woken from its state.</summary>
     private void CheckStillAwake()
     {
         if (!_isHibernated)

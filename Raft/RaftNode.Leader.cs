@@ -74,7 +74,7 @@ public sealed partial class RaftNode
             : message.RejectHint;
         if (message.IsDamaged && message.RejectHint < follower.MatchIndex)
         {
-            // What it acknowledged counted when it did; from now on nothing is known about its log.
+            // The follower lost entries. Its earlier acknowledgements were valid at the time, but now nothing is known about its log.
             follower.StartOver(next + 1);
         }
         else if (!follower.TryRetreat(message.Index, next))
@@ -106,7 +106,7 @@ public sealed partial class RaftNode
                 follower.BecomeReplicate();
                 break;
             case ProgressState.Snapshot when follower.MatchIndex + 1 >= FirstIndex:
-                // Whatever brought it there, our log goes on where it is; it need not be this very snapshot.
+                // The follower has reached our first entry, by this snapshot or otherwise, so appends can resume.
                 _observer?.OnSnapshotRecovered(this, follower);
                 follower.BecomeProbe();
                 follower.BecomeReplicate();
@@ -152,7 +152,7 @@ public sealed partial class RaftNode
         OnReadsConfirmed(message.From, message.Context);
     }
 
-    /// <summary>§5.4.2: counting replicas commits only entries of the current term; those before them are committed along.</summary>
+    /// <summary>§5.4.2: counting replicas commits only entries of the current term; earlier entries are committed with them.</summary>
     private bool TryCommit()
     {
         var index = _members.CommittedIndex(_progress);

@@ -13,8 +13,8 @@ public sealed partial class RaftNode
     private ulong _pendingConfIndex;
 
     /// <summary>
-    /// The entry up to which membership changes are part of the members. A snapshot takes it ahead of the apply thread, which may still hold
-    /// older entries.
+    /// The index up to which membership changes are reflected in the members. A snapshot can move it ahead of the apply thread, which may still hold older
+    /// entries.
     /// </summary>
     private ulong _membersIndex;
 
@@ -60,7 +60,7 @@ public sealed partial class RaftNode
 
         if (progress.Find(Id) is null or { IsLearner: true })
         {
-            // It may go on leading until the others elect one of theirs, or step down and let them do so sooner (§4.2.2 of the thesis).
+            // A leader that is no longer a voter may lead until the voters elect a new one, or step down so that they do so sooner (§4.2.2 of the thesis).
             if (_options.StepDownOnRemoval)
             {
                 BecomeFollower(Term, leader: 0);

@@ -78,7 +78,7 @@ public sealed partial class RaftNode
             return new ProposeResult(refusal);
         }
 
-        // A refused change leaves an empty entry behind, so that the numbers of a batch stay what they are.
+        // A refused change leaves an empty entry behind, so that the other entries of the batch keep their indexes.
         var first = LastIndex + 1;
         var outcome = ProposeOutcome.Accepted;
         var own = new Entry[entries.Length];
@@ -126,7 +126,7 @@ public sealed partial class RaftNode
             return ProposeOutcome.TransferInProgress;
         }
 
-        // One proposal passes whatever its size, and an empty one always: leaders need theirs, and leaving a joint configuration is one.
+        // A lone proposal passes whatever its size. An empty one always passes: a new leader needs one, and so does leaving a joint configuration.
         var isTooMuch = _options.MaxUncommittedBytes != 0
             && _uncommittedBytes > 0
             && bytes > 0
@@ -136,7 +136,7 @@ public sealed partial class RaftNode
 
     private ProposeResult ProposeElsewhere(ReadOnlyMemory<Entry> entries)
     {
-        // Within a candidate no leader is known.
+        // A candidate knows no leader.
         var outcome = Leader == 0 ? ProposeOutcome.NoLeader
             : _options.ForwardProposals ? ProposeOutcome.Forwarded
             : ProposeOutcome.NotLeader;

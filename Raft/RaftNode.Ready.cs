@@ -9,12 +9,12 @@ public sealed partial class RaftNode
     private List<RaftMessage> _messages = [];
 
     /// <summary>
-    /// Votes and acknowledgements of entries, the replica's own among them. None of them may be seen by anybody, this replica included,
-    /// before what it rests on is durable: the hard state and the entries of the next Ready at the latest.
+    /// Votes and acknowledgements of entries, the replica's own among them. No replica, not even this one, may see them before the state that they promise is
+    /// durable: at the latest, the hard state and the entries of the next Ready.
     /// </summary>
     private readonly List<RaftMessage> _messagesAfterAppend = [];
 
-    /// <summary>In the synchronous mode, what this replica tells itself when the present Ready is done.</summary>
+    /// <summary>In the synchronous mode, the messages that this replica steps itself when the present Ready is done.</summary>
     private readonly List<RaftMessage> _stepsOnAdvance = [];
 
     private List<ReadState> _readStates = [];
@@ -42,8 +42,8 @@ public sealed partial class RaftNode
     /// <summary>In the synchronous mode entries are written before they are applied, so that unstable ones may be handed out for both.</summary>
     private bool MayApplyUnstable => !_options.AsyncStorageWrites;
 
-    /// <summary>Everything there is to do now. What it hands out counts as under way from then on.</summary>
-    /// <exception cref="InvalidOperationException">In the synchronous mode, the previous one was not advanced.</exception>
+    /// <summary>Takes all pending work, which counts as under way from then on.</summary>
+    /// <exception cref="InvalidOperationException">In the synchronous mode, the previous Ready was not advanced.</exception>
     public Ready TakeReady()
     {
         if (_stepsOnAdvance.Count > 0)
@@ -68,7 +68,7 @@ public sealed partial class RaftNode
             Snapshot = _log.Tail.NextSnapshot,
             CommittedEntries = _log.NextCommitted(MayApplyUnstable),
 
-            // §5: the current term, the vote and new entries are on disk before anybody is answered.
+            // §5: the current term, the vote and new entries are on disk before any answer is sent.
             MustSync = !entries.IsEmpty || hardState.Term != _reportedHardState.Term || hardState.Vote != _reportedHardState.Vote,
         };
         if (_options.AsyncStorageWrites)
@@ -167,8 +167,8 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Whether to ask for news of the tail. Also while earlier writes are in progress: if a term changed meanwhile, their own answers will be
-    /// ignored, and only an answer of the current term frees the entries.
+    /// Whether the append thread must report the tail as durable. That includes times when only earlier writes are in progress: if the term changed meanwhile,
+    /// their own answers will be ignored, and only an answer of the current term frees the entries.
     /// </summary>
     private bool NeedsAppendResponse(in Ready ready) => _log.Tail.Count > 0 || ready.Snapshot is not null;
 
@@ -249,7 +249,7 @@ public sealed partial class RaftNode
         LeaveJointIfDue();
     }
 
-    /// <summary>Puts a message into the next Ready, at once or after the append according to what it promises.</summary>
+    /// <summary>Puts a message into the next Ready. Vote and append responses are held back until the append is durable.</summary>
     private void Send(RaftMessage message)
     {
         var isVoting = message.Kind is MessageKind.Vote or MessageKind.PreVote or MessageKind.VoteResponse or MessageKind.PreVoteResponse;

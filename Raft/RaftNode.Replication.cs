@@ -40,7 +40,7 @@ public sealed partial class RaftNode
 
         follower.BecomeProbe();
 
-        // If it is installed, its own answer is on the way; if not, the next heartbeat is soon enough for another try.
+        // If the snapshot is installed, the follower's answer is on the way; if not, the next heartbeat is soon enough for another try.
         follower.PauseFlow();
     }
 
@@ -132,7 +132,7 @@ public sealed partial class RaftNode
 
     private bool TrySendSnapshot(Progress follower)
     {
-        // One that is not heard of would not get it, and snapshots are large.
+        // Snapshots are large, and a follower that has not been heard from lately would not receive one.
         if (!follower.IsRecentlyActive || _log.Snapshot is not { } snapshot)
         {
             return false;

@@ -1,6 +1,6 @@
 namespace Bayou.Raft;
 
-// What a replica does not do after its disk lost something; VoteRestriction says why that is enough.
+// Limits on a replica whose disk lost data; VoteRestriction says why they are enough.
 public sealed partial class RaftNode
 {
     private VoteRestriction _reportedRestriction;
@@ -9,19 +9,19 @@ public sealed partial class RaftNode
     public VoteRestriction VoteRestriction { get; private set; }
 
     /// <summary>
-    /// Ends or lowers the restriction, if there is one. That is safe once <i>every</i> other voter has said, after this replica was started, what its term and
-    /// the last entry of its log are, written or not; links must not outlive a restart of either end. A majority is not enough, not even for a
-    /// floor that none of it reaches: a leader that did not answer may still count an old acknowledgement of this replica, and commit. Nor is it
-    /// needed, as a majority without this replica elects a leader, whose first entry does away with any floor.
+    /// Ends or lowers the restriction, if there is one. That is safe once <i>every</i> other voter has reported its term and its last log entry, durable or
+    /// not, since this replica was started; links must not outlive a restart of either end. Answers from a majority are not enough, not even for a floor that
+    /// none of them reaches: a leader that did not answer may still count an old acknowledgement of this replica, and commit. Nor is lifting needed then, as a
+    /// majority without this replica elects a leader, whose first entry clears any floor.
     /// </summary>
     /// <param name="term">
-    /// The latest term in which it may have voted without knowing: the highest of the others' terms. It moves to that term, and does not vote in it.
-    /// 0 if its hard state was not lost.
+    /// The latest term in which this replica may have cast a vote that it has forgotten: the highest of the other voters' terms. The replica moves to that
+    /// term, and does not vote in it. 0 if its hard state was not lost.
     /// </param>
     /// <param name="remaining">
-    /// What remains: the highest position among the others' logs and floors, for some entries up to there may have been acknowledged here.
+    /// The remaining floor: the highest position among the other voters' logs and floors, since this replica may have acknowledged entries up to there.
     /// </param>
-    /// <exception cref="ArgumentException">What remains is <see cref="VoteRestriction.NoVote"/>.</exception>
+    /// <exception cref="ArgumentException">The remaining floor is <see cref="VoteRestriction.NoVote"/>.</exception>
     public void Lift(ulong term, VoteRestriction remaining)
     {
         if (remaining.IsNoVote)
@@ -48,7 +48,7 @@ public sealed partial class RaftNode
         LiftFloorIfReached();
     }
 
-    /// <summary>The floor has done its work when the durable log is there again.</summary>
+    /// <summary>Clears the restriction once the durable log has reached the floor.</summary>
     private void LiftFloorIfReached()
     {
         var durable = _log.Tail.Offset - 1;

@@ -7,7 +7,7 @@ public sealed partial class RaftNode
     /// Takes a message from another replica, or a response of this replica's own storage work. Messages of earlier terms, and responses from
     /// replicas that are not members, are ignored.
     /// </summary>
-    /// <exception cref="ArgumentException">The message is one that only a storage thread may send, or only they may receive.</exception>
+    /// <exception cref="ArgumentException">The message is of a kind that only a storage thread may send or receive.</exception>
     public void Step(in RaftMessage message)
     {
         CheckOrigin(message);

@@ -22,8 +22,8 @@ public sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Hands leadership over to the voter that is furthest, one that was heard of lately if there is any; chance decides between equals, so
-    /// that a silo that gives up many groups does not burden one other. False if it does not lead or no other voter could take over.
+    /// Hands leadership over to the voter with the longest matching log, preferring recently active voters. Ties are broken at random, so that a silo that
+    /// gives up many groups does not burden a single other silo. False if this replica does not lead or no other voter could take over.
     /// </summary>
     public bool TryTransferLeadership(out ulong successor)
     {

@@ -30,7 +30,7 @@ public sealed partial class RaftNode
     /// <summary>Ticks since a leader's last heartbeat.</summary>
     private int _heartbeatElapsed;
 
-    /// <summary>A replica as its storage remembers it.</summary>
+    /// <summary>Starts a replica from the state in its storage.</summary>
     /// <exception cref="ArgumentException">The options are wrong; the message lists every reason.</exception>
     /// <exception cref="RaftInvariantException">The storage contradicts itself.</exception>
     public RaftNode(RaftOptions options, IRaftStorage storage)
@@ -64,16 +64,16 @@ public sealed partial class RaftNode
         _reportedSoftState = CurrentSoftState;
     }
 
-    /// <summary>This replica.</summary>
+    /// <summary>This replica's id.</summary>
     public ulong Id => _options.Id;
 
-    /// <summary>The latest term it knows of. Never goes back.</summary>
+    /// <summary>The latest term that this replica knows. Never goes back.</summary>
     public ulong Term { get; private set; }
 
-    /// <summary>The replica it voted for in this term; 0 if it has not voted. Set once in a term.</summary>
+    /// <summary>The replica that this one voted for in this term; 0 if it has not voted. Set once in a term.</summary>
     public ulong Vote { get; private set; }
 
-    /// <summary>The leader of this term as far as it knows; 0 for none.</summary>
+    /// <summary>The leader of this term, as far as this replica knows; 0 for none.</summary>
     public ulong Leader { get; private set; }
 
     /// <summary>Role of the replica.</summary>
@@ -100,24 +100,24 @@ public sealed partial class RaftNode
     /// <summary>The highest index reported as applied.</summary>
     public ulong AppliedIndex => _log.Applied;
 
-    /// <summary>The membership that holds.</summary>
+    /// <summary>The current membership.</summary>
     public ConfState ConfState => _members.ConfState;
 
     /// <summary>Progress of the members, in order of their ids; up to date on a leader only.</summary>
     public ReadOnlySpan<Progress> Members => _progress.Members;
 
-    /// <summary>Whether it may become leader: a voter that is neither restricted nor installing a snapshot.</summary>
+    /// <summary>Whether this replica may become leader: a voter that is neither restricted nor installing a snapshot.</summary>
     public bool IsPromotable => VoteRestriction.IsNone && _progress.Find(Id) is { IsLearner: false } && _log.Tail.Snapshot is null;
 
     /// <summary>The wait drawn for the present election timeout, in ticks.</summary>
     internal int ElectionTimeout { get; set; }
 
-    /// <summary>Ticks left of the lease within which it does not vote against its leader.</summary>
+    /// <summary>Ticks left of the lease within which this replica does not vote against its leader.</summary>
     internal int RemainingLeaseTicks => _options.ElectionTicks - _electionElapsed;
 
     internal RaftLog Log => _log;
 
-    /// <summary>One unit of time passes.</summary>
+    /// <summary>Advances the node's timers by one tick.</summary>
     public void Tick()
     {
         if (Role == RaftRole.Leader)

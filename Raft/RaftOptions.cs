@@ -33,7 +33,9 @@ public sealed record RaftOptions
     /// <summary>Ask whether votes would be given before raising the term, so that a replica that was cut off does not depose a leader.</summary>
     public bool PreVote { get; init; } = true;
 
-    /// <summary>A leader that has not heard from a quorum within an election timeout steps down, and followers refuse votes while theirs is alive.</summary>
+    /// <summary>
+    /// A leader that has not heard from a quorum within an election timeout steps down, and followers refuse votes while their leader is alive.
+    /// </summary>
     public bool CheckQuorum { get; init; } = true;
 
     /// <summary>A leader that is removed, or made a learner, steps down when that is applied.</summary>
@@ -48,7 +50,7 @@ public sealed record RaftOptions
     /// <summary>How reads are confirmed.</summary>
     public ReadOnlyOption ReadOnlyOption { get; init; } = ReadOnlyOption.Safe;
 
-    /// <summary>Whether a follower sends proposals on to the leader. Off, they are refused and the caller goes there itself.</summary>
+    /// <summary>Whether a follower forwards proposals to the leader. If not, it refuses them, and the caller turns to the leader itself.</summary>
     public bool ForwardProposals { get; init; }
 
     /// <summary>Accept membership changes that the configuration does not allow at the moment. Only for testing what they break.</summary>
@@ -66,7 +68,7 @@ public sealed record RaftOptions
     /// <summary>The source of election timeouts. The same seed and the same calls give the same run.</summary>
     public required Random Random { get; init; }
 
-    /// <summary>Told about what happens, if set. It only watches.</summary>
+    /// <summary>An optional observer of the node's events. It must not change the node.</summary>
     public IRaftObserver? Observer { get; init; }
 
     /// <summary>Everything that is wrong, one sentence each; empty if nothing is.</summary>

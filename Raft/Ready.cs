@@ -3,11 +3,11 @@ using System.Runtime.InteropServices;
 namespace Bayou.Raft;
 
 /// <summary>
-/// Everything a replica wants done since the last one. The order in which it must be done:
+/// The work that a replica needs done since the previous Ready. The order in which it must be done:
 /// <list type="number">
-/// <item>With <see cref="RaftOptions.AsyncStorageWrites"/>: send <see cref="Messages"/> at once. Among them, the one to
-/// <see cref="RaftMessage.AppendThread"/> says what to write and the one to <see cref="RaftMessage.ApplyThread"/> what to apply, each in
-/// order with its like; their responses are delivered only when that is done.</item>
+/// <item>With <see cref="RaftOptions.AsyncStorageWrites"/>: send <see cref="Messages"/> at once. Among them, the message to
+/// <see cref="RaftMessage.AppendThread"/> says what to write and the message to <see cref="RaftMessage.ApplyThread"/> what to apply. Each thread handles its
+/// messages in order, and delivers their responses only when the work is done.</item>
 /// <item>Without it: write <see cref="Snapshot"/>, <see cref="Entries"/> and <see cref="HardState"/>, sync if <see cref="MustSync"/>,
 /// then send <see cref="Messages"/>, apply <see cref="CommittedEntries"/> and call <see cref="RaftNode.Advance"/>.</item>
 /// </list>
@@ -61,10 +61,9 @@ public readonly struct Ready
 
 /// <summary>State that is reported but need not be stored.</summary>
 /// <param name="Leader">The leader as this replica knows it; 0 for none.</param>
-/// <param name="Role">What this replica is.</param>
+/// <param name="Role">The role of this replica.</param>
 /// <param name="IsQuiesced">
-/// The leader has put the group to sleep, and this follower has found and applied what the leader says: <see cref="RaftNode.TryHibernate"/> may
-/// be called.
+/// The leader has put the group to sleep, and this follower has the same log and has applied all of it: <see cref="RaftNode.TryHibernate"/> may be called.
 /// </param>
 public readonly record struct SoftState(ulong Leader, RaftRole Role, bool IsQuiesced = false);
 

@@ -6,10 +6,10 @@ using Bayou.Storage;
 
 namespace Bayou.Replication;
 
-/// <summary>Snapshots on their way in and out, and what mends damaged segments, which travels the same way.</summary>
+/// <summary>Sending and receiving snapshots, and repair of damaged segments, which uses the same chunk transfer.</summary>
 internal sealed partial class AwakeReplica
 {
-    /// <summary>A follower fetches what the leader's snapshot stands for: it has not gone astray.</summary>
+    /// <summary>Notes that a follower is fetching the segments of the leader's snapshot, so the snapshot was not lost.</summary>
     public void OnChunkServed(SiloNumber silo) => _duties.OnChunkServed(silo);
 
     public void OnSnapshotFailed(SnapshotFailed failure)
@@ -47,7 +47,7 @@ internal sealed partial class AwakeReplica
         }
     }
 
-    /// <summary>Everything that a snapshot stands for is here. If consensus has no use for it any more, nothing has happened.</summary>
+    /// <summary>Passes a snapshot to the Raft node once all its segments are here. If the node no longer needs it, the import is discarded.</summary>
     private void StepSnapshot(in RaftMessage message, SegmentImport? import)
     {
         var snapshot = message.Snapshot!;
@@ -61,12 +61,12 @@ internal sealed partial class AwakeReplica
         _node.Step(message);
         if (_node.FirstIndex != snapshot.Index + 1)
         {
-            // The entries up to there have come meanwhile, and only have to be applied.
+            // The entries that the snapshot covers have arrived meanwhile, and only have to be applied.
             import?.Dispose();
         }
     }
 
-    /// <summary>None while segments are damaged: a follower could not complete it, and must not take the damage for its own.</summary>
+    /// <summary>Takes a snapshot; null while segments are damaged, since a follower could not complete it and must not take the damage for its own.</summary>
     private Snapshot? CaptureSnapshot() =>
         _repair.IsNeeded ? null : SnapshotContent.Capture(_replica.Id, _position, _machine, _replica.Messages);
 

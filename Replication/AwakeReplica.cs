@@ -9,9 +9,8 @@ using Bayou.Storage;
 namespace Bayou.Replication;
 
 /// <summary>
-/// A replica that is awake: drives a <see cref="RaftNode"/> with what arrives, gives its entries to the journal and its messages
-/// to the other silos, and applies what is committed. Runs on the group's worker. Answers to proposers leave only after the
-/// entry was durable on a quorum and applied.
+/// A replica that is awake: drives a <see cref="RaftNode"/> with incoming messages and proposals, gives its entries to the journal and its messages to the
+/// other silos, and applies committed entries. Runs on the group's worker. A proposer is answered only after its entry is durable on a quorum and applied.
 /// </summary>
 internal sealed partial class AwakeReplica
 {
@@ -69,13 +68,13 @@ internal sealed partial class AwakeReplica
 
     public RaftNode Node => _node;
 
-    /// <summary>This replica leads, and everything from before its reign is applied: it may propose.</summary>
+    /// <summary>Whether this replica leads and has applied all entries of earlier terms, so that it may propose.</summary>
     public bool IsLeading => _leadingTerm != 0 && _leadingTerm == _node.Term && _node.Role == RaftRole.Leader;
 
     /// <summary>The name of the silo that leads, as far as it is known here.</summary>
     public string? LeaderName => _node.Leader == 0 ? null : _services.Peers.Current.NameOf(new ReplicaId(_node.Leader).Silo);
 
-    /// <summary>Takes a proposal whose turn has come, or tells its proposer where to go.</summary>
+    /// <summary>Queues a proposal, or fails it if the replica cannot take it, naming the silo to try instead if one is known.</summary>
     public void Admit(Proposal proposal)
     {
         if (_node.Leader != 0 && _node.Leader != _node.Id)
@@ -98,7 +97,7 @@ internal sealed partial class AwakeReplica
 
         if (_node.Leader == 0 && !_voters.IsVoter)
         {
-            // This replica has no vote, so it cannot start an election. A voter can: a question wakes it, and once awake it has a leader elected.
+            // This replica has no vote, so it cannot start an election. A log status request wakes a voter, which can.
             var other = _voters.AnyOther;
             if (other is { } voter)
             {
@@ -114,7 +113,7 @@ internal sealed partial class AwakeReplica
         _campaigns.OnDemand();
     }
 
-    /// <summary>Takes a read that must miss nothing.</summary>
+    /// <summary>Queues a linearizable read.</summary>
     public void Admit(ReadBarrier barrier)
     {
         _reads.Add(barrier, _node);
@@ -125,7 +124,7 @@ internal sealed partial class AwakeReplica
     {
         if (message.Kind == MessageKind.Snapshot && message.Term >= _node.Term && message.Snapshot!.Index > _node.CommitIndex)
         {
-            // Consensus hears of a snapshot when all that it stands for is here.
+            // The Raft node gets the snapshot only after all its segments have been fetched.
             _repair.Cancel();
             Pull(message);
         }
@@ -166,7 +165,7 @@ internal sealed partial class AwakeReplica
         }
     }
 
-    /// <summary>Lets the node go to sleep, if it has long had nothing to do; as the leader no longer than for <paramref name="due"/>.</summary>
+    /// <summary>Puts the node to sleep if it has been idle for long enough. A leader must be woken again after <paramref name="due"/>.</summary>
     public bool TryRest(out HibernatedNode asleep, out TimeSpan? due)
     {
         (asleep, due) = (default, null);
@@ -177,7 +176,7 @@ internal sealed partial class AwakeReplica
             return false;
         }
 
-        // The last word of a leader sends the others to sleep.
+        // A leader's last messages put the followers to sleep.
         while (_node.HasReady)
         {
             Handle(_node.TakeReady());
@@ -213,7 +212,7 @@ internal sealed partial class AwakeReplica
         Settle(completion);
     }
 
-    /// <summary>Proposes what waits, then hands out everything the node has to say.</summary>
+    /// <summary>Proposes the waiting proposals, then handles all output of the node.</summary>
     public void ProcessReady()
     {
         do
@@ -236,8 +235,8 @@ internal sealed partial class AwakeReplica
     }
 
     /// <summary>
-    /// The state for a checkpoint whose journal file has begun. What the journal holds beyond that state goes into the new file
-    /// once more, since the old ones are about to be reused.
+    /// For a checkpoint whose journal file has begun: writes everything beyond the applied state into the new file again, since the old files are about to be
+    /// reused.
     /// </summary>
     public void JournalAgain() => _journal.WriteAgain(Unapplied().Span);
 
@@ -284,7 +283,7 @@ internal sealed partial class AwakeReplica
         };
     }
 
-    /// <summary>This replica alone elects itself. It takes no more than its disk, however slow that is: who waits had better go on waiting.</summary>
+    /// <summary>Whether this replica is the sole voter and can elect itself. That needs only its disk, however slow, so requests keep waiting.</summary>
     private bool IsSureOfALeader => _replica.IsAlone && _node.IsPromotable && !_services.Store.IsAway;
 
     private bool CanPropose => IsLeading && _node.TransferTarget == 0;
@@ -319,7 +318,7 @@ internal sealed partial class AwakeReplica
         var result = _node.Propose(CollectionsMarshal.AsSpan(_commands));
         if (!result.IsAccepted)
         {
-            // Nothing bounds proposals here but leadership, which was checked: the machine's idea of its tail would be wrong now.
+            // Only loss of leadership refuses a proposal here, and that was checked. The state machine's view of its log tail would now be wrong.
             throw new InvalidOperationException($"The leader of group {_replica.Group} refused its own proposal: {result.Outcome}.");
         }
 
@@ -355,7 +354,7 @@ internal sealed partial class AwakeReplica
         }
     }
 
-    /// <summary>Settles what waited only for the writes before it.</summary>
+    /// <summary>Completes the appends that needed no disk write and only waited for earlier writes.</summary>
     private void SettleDue()
     {
         while (_journal.TryTakeDue(out var completion))
@@ -480,16 +479,15 @@ internal sealed partial class AwakeReplica
     }
 
     /// <summary>
-    /// Puts the rest of the restriction into the next checkpoint, and so not before what justifies it is durable: a term, or entries that were missing. Lost
-    /// before that, it only restricts for longer.
+    /// Stores the remaining vote restriction for the next checkpoint, so that it is not written before the term or entries that justify it are durable. If the
+    /// update is lost before then, the replica only stays restricted for longer.
     /// </summary>
     private void KeepRestriction(VoteRestriction restriction)
     {
         _position.Fault = restriction.IsNone ? null : new GroupFault { KnownTerm = restriction.Term, KnownIndex = restriction.Index };
         if (restriction.IsNone)
         {
-            // Until a checkpoint has taken it in, a restart would find the replica restricted still, and with another one lost there may be
-            // no majority.
+            // Until a checkpoint records this, a restart would find the replica still restricted, and losing one more replica could leave no majority.
             _journal.WriteState();
             _services.Checkpoints.Want();
             _services.Observer.OnMended(_replica.Group);

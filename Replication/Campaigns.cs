@@ -3,7 +3,7 @@ using Bayou.Replication.Peers;
 
 namespace Bayou.Replication;
 
-/// <summary>When a replica stands for election other than because its leader was silent for long.</summary>
+/// <summary>Starts elections without waiting for the election timeout: when a request needs a leader, or the leader's silo is dead.</summary>
 internal sealed class Campaigns(RaftNode node, ReplicaServices services)
 {
     private int _ticks;
@@ -31,7 +31,7 @@ internal sealed class Campaigns(RaftNode node, ReplicaServices services)
         }
     }
 
-    /// <summary>The silo that led is dead: elect another, each replica after a moment of its own.</summary>
+    /// <summary>Forgets a leader whose silo is dead, and campaigns after a short random delay.</summary>
     public void OnLeaderLost()
     {
         if (node.Role != RaftRole.Leader)

@@ -1,15 +1,15 @@
 namespace Bayou.Replication;
 
 /// <summary>
-/// Checkpoints that replicas ask for, because one of them has to forget something on disk before the journal is long enough. Many that ask
-/// together get one.
+/// Requests for an early checkpoint, from replicas that must drop something from the disk before the journal is long enough for a regular one. Requests that
+/// come together share one checkpoint.
 /// </summary>
 internal sealed class CheckpointRequests
 {
-    /// <summary>Damage is rarely alone: what is mended soon after goes into the next.</summary>
+    /// <summary>Minimum time between urgent checkpoints. Damage rarely comes alone, so repairs that follow soon share the next checkpoint.</summary>
     private static readonly long Pause = TimeSpan.FromSeconds(2).Ticks;
 
-    /// <summary>Space on the disk can wait a little: much is deleted at once, and a deletion takes two.</summary>
+    /// <summary>Minimum time before a checkpoint that only frees space: deletions come in bulk, and each needs two checkpoints.</summary>
     private static readonly long LongPause = TimeSpan.FromSeconds(10).Ticks;
 
     private int _isWanted;
@@ -17,13 +17,13 @@ internal sealed class CheckpointRequests
     private long _notBefore;
     private long _laterNotBefore;
 
-    /// <summary>Any thread.</summary>
+    /// <summary>Asks for a checkpoint soon. Any thread.</summary>
     public void Want() => Volatile.Write(ref _isWanted, 1);
 
-    /// <summary>Asks for one that gives space back, which is not urgent. Any thread.</summary>
+    /// <summary>Asks for a checkpoint that frees disk space, which is not urgent. Any thread.</summary>
     public void WantLater() => Volatile.Write(ref _isWantedLater, 1);
 
-    /// <summary>Whether one is to be taken now; asked regularly, by one thread at a time.</summary>
+    /// <summary>Whether a checkpoint is to be taken now; called regularly, by one thread at a time.</summary>
     public bool TryTake(long now)
     {
         var isDue = (now >= _notBefore && Volatile.Read(ref _isWanted) != 0) || (now >= _laterNotBefore && Volatile.Read(ref _isWantedLater) != 0);

@@ -3,15 +3,15 @@ using Bayou.Replication.Peers;
 namespace Bayou.Replication;
 
 /// <summary>
-/// Which formats the cluster may use, so that servers of several builds can be one cluster. Each level has all that came before it; level 1 is what the first
-/// release writes. A level comes into force in this order:
+/// Tracks which formats the cluster may use, so that servers of several builds can form one cluster. Each level includes all earlier levels; level 1 is what
+/// the first release writes. A level comes into force in this order:
 /// <list type="number">
-/// <item>A client uses a feature that needs it. It is refused unless all silos are there and say in their heartbeats that they know the level.</item>
+/// <item>A client uses a feature that needs the level. It is refused unless all silos are alive and say in their heartbeats that they know the level.</item>
 /// <item>The silo that was asked closes its store to servers that do not know the level, and says so in its heartbeats. Each silo that hears it does the
 /// same.</item>
-/// <item>Once all silos have said so, the leader of the metadata writes the level into their log. With that entry it is in force.</item>
+/// <item>Once all silos have said so, the metadata leader writes the level into the metadata log. That entry puts the level in force.</item>
 /// </list>
-/// So nothing of a level is written, not even that entry, while a server could come back that stops at it. Pure, apart from the lock. Any thread.
+/// So nothing of a level is written, not even that entry, while a server that cannot read it could come back. Pure, apart from the lock. Any thread.
 /// </summary>
 /// <param name="known">The newest level that this server knows.</param>
 /// <param name="required">The level that a server has to know to open the store of this silo.</param>
@@ -32,14 +32,14 @@ internal sealed class ClusterLevel(int known, int required)
         set => _required = value;
     }
 
-    /// <summary>Formats up to this level may be written. As of the metadata that are applied here.</summary>
+    /// <summary>Formats up to this level may be written, according to the metadata applied on this silo.</summary>
     public int InForce
     {
         get => _inForce;
         set => _inForce = value;
     }
 
-    /// <summary>Level that this silo's store is to require because that of another one does.</summary>
+    /// <summary>The level that this silo's store should require: the highest that any silo's store requires and this server knows.</summary>
     public int Wanted
     {
         get
@@ -51,7 +51,7 @@ internal sealed class ClusterLevel(int known, int required)
         }
     }
 
-    /// <summary>A silo says what it knows, and what its store requires; the first release says neither. True if that is news.</summary>
+    /// <summary>Records the level that a silo knows and the level that its store requires; the first release reports neither. True if they changed.</summary>
     public bool OnHeartbeat(SiloNumber silo, uint known, uint required)
     {
         var said = (Math.Max(1, (int)known), Math.Max(1, (int)required));
@@ -81,7 +81,7 @@ internal sealed class ClusterLevel(int known, int required)
         }
     }
 
-    /// <summary>The level that the stores of all these silos require.</summary>
+    /// <summary>The lowest level that the store of any of these silos requires.</summary>
     public int RequiredByAll(IEnumerable<SiloNumber> silos, SiloNumber own)
     {
         lock (_gate)
@@ -90,7 +90,7 @@ internal sealed class ClusterLevel(int known, int required)
         }
     }
 
-    /// <summary>Why a level cannot come into force now, by the silos of the cluster other than this one; null if it can.</summary>
+    /// <summary>Why a level cannot come into force now, given the other silos of the cluster; null if it can.</summary>
     public string? ObstacleTo(int level, IEnumerable<(SiloNumber Silo, string Name, bool IsAlive)> others)
     {
         if (level > known)

@@ -26,7 +26,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
         if (find(group)?.KnownLeader is { } known && known != services.Peers.Current.NameOf(services.Peers.Current.Own)
             && await TryAskAsync(known, group, command) is { } answer)
         {
-            // Straight there, so that commands that follow each other arrive in their order.
+            // Sent straight to the known leader, so that consecutive commands arrive in order.
             return answer;
         }
 
@@ -56,7 +56,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
         }
     }
 
-    /// <summary>Another silo took this one for the leader. Any thread.</summary>
+    /// <summary>Proposes a command from another silo that takes this one for the leader. Any thread.</summary>
     public void OnCommand(SiloNumber from, Command command, Func<object?, byte[]> encode)
     {
         var group = new GroupId(command.Group);
@@ -66,7 +66,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
         }
     }
 
-    /// <summary>Any thread.</summary>
+    /// <summary>Completes the forwarded command that a result answers. Any thread.</summary>
     public void OnResult(CommandResult result)
     {
         lock (_gate)
@@ -81,7 +81,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
     private Replica Local(GroupId group) =>
         find(group) ?? throw new ReplicaUnavailableException("This silo has no replica of the group yet.") { Reason = ReplicaUnavailability.NoQuorum };
 
-    /// <summary>The result; null if the silo asked does not lead after all.</summary>
+    /// <summary>Sends a command to the presumed leader and returns the result; null if that silo is not alive, or does not lead after all.</summary>
     private async Task<ReadOnlyMemory<byte>?> TryAskAsync(string leader, GroupId group, ReadOnlyMemory<byte> command)
     {
         var target = services.Peers.Current.NumberOf(leader);

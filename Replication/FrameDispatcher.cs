@@ -6,8 +6,8 @@ using Bayou.Replication.Snapshots;
 namespace Bayou.Replication;
 
 /// <summary>
-/// Takes frames of other silos apart and brings their contents to whom they concern. Frames of strangers, of earlier starts of
-/// their sender, and for others than this silo, or this start of it, are dropped. Any thread.
+/// Splits frames from other silos into items and delivers each to its worker or receiver. Drops frames from strangers, from earlier starts of their sender, and
+/// frames meant for another silo or another start of this one. Any thread.
 /// </summary>
 internal sealed class FrameDispatcher(
     PeerDirectory peers, StartMemory starts, PeerLiveness liveness, Func<GroupId, ReplicaWorker> workerOf, ChunkServer chunks, IFrameReceiver receiver,
@@ -67,7 +67,7 @@ internal sealed class FrameDispatcher(
         }
     }
 
-    /// <summary>The sender is who it says, in this cluster, and means this silo.</summary>
+    /// <summary>Whether the sender is the listed member of this cluster that it claims to be, and addresses this silo.</summary>
     private bool IsFromMember(string peer, in FrameHeader header)
     {
         var current = peers.Current;
@@ -78,7 +78,7 @@ internal sealed class FrameDispatcher(
             && header.To == current.Own;
     }
 
-    /// <summary>The sender takes itself for one of this cluster, and means this silo by its number, which no other has ever had.</summary>
+    /// <summary>Whether the sender claims to belong to this cluster and addresses this silo by its number, which no other silo has ever had.</summary>
     private bool IsForThisSilo(in FrameHeader header)
     {
         var current = peers.Current;
@@ -181,6 +181,6 @@ internal interface IFrameReceiver
 
     void OnCommandResult(CommandResult result);
 
-    /// <summary>Handles a frame that is not about replicas. A newer version may say more; what this one does not know it need not do.</summary>
+    /// <summary>Handles an item that is not about replicas. A newer version may send more kinds; unknown kinds may be ignored.</summary>
     void OnOther(SiloNumber from, FrameItem kind, ReadOnlyMemory<byte> content);
 }

@@ -3,10 +3,10 @@ using Bayou.Replication.Peers;
 
 namespace Bayou.Replication;
 
-/// <summary>Gives up what this silo leads, some groups at a time, and waits until others lead it.</summary>
+/// <summary>Hands over the groups that this silo leads, a batch at a time, and waits until other silos lead them.</summary>
 internal sealed class HandOver(IReadOnlyList<ReplicaWorker> workers, ReplicaServices services)
 {
-    /// <summary>Time after which groups that were not relieved are left to elections.</summary>
+    /// <summary>Time after which groups that were not handed over are left to elections.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     /// <summary>How long to wait for one transfer. A leader gives up a transfer after an election timeout, and a second try would not help.</summary>
@@ -26,7 +26,7 @@ internal sealed class HandOver(IReadOnlyList<ReplicaWorker> workers, ReplicaServ
         }
     }
 
-    /// <summary>Has one silo lead one group. True once it is not led here any more.</summary>
+    /// <summary>Transfers leadership of one group to a silo. True once the group is no longer led here; false if that takes too long.</summary>
     public async Task<bool> TransferAsync(ReplicaWorker worker, GroupId group, SiloNumber target)
     {
         await worker.RunAsync(() =>

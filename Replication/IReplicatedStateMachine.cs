@@ -18,13 +18,13 @@ internal interface IReplicatedStateMachine
     /// <summary>This replica leads in <paramref name="term"/>, and everything committed before is applied.</summary>
     void OnLeading(ulong term);
 
-    /// <summary>This replica leads no more: nothing that was prepared and is not applied counts.</summary>
+    /// <summary>This replica no longer leads: commands that were prepared but not applied no longer count.</summary>
     void OnFollowing();
 
-    /// <summary>As the leader: time passes. What is due is proposed.</summary>
+    /// <summary>Called on the leader with every tick, to propose the commands that are due.</summary>
     void OnTick();
 
-    /// <summary>As the leader: how long it may sleep before <see cref="OnTick"/> has something to do; null for ever.</summary>
+    /// <summary>As the leader: how long the group may sleep before <see cref="OnTick"/> has something to do; null for ever.</summary>
     TimeSpan? UntilDue();
 
     /// <summary>The whole state, for a checkpoint or a snapshot; the same bytes on every replica that stands at the same entry.</summary>

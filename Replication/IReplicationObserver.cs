@@ -5,7 +5,7 @@ using Bayou.Replication.Peers;
 namespace Bayou.Replication;
 
 /// <summary>
-/// Watches what replicas do: for logs, metrics and simulations. Called on the workers, so it must be quick and must not call back.
+/// Observes replicas for logs, metrics and simulations. Called on the workers, so it must be quick and must not call back.
 /// Every method does nothing unless implemented.
 /// </summary>
 internal interface IReplicationObserver
@@ -40,16 +40,16 @@ internal interface IReplicationObserver
     /// <summary>A replica differs from its leader. It neither votes nor acknowledges from here on.</summary>
     void OnDiverged(GroupId group, ulong index) { }
 
-    /// <summary>A replica's log was found damaged; until it is mended it votes with care, or not at all.</summary>
+    /// <summary>A replica's log was found damaged; until it is mended, the replica's vote is restricted or withheld.</summary>
     void OnDamaged(GroupId group, string what) { }
 
-    /// <summary>A damaged replica has got what it lacked, or knows that no other replica has it.</summary>
+    /// <summary>A damaged replica has got its missing data back, or knows that no other replica has them.</summary>
     void OnMended(GroupId group) { }
 
     /// <summary>
-    /// Entries that this replica may have acknowledged exist nowhere any more: those after <paramref name="lastHeldIndex"/>, up to
-    /// <paramref name="lastKnownIndex"/>, which is <see cref="ulong.MaxValue"/> where the end of its log is unknown. A leader may still
-    /// have had them on the way when it died; they are lost only if they were committed.
+    /// Entries that this replica may have acknowledged no longer exist on any replica: those after <paramref name="lastHeldIndex"/>, up to
+    /// <paramref name="lastKnownIndex"/>, which is <see cref="ulong.MaxValue"/> where the end of its log is unknown. A leader may still have been replicating
+    /// them when it died; data is lost only if they were committed.
     /// </summary>
     void OnLost(GroupId group, ulong lastHeldIndex, ulong lastKnownIndex) { }
 
@@ -59,7 +59,7 @@ internal interface IReplicationObserver
     /// <summary>A silo is taken for dead.</summary>
     void OnSuspected(SiloNumber silo) { }
 
-    /// <summary>A batch was answered from memory of an earlier copy of it.</summary>
+    /// <summary>A repeated batch was recognised, and answered with the result of its earlier copy.</summary>
     void OnDeduplicated(GroupId group) { }
 
     /// <summary>This silo belongs to a cluster now.</summary>

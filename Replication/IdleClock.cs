@@ -2,7 +2,7 @@ using Bayou.Raft;
 
 namespace Bayou.Replication;
 
-/// <summary>Counts how long a replica has had nothing to do. A leader is patient; a follower sleeps when its leader says so.</summary>
+/// <summary>Counts a replica's idle ticks. A leader may sleep after a set number of them; a follower sleeps when its leader says so.</summary>
 internal sealed class IdleClock(int patience)
 {
     private ulong _lastIndex;

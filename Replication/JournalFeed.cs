@@ -5,8 +5,8 @@ using Bayou.Storage;
 namespace Bayou.Replication;
 
 /// <summary>
-/// Writes that a replica gives to the journal, in order, and has not been told to be durable. A commit index that moved is not worth a sync of its own, as a
-/// restart finds it again with a leader's help: it waits for the next write.
+/// A replica's journal writes that are not yet reported durable, in order. A new commit index alone is not worth a sync, as a leader supplies it again after a
+/// restart: it waits for the next write.
 /// </summary>
 internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState stored)
 {
@@ -36,8 +36,8 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
     }
 
     /// <summary>
-    /// Writes the commit index, if it moved since the last write. What depends on it is a change of members: replicas that had forgotten
-    /// that it is complete would ask voters for a leader who may be gone for good.
+    /// Writes the commit index, if it moved since the last write. Needed after a membership change: a replica that forgot that the change is complete would ask
+    /// former voters, which may be gone for good, to elect a leader.
     /// </summary>
     public void WriteCommit()
     {
@@ -47,7 +47,7 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
         }
     }
 
-    /// <summary>Writes term, vote and commit index as they are, so that the next checkpoint takes the group in.</summary>
+    /// <summary>Writes the current term, vote and commit index, so that the next checkpoint includes the group.</summary>
     public void WriteState()
     {
         _isWritten = false;
@@ -69,11 +69,11 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
         return true;
     }
 
-    /// <summary>The oldest write, if it was none for the disk: everything before it is durable, and so is it.</summary>
+    /// <summary>Takes the oldest write if it needs no disk: all writes before it are durable, so it is complete too.</summary>
     public bool TryTakeDue([NotNullWhen(true)] out JournalCompletion? completion) =>
         _underWay.TryPeek(out completion) && !completion.NeedsDisk && _underWay.TryDequeue(out completion);
 
-    /// <summary>The oldest write is durable.</summary>
+    /// <summary>Removes the oldest write, which has become durable.</summary>
     public void Complete(JournalCompletion completion)
     {
         if (_underWay.Dequeue() != completion)
@@ -89,9 +89,8 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
     }
 
     /// <summary>
-    /// Writes into the present journal file what a restart needs: the <paramref name="durable"/> entries, and what is under way, which
-    /// may have gone into the file before. All of it is one write. Were it several, a power cut between two of them would leave the
-    /// journal with an earlier end of the log than the one that was acknowledged before.
+    /// Rewrites into the current journal file what a restart needs: the <paramref name="durable"/> entries, and the writes under way, which may have gone into
+    /// the previous file. This must be a single write: a power cut between two writes would leave the log ending earlier than was already acknowledged.
     /// </summary>
     public void WriteAgain(ReadOnlySpan<Entry> durable)
     {
@@ -116,7 +115,7 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
         _newest = completion;
     }
 
-    /// <summary>Takes note of a hard state; whether term or vote are others than before.</summary>
+    /// <summary>Records a hard state; true if the term or the vote changed.</summary>
     private bool ChangesVote(HardState? hardState)
     {
         if (hardState is not { } next)
@@ -143,7 +142,7 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
         store.Append(write);
     }
 
-    /// <summary>Makes of two writes, the second of which came later, one that does the same.</summary>
+    /// <summary>Merges a later write into an earlier one, which then has the effect of both.</summary>
     private static void Follow(JournalWrite write, JournalWrite later)
     {
         write.HardState = later.HardState ?? write.HardState;
@@ -169,7 +168,7 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
     }
 }
 
-/// <summary>One append of a replica to the journal: what to step once it, and what was appended before, is durable.</summary>
+/// <summary>One journal append of a replica, with the responses to deliver once it and all earlier appends are durable.</summary>
 internal sealed class JournalCompletion : ReplicaTask
 {
     public JournalCompletion(Replica replica)
@@ -179,10 +178,10 @@ internal sealed class JournalCompletion : ReplicaTask
 
     public ReadOnlyMemory<Entry> Entries { get; set; }
 
-    /// <summary>A leader's snapshot that the write makes the replica's own.</summary>
+    /// <summary>The leader's snapshot that this write installs, if any.</summary>
     public Snapshot? Snapshot { get; set; }
 
-    /// <summary>Term, vote and commit index that hold then; null if nothing of it changes.</summary>
+    /// <summary>Term, vote and commit index after the write; null if none of them changes.</summary>
     public HardState? HardState { get; set; }
 
     /// <summary>Whether there is anything to write that must not be lost.</summary>
@@ -193,7 +192,7 @@ internal sealed class JournalCompletion : ReplicaTask
     /// <summary>Restriction of the replica's vote once the write is durable; null if that does not change.</summary>
     public VoteRestriction? Restriction { get; set; }
 
-    /// <summary>For the next use.</summary>
+    /// <summary>Resets the completion for reuse.</summary>
     public void Clear()
     {
         Write.Clear();
@@ -207,6 +206,6 @@ internal sealed class JournalCompletion : ReplicaTask
 
     protected override void Run() => Replica.OnDurable(this);
 
-    /// <summary>The store says when its batch is complete, and then the workers run.</summary>
+    /// <summary>Only queues the completion: the workers run when the store reports that its whole batch is complete.</summary>
     private void OnDurable(JournalWrite write) => Replica.Enqueue(this);
 }

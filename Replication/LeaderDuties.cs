@@ -5,25 +5,25 @@ using Bayou.Replication.Peers;
 namespace Bayou.Replication;
 
 /// <summary>
-/// Periodic work of a leader, apart from its machine's business: that the group gets the members it should have, that replicas compare what they have applied,
-/// and that no follower waits for a snapshot that went astray.
+/// Periodic work of a leader outside its state machine: brings the group to its wanted membership, proposes digest marks so that replicas compare their state,
+/// and gives up snapshots that a follower does not fetch.
 /// </summary>
 internal sealed class LeaderDuties(Replica replica, ReplicaServices services, ReplicaPosition position, RaftNode node)
 {
     /// <summary>How long a follower may take to ask for the first, or the next, piece of a snapshot.</summary>
     private const int SnapshotPatienceTicks = 20;
 
-    /// <summary>A learner that has all but so many entries will have the rest as soon as anybody else.</summary>
+    /// <summary>A learner that lags by at most so many entries counts as caught up.</summary>
     private const ulong CaughtUpEntries = 64;
 
-    /// <summary>Ticks between two words to the metadata about the same thing.</summary>
+    /// <summary>Ticks between repeated reports to the metadata that leaving members are gone.</summary>
     private const int ReportTicks = 10;
 
     private readonly SortedDictionary<SiloNumber, int> _snapshotTicks = [];
     private int _reportTicks;
     private long _lastMark = services.Now;
 
-    /// <summary>Does the work of a leader that may propose.</summary>
+    /// <summary>Plans membership changes and digest marks. Only for a leader that may propose.</summary>
     public void Tick()
     {
         PlanMembership();
@@ -31,7 +31,8 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
     }
 
     /// <summary>
-    /// Does the work of any leader: one whose first entry cannot be committed may be waiting for the very follower that waits for its snapshot.
+    /// Gives up snapshots that followers do not fetch. Runs on any leader, even before its first entry is committed: that commit may need the very follower
+    /// that waits for a snapshot.
     /// </summary>
     public void TickSnapshots()
     {
@@ -50,7 +51,7 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
         }
     }
 
-    /// <summary>A follower fetches what a snapshot stands for: it has not gone astray.</summary>
+    /// <summary>Restarts the snapshot timeout of a follower that has fetched a chunk.</summary>
     public void OnChunkServed(SiloNumber silo) => _snapshotTicks.Remove(silo);
 
     private void PlanMembership()
@@ -62,7 +63,7 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
 
         if (MembershipPlan.Successor(node.ConfState, node.Id, wanted.Voters, IsCaughtUp) is { } successor)
         {
-            // One that does not take over in time is given up by then; only then is another asked.
+            // One transfer at a time: the node gives up a successor that does not take over in time, and only then is another asked.
             if (node.TransferTarget == 0)
             {
                 replica.HandOver(leader => leader.TransferLeadership(successor));
@@ -84,7 +85,7 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
         {
             if (member.Id == id)
             {
-                // A new member counts as active before it has said a word, and a short log is never far ahead of it.
+                // MatchIndex must be above 0: a new member counts as active before it has answered, and on a short log it would look caught up.
                 return member is { IsRecentlyActive: true, MatchIndex: > 0 } && member.MatchIndex + CaughtUpEntries >= node.CommitIndex;
             }
         }

@@ -4,9 +4,9 @@ using System.IO.Hashing;
 namespace Bayou.Replication;
 
 /// <summary>
-/// Finds replicas that differ although they should not, by what no checksum of a single entry can show. Every replica hashes what
-/// it applies. From time to time the leader puts a mark into the log: at a mark each replica notes its hash, and the next mark
-/// carries what the leader noted at the one before. Who noted something else there has diverged.
+/// Detects diverged replicas, which no checksum of a single entry can show. Every replica hashes the commands that it applies. From time to time the leader
+/// puts a mark into the log: at a mark each replica notes its hash, and the next mark carries the hash that the leader noted at the previous one. A replica
+/// that noted a different hash there has diverged.
 /// <code>
 ///   mark: u8 'H'   u8 version = 1   u64 index of the mark before, 0 for none   u64 what the leader noted there
 /// </code>
@@ -24,7 +24,7 @@ internal struct LogDigest
     /// <summary>Log index of the last mark; 0 before the first.</summary>
     public ulong MarkIndex { get; set; }
 
-    /// <summary>Hash that was noted there.</summary>
+    /// <summary>The hash that was noted at the last mark.</summary>
     public ulong MarkHash { get; set; }
 
     public static bool IsMark(ReadOnlySpan<byte> command) => command.Length == MarkBytes && command[0] == MarkByte && command[1] == FormatVersion;
@@ -42,7 +42,7 @@ internal struct LogDigest
         return mark;
     }
 
-    /// <summary>Takes a mark; false if the leader noted something else at the mark before.</summary>
+    /// <summary>Applies a mark; false if the leader noted a different hash at the previous mark.</summary>
     public bool TryPass(ReadOnlySpan<byte> mark, ulong index, ReadOnlySpan<byte> state)
     {
         var previous = BinaryPrimitives.ReadUInt64LittleEndian(mark[2..]);

@@ -5,18 +5,18 @@ using Bayou.Replication.Peers;
 namespace Bayou.Replication;
 
 /// <summary>
-/// Plans the next change that brings a group's membership closer to the one that the metadata asks for. New replicas learn first;
-/// when they have caught up, they and those that they replace change places in one joint step, so that the group is never weaker than
-/// before. One that lags, because its silo is away, keeps none of the others from taking a place. A group that grows waits for as many as keep it as safe as
-/// it was; one that shrinks, until those that stay can commit without the others.
+/// Plans the next change that brings a group's membership closer to the one that the metadata asks for. New replicas start as learners; when they have caught
+/// up, they swap places with the voters that they replace in one joint step, so that the group is never weaker than before. A learner that lags, because its
+/// silo is away, does not hold up the others. A growing group waits until enough learners have caught up to keep it as safe as it was; a shrinking group waits
+/// until the remaining voters can commit without the others.
 /// </summary>
 internal static class MembershipPlan
 {
     /// <summary>The next change, or null if nothing is to be changed now.</summary>
-    /// <param name="current">The membership that holds.</param>
-    /// <param name="voters">Who is to vote.</param>
-    /// <param name="learners">Who is to learn without a vote.</param>
-    /// <param name="isCaughtUp">Whether a learner has nearly all that the leader has.</param>
+    /// <param name="current">The current membership.</param>
+    /// <param name="voters">The wanted voters.</param>
+    /// <param name="learners">The wanted learners.</param>
+    /// <param name="isCaughtUp">Whether a member has nearly all of the leader's log.</param>
     public static ConfChange? Next(ConfState current, IReadOnlyList<ulong> voters, IReadOnlyCollection<ulong> learners, Func<ulong, bool> isCaughtUp)
     {
         if (current.VotersOutgoing.Count > 0)
@@ -65,7 +65,7 @@ internal static class MembershipPlan
 
         if (promoted.Count < added.Count)
         {
-            // One for one, those first that are of no use any more.
+            // Swap one for one, removing lagging voters first.
             var count = Math.Min(promoted.Count, removed.Count);
             if (count == 0)
             {
@@ -91,17 +91,17 @@ internal static class MembershipPlan
             .Select(learner => new ConfChangeStep(ConfChangeKind.Remove, learner)));
     }
 
-    /// <summary>How many of those that have caught up could fail before these voters could not commit; negative if they cannot now.</summary>
+    /// <summary>How many caught-up voters could fail while these voters can still commit; negative if they cannot commit now.</summary>
     private static int Spare(IReadOnlyList<ulong> voters, Func<ulong, bool> isCaughtUp) => voters.Count(isCaughtUp) - ((voters.Count / 2) + 1);
 }
 
 /// <summary>Members that the metadata wants for a group: replica ids, voters and learners.</summary>
 internal sealed record WantedMembers(IReadOnlyList<ulong> Voters, IReadOnlyCollection<ulong> Learners)
 {
-    /// <summary>Members of before of which the metadata waits to hear that the group has let go of them.</summary>
+    /// <summary>Former members; the metadata waits for a report that the group has removed them.</summary>
     public IReadOnlyList<ulong> Leaving { get; init; } = [];
 
-    /// <summary>The group has just the members that it should have.</summary>
+    /// <summary>Whether the group has exactly the wanted members.</summary>
     public bool AreMet(ConfState current) =>
         current.VotersOutgoing.Count == 0
         && current.Voters.Count == Voters.Count && Voters.All(current.Voters.Contains)

@@ -1,20 +1,19 @@
 namespace Bayou.Replication;
 
 /// <summary>
-/// Commands on their way into a group's log. They are prepared when the replica proposes them, not before, since only then is
-/// it known what they follow.
+/// Commands on their way into a group's log. They are prepared only when the replica proposes them, since only then is it known which entries precede them.
 /// </summary>
 internal abstract class Proposal(Replica replica) : ReplicaTask(replica)
 {
-    /// <summary>When it is given up if no leader has taken it by then; set by its replica.</summary>
+    /// <summary>When the proposal fails if no leader has taken it; set by its replica.</summary>
     public long Deadline { get; set; }
 
-    /// <summary>As the leader: adds what may be proposed now to <paramref name="due"/>, in order. This one may have to wait for others.</summary>
+    /// <summary>As the leader: adds the proposals that may be proposed now to <paramref name="due"/>, in order. This one may have to wait for others.</summary>
     public virtual void Release(List<Proposal> due) => due.Add(this);
 
     /// <summary>
-    /// Adds the commands to propose, one or more; the first one's result completes the proposal. False if it was refused after all, and
-    /// its proposer told.
+    /// Adds the commands to propose, one or more; the first one's result completes the proposal. False if the proposal was refused after all, and its proposer
+    /// has been told.
     /// </summary>
     public abstract bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands);
 
@@ -27,7 +26,7 @@ internal abstract class Proposal(Replica replica) : ReplicaTask(replica)
     protected override void Run() => Replica.Admit(this);
 }
 
-/// <summary>One finished command.</summary>
+/// <summary>A proposal of one command that is already encoded.</summary>
 internal sealed class CommandProposal(Replica replica, ReadOnlyMemory<byte> command) : Proposal(replica)
 {
     private readonly TaskCompletionSource<object?> _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);

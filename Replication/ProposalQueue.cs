@@ -69,7 +69,7 @@ internal sealed class ProposalQueue
         }
     }
 
-    /// <summary>Gives up what has waited for too long.</summary>
+    /// <summary>Fails the waiting proposals whose deadline has passed.</summary>
     public void Expire(long now)
     {
         while (_waiting.TryPeek(out var oldest) && oldest.Deadline <= now)

@@ -3,8 +3,8 @@ using Bayou.Raft;
 namespace Bayou.Replication;
 
 /// <summary>
-/// The linearizable reads that wait at one replica, led or not. A question may get lost on its way to the leader, so it is asked
-/// again until it is answered or its time is up.
+/// The linearizable reads that wait at one replica, leader or follower. A read index request may get lost on its way to the leader, so it is repeated until it
+/// is answered or times out.
 /// </summary>
 internal sealed class ReadBarriers(ReplicaServices services)
 {
@@ -12,7 +12,7 @@ internal sealed class ReadBarriers(ReplicaServices services)
 
     private readonly SortedDictionary<ulong, ReadBarrier> _waiting = [];
 
-    /// <summary>Numbers begin anywhere: an answer to a question of an earlier start must not fit one of this.</summary>
+    /// <summary>Starts at a random number, so that an answer to a request of an earlier start matches no request of this start.</summary>
     private ulong _lastNumber = unchecked((ulong)services.Random.NextInt64());
     private int _ticks;
 
@@ -25,7 +25,7 @@ internal sealed class ReadBarriers(ReplicaServices services)
         node.ReadIndex(_lastNumber);
     }
 
-    /// <summary>A leader has confirmed what was committed when it was asked.</summary>
+    /// <summary>Records the commit index that the leader confirmed for a read.</summary>
     public void OnConfirmed(in ReadState read)
     {
         if (_waiting.TryGetValue(read.Context, out var barrier))
@@ -34,7 +34,7 @@ internal sealed class ReadBarriers(ReplicaServices services)
         }
     }
 
-    /// <summary>Everything up to <paramref name="applied"/> is in the state machine.</summary>
+    /// <summary>Releases the confirmed reads whose index is at most <paramref name="applied"/>.</summary>
     public void Release(ulong applied)
     {
         foreach (var (number, barrier) in _waiting.Where(pair => pair.Value.Index is > 0 and var index && index <= applied).ToList())
@@ -44,7 +44,7 @@ internal sealed class ReadBarriers(ReplicaServices services)
         }
     }
 
-    /// <summary>Gives up what has waited for too long.</summary>
+    /// <summary>Fails the reads whose deadline has passed.</summary>
     public void Expire()
     {
         var now = services.Now;
@@ -63,7 +63,7 @@ internal sealed class ReadBarriers(ReplicaServices services)
         }
     }
 
-    /// <summary>For example since there is a new leader.</summary>
+    /// <summary>Repeats the requests of unconfirmed reads, for example because there is a new leader.</summary>
     public void AskAgain(RaftNode node)
     {
         foreach (var (number, barrier) in _waiting)
@@ -86,17 +86,17 @@ internal sealed class ReadBarriers(ReplicaServices services)
     }
 }
 
-/// <summary>Waits until this replica has applied everything that was committed anywhere before the question was asked.</summary>
+/// <summary>Waits until this replica has applied everything that was committed anywhere before the read began.</summary>
 internal sealed class ReadBarrier(Replica replica) : ReplicaTask(replica)
 {
     private readonly TaskCompletionSource _passed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Task Passed => _passed.Task;
 
-    /// <summary>When it is given up; set by its replica.</summary>
+    /// <summary>When the read times out; set by its replica.</summary>
     public long Deadline { get; set; }
 
-    /// <summary>Index that must be applied; 0 until a leader has said so.</summary>
+    /// <summary>The index that must be applied; 0 until a leader has confirmed it.</summary>
     public ulong Index { get; set; }
 
     public void Pass() => _passed.SetResult();

@@ -3,13 +3,13 @@ using Bayou.Replication.Peers;
 
 namespace Bayou.Replication;
 
-/// <summary>How a leader that is alive has another replica take over.</summary>
+/// <summary>Transfer of leadership from a live leader to another replica.</summary>
 internal sealed partial class Replica
 {
     private long _nextWay;
     private Departure _departure;
 
-    /// <summary>How far the leader is with what comes before a transfer.</summary>
+    /// <summary>The leader's progress in preparing for a transfer.</summary>
     private enum Departure
     {
         None,
@@ -51,13 +51,13 @@ internal sealed partial class Replica
         }
     }
 
-    /// <summary>As the leader: has another voter take over, if one can.</summary>
+    /// <summary>As the leader: transfers leadership to another voter, if one can take over.</summary>
     public void HandOver() => HandOver(static node => node.TryTransferLeadership(out _));
 
-    /// <summary>As the leader: has the voter on a silo take over.</summary>
+    /// <summary>As the leader: transfers leadership to the voter on a silo.</summary>
     public void HandOverTo(SiloNumber silo) => HandOver(node => node.TransferLeadership(VoterOn(silo)));
 
-    /// <summary>As the leader: begins a transfer once everybody here is ready for it. Called again meanwhile, it does nothing.</summary>
+    /// <summary>As the leader: begins a transfer once <c>Leaving</c> has completed. Called again meanwhile, it does nothing.</summary>
     public void HandOver(Action<RaftNode> transfer)
     {
         if (_isLeading && _departure == Departure.None)
@@ -90,7 +90,7 @@ internal sealed partial class Replica
         }));
     }
 
-    /// <summary>The successor has not taken over in time, or there is none.</summary>
+    /// <summary>Calls off the departure if the successor has not taken over in time, or there is none.</summary>
     private void StayIfNoSuccessor(RaftNode node)
     {
         if (_departure == Departure.HasLeft && node.TransferTarget == 0)

@@ -6,9 +6,8 @@ using Bayou.Storage;
 namespace Bayou.Replication;
 
 /// <summary>
-/// This silo's replica of one group. It sleeps until something is asked of it; a sleeping one costs its state machine and a few
-/// words. Awake, a <see cref="AwakeReplica"/> does the work. Everything but <see cref="Post"/> and what stands next to it runs on
-/// the group's worker.
+/// This silo's replica of one group. It sleeps until something is asked of it, and then holds only its state machine and a few fields. While it is awake, an
+/// <see cref="AwakeReplica"/> does the work. Everything runs on the group's worker, except <see cref="Post"/> and the other members marked "Any thread".
 /// </summary>
 internal sealed partial class Replica
 {
@@ -25,7 +24,7 @@ internal sealed partial class Replica
     private long _leadingSince;
     private long _confirmedAt;
 
-    /// <summary>How often there was a reason to ask whether it still leads, and the same when it was last known to.</summary>
+    /// <summary>Counts the events that put leadership in doubt (sleep, transfer). The next field holds the count at the last confirmation.</summary>
     private int _doubts;
     private int _confirmedDoubts;
     private volatile bool _isHandingOver;
@@ -34,8 +33,8 @@ internal sealed partial class Replica
     private string? _knownLeader;
 
     /// <summary>
-    /// A replica as the store recovered it, or an untouched one that begins with <paramref name="founders"/> behind the entry at
-    /// <paramref name="start"/>, at which the machine stands.
+    /// Creates a replica from the state that the store recovered, or an untouched one with the members <paramref name="founders"/>, whose log begins after the
+    /// entry <paramref name="start"/>, at which the machine stands.
     /// </summary>
     public Replica(
         GroupId group, ReplicaId id, ConfState founders, (ulong Index, ulong Term) start, ReplicaWorker worker, ReplicaServices services,
@@ -62,25 +61,25 @@ internal sealed partial class Replica
 
     public ReplicaId Id { get; }
 
-    /// <summary>The channel's messages as replicas exchange them; null for a group without any, or with none elsewhere.</summary>
+    /// <summary>The channel's messages as replicas exchange them; null for a group that has no messages, or no copy of them on other silos.</summary>
     public ChannelLog? Messages { get; }
 
-    /// <summary>For the worker: the replica may have something to hand out.</summary>
+    /// <summary>For the worker: the replica may have output to process at the end of this round.</summary>
     public bool IsTouched { get; set; }
 
-    /// <summary>For the worker, of a replica that sleeps: when it has something to do; null for never.</summary>
+    /// <summary>For the worker: when the sleeping replica next has work to do; null for never.</summary>
     public long? WakeAt { get; set; }
 
-    /// <summary>For the worker: when it looks whether the replica is to be woken; null if it does not.</summary>
+    /// <summary>For the worker: when it next checks whether to wake the replica; null if no check is queued.</summary>
     public long? NextCall { get; set; }
 
-    /// <summary>Called when leadership begins, with everything from before applied, and when it ends.</summary>
+    /// <summary>Called when leadership begins, once all earlier entries are applied, and when it ends.</summary>
     public Action<bool> LeadingChanged { get; init; } = static _ => { };
 
     /// <summary>Asked by a leader for the members that its group should have; null if no change is wanted.</summary>
     public Func<WantedMembers?> WantedMembers { get; set; } = static () => null;
 
-    /// <summary>Called when the group has let go of replicas that were to leave, and again until the metadata says so.</summary>
+    /// <summary>Called when the group has removed the replicas that were to leave, and again until the metadata records that.</summary>
     public Action<GroupId, IReadOnlyList<ulong>> Settled { get; set; } = static (_, _) => { };
 
     /// <summary>Called when the replica finds that it differs from its leader, and again until it is renewed.</summary>
@@ -90,16 +89,16 @@ internal sealed partial class Replica
 
     public ConfState Membership => _position.Membership;
 
-    /// <summary>The latest term it knows of.</summary>
+    /// <summary>The latest term that the replica knows.</summary>
     public ulong Term => _driver?.Node.Term ?? _asleep?.Term ?? _position.HardState.Term;
 
-    /// <summary>The highest index it knows to be committed.</summary>
+    /// <summary>The highest index that the replica knows to be committed.</summary>
     public ulong CommitIndex => _driver?.Node.CommitIndex ?? _asleep?.LastIndex ?? _position.HardState.Commit;
 
     /// <summary>The journal held entries that were not applied yet when the silo started.</summary>
     public bool HasUnapplied => _unapplied.Count > 0;
 
-    /// <summary>The disk lost something of it: it has to be mended, asked for or not.</summary>
+    /// <summary>Whether the disk lost part of the replica's log or segments, which must be mended even if the group gets no requests.</summary>
     public bool IsDamaged => _position.Fault is not null || Messages is { Faults.Count: > 0 };
 
     public bool IsAwake => _driver is not null;
@@ -107,10 +106,10 @@ internal sealed partial class Replica
     /// <summary>Whether the replica takes no further part in its group: it differs from its leader, or is not wanted any more.</summary>
     public bool IsRetired => _isRetired;
 
-    /// <summary>The store has nothing of it any more: what it held was deleted, or is in quarantine.</summary>
+    /// <summary>Whether the replica's data are gone from the store: deleted, or in quarantine.</summary>
     public bool IsGivenUp { get; set; }
 
-    /// <summary>Where it stands, as far as it takes part.</summary>
+    /// <summary>The Raft node; null while the replica sleeps.</summary>
     public RaftNode? Node => _driver?.Node;
 
     /// <summary>State of a replica that sleeps: where the group stood when it went to sleep.</summary>
@@ -119,27 +118,27 @@ internal sealed partial class Replica
     /// <summary>When this replica began to lead, by the clock of <see cref="ReplicaServices.Now"/>.</summary>
     public long LeadingSince => _leadingSince;
 
-    /// <summary>This replica leads, awake or asleep, and has applied everything from before its reign. Any thread.</summary>
+    /// <summary>Whether this replica leads, awake or asleep, and has applied all entries of earlier terms. Any thread.</summary>
     public bool IsLeading => _isLeading;
 
     /// <summary>
-    /// This replica leads, and no other can have been elected in its place: since it was known to lead, a majority has heard of its silo without a gap.
-    /// A silo that stood still, or is cut off, does not know of its successor, but knows by its own clock that there may be one. Any thread.
+    /// Whether this replica leads and no other can have been elected: since its leadership was last confirmed, a majority has heard its silo without a gap. A
+    /// silo that stalled or is cut off does not know of its successor, but can tell by its own clock that there may be one. Any thread.
     /// </summary>
     /// <remarks>
-    /// A leader that sleeps has no lease: a follower that is woken without it may vote after a while. It has to ask when it is awake again, as after a
-    /// transfer that came to nothing.
+    /// A sleeping leader has no lease: a follower that is woken without it may vote after a while. The leader must confirm its leadership when it wakes, as it
+    /// must after a failed transfer.
     /// </remarks>
     public bool HoldsLease => _isLeading && (IsAlone || (!_isHandingOver && IsConfirmed && HasBeenHeard(Membership)));
 
-    /// <summary>Most of the voters are on this silo, or on others that it hears of now. Any thread.</summary>
+    /// <summary>Whether a majority of the voters are on this silo or on live silos. Any thread.</summary>
     public bool ReachesMajority => Membership is { Voters.Count: > 0 } members
         && ReachesMost(members.Voters) && (members.VotersOutgoing.Count == 0 || ReachesMost(members.VotersOutgoing));
 
     /// <summary>Whether the replica needs a leader, and knows none.</summary>
     public bool MissesLeader => !_isRetired && Leader is null && (_machine.NeedsLeader || NeedsMembers);
 
-    /// <summary>The group is to have other members, which only a leader can see to.</summary>
+    /// <summary>Whether a membership change is outstanding, which only a leader can make.</summary>
     public bool NeedsMembers => WantedMembers() is { } wanted && (wanted.Leaving.Count > 0 || !wanted.AreMet(Membership));
 
     /// <summary>The replica that leads, as far as this one knows.</summary>
@@ -149,13 +148,13 @@ internal sealed partial class Replica
     /// <summary>The name of the silo that leads, as far as it is known.</summary>
     public string? LeaderName => Leader is { } leader ? _services.Peers.Current.NameOf(leader.Silo) : null;
 
-    /// <summary>The same as of a moment ago. Any thread.</summary>
+    /// <summary>A copy of <c>LeaderName</c> that may be a moment old. Any thread.</summary>
     public string? KnownLeader => Volatile.Read(ref _knownLeader);
 
     /// <summary>Whether the replica looks for a leader; a sleeping one does without until a request needs a leader. Any thread.</summary>
     public bool SeeksLeader => _driver is not null && !_isRetired && KnownLeader is null;
 
-    /// <summary>As the leader: how far each member has the log; empty on any other replica.</summary>
+    /// <summary>As the leader: the last log index that each member is known to have; empty on any other replica.</summary>
     public IReadOnlyDictionary<ulong, ulong> Positions()
     {
         var positions = new SortedDictionary<ulong, ulong>();
@@ -225,9 +224,7 @@ internal sealed partial class Replica
         return barrier.Passed;
     }
 
-    /// <summary>
-    /// Asks the others whether this replica still leads. If it does, it may hold its lease again. Any thread.
-    /// </summary>
+    /// <summary>Confirms with a quorum that this replica still leads, after which it may hold its lease again. Any thread.</summary>
     public async Task ConfirmLeadingAsync()
     {
         var asked = _services.Now;
@@ -241,8 +238,8 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// Called when the worker takes over the replica. An untouched replica writes a first record, so that its loss can be noticed, and so that the id under
-    /// which it began need not be asked for later.
+    /// Called when the worker takes over the replica. An untouched replica writes a first record, so that its loss can be noticed and its initial id is known
+    /// after a restart.
     /// </summary>
     public void Begin()
     {
@@ -259,14 +256,14 @@ internal sealed partial class Replica
         }
     }
 
-    /// <summary>Proposes one command of the machine's own; what becomes of it shows when it is applied.</summary>
+    /// <summary>Proposes a command of the state machine itself. No result is returned: the machine sees the command when it is applied.</summary>
     public void Propose(ReadOnlyMemory<byte> command)
     {
         Admit(new CommandProposal(this, command));
         _worker.Touch(this);
     }
 
-    /// <summary>Takes a proposal whose turn has come.</summary>
+    /// <summary>Wakes the replica and passes it a proposal; a retired replica fails the proposal.</summary>
     public void Admit(Proposal proposal)
     {
         if (_isRetired)
@@ -279,7 +276,7 @@ internal sealed partial class Replica
         }
     }
 
-    /// <summary>Takes a read that must miss nothing.</summary>
+    /// <summary>Wakes the replica and passes it a linearizable read; a retired replica fails the read.</summary>
     public void Admit(ReadBarrier barrier)
     {
         if (_isRetired)
@@ -301,7 +298,7 @@ internal sealed partial class Replica
         }
     }
 
-    /// <summary>For the driver: this replica leads, or does not. Sleep changes nothing.</summary>
+    /// <summary>For the driver: records whether this replica leads. Going to sleep does not change that.</summary>
     public void SetLeading(bool isLeading)
     {
         if (_isLeading != isLeading)
@@ -386,7 +383,7 @@ internal sealed partial class Replica
         driver.ProcessReady();
     }
 
-    /// <summary>Makes it a replica that is awake, if it is not.</summary>
+    /// <summary>Wakes the replica, unless it is awake already.</summary>
     public AwakeReplica Wake()
     {
         if (_driver is not null)
@@ -409,14 +406,14 @@ internal sealed partial class Replica
         return _driver;
     }
 
-    /// <summary>This replica differs from its leader's. From here on it says nothing; its files stay as they are.</summary>
+    /// <summary>Retires a replica that differs from its leader. It sends nothing from here on; its files stay as they are.</summary>
     public void OnDiverged(ulong index)
     {
         _services.Observer.OnDiverged(Group, index);
         Retire();
     }
 
-    /// <summary>This replica takes no further part in its group.</summary>
+    /// <summary>Ends this replica's part in its group.</summary>
     public void Retire()
     {
         if (!_isRetired)
@@ -428,8 +425,8 @@ internal sealed partial class Replica
     }
 
     /// <summary>
-    /// The state for a checkpoint whose journal file has begun. What the journal holds beyond that state goes into the new file
-    /// once more, since the old ones are about to be reused.
+    /// Captures the state for a checkpoint whose journal file has begun. Entries beyond that state are written into the new file again, since the old files are
+    /// about to be reused.
     /// </summary>
     public GroupCheckpoint Capture()
     {

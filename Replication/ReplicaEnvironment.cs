@@ -3,7 +3,7 @@ using Bayou.Storage;
 
 namespace Bayou.Replication;
 
-/// <summary>Everything that a replica host does not decide by itself: time, chance, the network and threads. The disk is the store's.</summary>
+/// <summary>The outside world of a replica host: time, randomness, the network and threads. The disk belongs to the store.</summary>
 public sealed record ReplicaEnvironment
 {
     public TimeProvider Time { get; init; } = TimeProvider.System;
@@ -41,7 +41,7 @@ public interface IReplicaScheduler
     /// <summary>Lets a worker run soon. It is queued at most once at a time and never runs twice at once.</summary>
     void Schedule(IThreadPoolWorkItem worker);
 
-    /// <summary>Has the journal written from now on.</summary>
+    /// <summary>Starts writing the store's journal.</summary>
     void StartJournal(ISiloStore store);
 
     /// <summary>Runs a job that may wait for the disk, away from the workers. It handles its own failures.</summary>

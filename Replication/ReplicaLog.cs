@@ -3,8 +3,8 @@ using Bayou.Raft;
 namespace Bayou.Replication;
 
 /// <summary>
-/// The durable entries of a replica that are still in memory, and a snapshot of the moment for followers that need older ones:
-/// the state machine and the segments are always at hand, so none is kept.
+/// The durable entries of a replica that are still in memory. Followers that need older entries get a snapshot taken on demand: the state machine and the
+/// segments are always at hand, so no snapshot is kept.
 /// </summary>
 internal sealed class ReplicaLog(MemoryLog entries, Func<Snapshot?> capture) : IRaftStorage
 {
@@ -26,8 +26,8 @@ internal sealed class ReplicaLog(MemoryLog entries, Func<Snapshot?> capture) : I
         entries.TryGetEntries(low, high, maxBytes, out slice);
 
     /// <summary>
-    /// Entries up to <paramref name="applied"/> are in the state machine. The oldest of them go as far as they take more than
-    /// <paramref name="keepBytes"/>; the rest stays for followers that are a little behind.
+    /// Drops the oldest entries up to <paramref name="applied"/> once the applied entries exceed <paramref name="keepBytes"/>, down to half of that. The rest
+    /// stays for followers that are a little behind.
     /// </summary>
     public void Compact(ulong applied, ulong appliedBytes, int keepBytes)
     {
@@ -49,7 +49,7 @@ internal sealed class ReplicaLog(MemoryLog entries, Func<Snapshot?> capture) : I
         entries.Compact(Math.Min(index - 1, last));
     }
 
-    /// <summary>Lets go of everything that is applied.</summary>
+    /// <summary>Drops all applied entries from memory.</summary>
     public void CompactAll(ulong applied)
     {
         _retainedBytes = 0;

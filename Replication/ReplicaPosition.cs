@@ -7,7 +7,7 @@ using Google.Protobuf;
 namespace Bayou.Replication;
 
 /// <summary>
-/// Where a replica stands, apart from its machine and its log: everything about it that a checkpoint must keep.
+/// The state of a replica that a checkpoint must keep, apart from its state machine and its log.
 /// Invariant: the machine, the membership and the digest are those of the applied index.
 /// </summary>
 internal sealed class ReplicaPosition
@@ -23,10 +23,10 @@ internal sealed class ReplicaPosition
 
     public LogDigest Digest;
 
-    /// <summary>Loss of the group's log on the disk that was not mended; null for nothing.</summary>
+    /// <summary>Damage to the group's log on disk that is not mended yet; null if there is none.</summary>
     public GroupFault? Fault { get; set; }
 
-    /// <summary>The same for consensus.</summary>
+    /// <summary>The vote restriction that follows from <c>Fault</c>.</summary>
     public VoteRestriction Restriction => Fault switch
     {
         null => VoteRestriction.None,
@@ -34,7 +34,7 @@ internal sealed class ReplicaPosition
         { } fault => new VoteRestriction(fault.KnownTerm, fault.KnownIndex),
     };
 
-    /// <summary>Takes over what a checkpoint or a snapshot of the group holds; returns the machine's part.</summary>
+    /// <summary>Restores the position from a checkpoint or a snapshot of the group; returns the state machine's part.</summary>
     public ReadOnlyMemory<byte> Restore(ReadOnlyMemory<byte> encoded, ulong index, ulong term, out ReplicaId replica)
     {
         var state = GroupState.Parser.ParseFrom(encoded.Span);

@@ -23,22 +23,22 @@ internal sealed record ReplicaServices(
     /// <summary>Channels that this silo leads.</summary>
     public LeaderCount Led { get; } = new();
 
-    /// <summary>How many the others lead that may lead.</summary>
+    /// <summary>How many channels each of the other eligible silos leads.</summary>
     public LeaderLoads Loads { get; } = new(Options.LeaderProbation);
 
     /// <summary>Checkpoints that are wanted before they are due.</summary>
     public CheckpointRequests Checkpoints { get; } = new();
 
     /// <summary>
-    /// Completed when the settings of channels are known as they were after this silo's start. Until then nothing is removed because of them: those of the
-    /// last checkpoint may have changed since.
+    /// Completed once the channel settings known here are at least as recent as this silo's start. Until then no limit removes anything, since the settings in
+    /// the last checkpoint may be out of date.
     /// </summary>
     public TaskCompletionSource SettingsKnown { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Time since the start, in ticks of 100 ns; never goes back.</summary>
     public long Now => Time.GetElapsedTime(_origin).Ticks;
 
-    /// <summary>This silo's wall clock agrees with the others': what it shows may decide about the age of messages.</summary>
+    /// <summary>Whether this silo's wall clock agrees with the other silos' clocks, so that it may be used to judge the age of messages.</summary>
     public bool IsClockTrusted => Liveness.OwnClockAhead().Duration() <= Options.MaxClockDeviation;
 }
 

@@ -1,8 +1,8 @@
 namespace Bayou.Replication;
 
 /// <summary>
-/// A group cannot take a proposal here and now, or cannot say what became of one. To the caller of a grain it is a call that failed, as
-/// others of Orleans.
+/// A group cannot take a proposal on this silo now, or the outcome of a proposal is unknown. The caller of a grain sees it as a failed call, like other Orleans
+/// failures.
 /// </summary>
 [GenerateSerializer, Alias("Bayou.ReplicaUnavailableException")]
 public sealed class ReplicaUnavailableException : OrleansException
@@ -24,7 +24,7 @@ public sealed class ReplicaUnavailableException : OrleansException
     internal static ReplicaUnavailableException Ended(string channel) =>
         new($"Channel {channel} has ended.") { Reason = ReplicaUnavailability.Ended };
 
-    /// <summary>Why; it decides what the caller tries next.</summary>
+    /// <summary>The reason, which decides what the caller tries next.</summary>
     [Id(0)] public ReplicaUnavailability Reason { get; init; } = ReplicaUnavailability.Unknown;
 
     /// <summary>The name of the silo that leads the group, as far as this one knows.</summary>
@@ -43,16 +43,16 @@ public enum ReplicaUnavailability
     /// <summary>No leader was found in time, as when a majority of the replicas cannot be reached; nothing was proposed.</summary>
     NoQuorum,
 
-    /// <summary>The disk is nearly full: what takes room is refused until some is made.</summary>
+    /// <summary>The disk is nearly full: proposals that need space are refused until space is freed.</summary>
     DiskNearlyFull,
 
-    /// <summary>The channel has ended, and nothing was proposed to any purpose. One of the same name may take its place in a moment.</summary>
+    /// <summary>The channel has ended, and the proposal had no effect. A channel of the same name may take its place in a moment.</summary>
     Ended,
 
     /// <summary>The proposal came after one that should follow it, or much too early.</summary>
     OutOfOrder,
 
-    /// <summary>The channel is a copy of one on another server, where clients publish as yet.</summary>
+    /// <summary>The channel mirrors a channel on another server, where clients still publish.</summary>
     Mirror,
 
     /// <summary>The account of the channel has stored as much as it may.</summary>

@@ -6,20 +6,19 @@ using Bayou.Replication.Peers;
 namespace Bayou.Replication;
 
 /// <summary>
-/// Runs the tasks of many replicas one at a time. It takes everything that is queued, then lets each replica it touched hand its
-/// work to the journal and its messages to the outbox, so that what came together is written and sent together. It is a loop that
-/// borrows a thread while there is work, not a thread of its own.
+/// Runs the tasks of many replicas one at a time. It runs all queued tasks, then lets each replica that they touched pass its writes to the journal and its
+/// messages to the outbox, so that work that arrived together is written and sent together. It has no thread of its own, and borrows one while there is work.
 /// </summary>
-/// <param name="number">Its place among the workers of the silo.</param>
-/// <param name="scheduler">Lends it threads.</param>
-/// <param name="outbox">Takes what is for other silos.</param>
+/// <param name="number">The worker's index among the workers of the silo.</param>
+/// <param name="scheduler">Lends threads to the worker.</param>
+/// <param name="outbox">Collects messages for other silos.</param>
 /// <param name="fail">Stops the process.</param>
 /// <param name="mayBlock">Any task may block, so none runs on the caller's thread.</param>
 internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Outbox outbox, Action<Exception> fail, bool mayBlock = false) : IThreadPoolWorkItem
 {
     /// <summary>
-    /// Tasks that a thread runs at most that comes by with one and has others waiting for it: the rest is for the scheduler. Without a limit it would not get
-    /// away as long as other threads bring more.
+    /// The most tasks that a caller's thread runs before it leaves the rest to the scheduler. That thread has other work waiting, and without a limit it would
+    /// be held for as long as other threads queue more tasks.
     /// </summary>
     private const int TasksPerVisit = 64;
 
@@ -32,10 +31,10 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     private readonly EarlyVotes _earlyVotes = new();
     private int _isScheduled;
 
-    /// <summary>Taken out of the inbox, and not run yet.</summary>
+    /// <summary>A task that was taken out of the inbox and has not run yet.</summary>
     private WorkerTask? _held;
 
-    /// <summary>Its place among the workers of the silo; the first one has the metadata group.</summary>
+    /// <summary>The worker's index among the workers of the silo; the first worker has the metadata group.</summary>
     public int Number => number;
 
     /// <summary>Messages from the replicas of this worker to other silos.</summary>
@@ -57,7 +56,9 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     /// <summary>Queues a task, which runs after the next call of <see cref="Run"/> or <see cref="Schedule"/>. Any thread.</summary>
     public void Enqueue(WorkerTask task) => _inbox.Enqueue(task);
 
-    /// <summary>Runs what is queued, here, unless another thread is at it. What takes long, or may block, is left to the scheduler.</summary>
+    /// <summary>
+    /// Runs queued tasks on this thread, unless the worker is already scheduled. Long runs and tasks that may block are left to the scheduler.
+    /// </summary>
     public void Run()
     {
         if (mayBlock)
@@ -70,7 +71,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         }
     }
 
-    /// <summary>Has what is queued run by the scheduler, unless that is under way.</summary>
+    /// <summary>Schedules the worker to run its queued tasks, unless it is already scheduled or running.</summary>
     public void Schedule()
     {
         if (!_inbox.IsEmpty && Interlocked.Exchange(ref _isScheduled, 1) == 0)
@@ -82,7 +83,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     /// <summary>Completed when everything that was queued before has run. Any thread.</summary>
     public Task PassAsync() => RunAsync(static () => true);
 
-    /// <summary>Runs something in a turn of this worker. Any thread.</summary>
+    /// <summary>Runs a function on this worker. Any thread.</summary>
     public Task<T> RunAsync<T>(Func<T> function)
     {
         var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -90,7 +91,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         return result.Task;
     }
 
-    /// <summary>The replicas of this worker, in order of their groups. Here and below: on the worker.</summary>
+    /// <summary>The replicas of this worker, in order of their groups. This and the following members are for use on the worker only.</summary>
     public IReadOnlyCollection<Replica> Replicas => _replicas.Values;
 
     /// <summary>The replica of a group, if this silo has one.</summary>
@@ -109,7 +110,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         }
     }
 
-    /// <summary>Takes a replica, in the place of an earlier one of the same group.</summary>
+    /// <summary>Adds a replica, replacing any earlier one of the same group.</summary>
     public void Add(Replica replica)
     {
         _replicas[replica.Group] = replica;
@@ -144,7 +145,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         _awake.Remove(replica);
         while (_sleepers.Remove(replica, out _, out _))
         {
-            // Its next message may expire in a year, and it would stay in memory until then.
+            // Remove every wake-up: the replica's next message may expire in a year, and the queue would keep the replica in memory until then.
         }
 
         if (Find(replica.Group) == replica)
@@ -153,7 +154,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         }
     }
 
-    /// <summary>The replica may have something to hand out.</summary>
+    /// <summary>Marks a replica so that its output is processed at the end of this round.</summary>
     public void Touch(Replica replica)
     {
         if (!replica.IsTouched)
@@ -163,7 +164,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         }
     }
 
-    /// <summary>The replica woke, or rests.</summary>
+    /// <summary>Records that a replica woke or went to sleep.</summary>
     public void SetAwake(Replica replica, bool isAwake)
     {
         if (isAwake)
@@ -177,8 +178,8 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     }
 
     /// <summary>
-    /// The replica rests and has something to do at <paramref name="due"/>. It keeps its place among the sleepers while it is awake, and however
-    /// often it rests: a day's wait must not fill the queue with those of the hours before.
+    /// Schedules a wake-up of a sleeping replica at <paramref name="due"/>. An earlier queued wake-up is reused, however often the replica wakes and sleeps, so
+    /// that a day's wait does not fill the queue with entries from the hours before.
     /// </summary>
     public void WakeLater(Replica replica, long due)
     {
@@ -190,10 +191,10 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         }
     }
 
-    /// <summary>The group is to have other members: it is seen to when its turn comes.</summary>
+    /// <summary>Queues a group that needs a membership change, to be attended to in a later tick.</summary>
     public void AttendLater(Replica replica) => _unattended.Enqueue(replica);
 
-    /// <summary>A unit of time has passed. At most <paramref name="wakes"/> groups that get no requests are woken.</summary>
+    /// <summary>Wakes the sleepers that are due, attends to at most <paramref name="wakes"/> idle groups, and ticks the replicas that are awake.</summary>
     public void Tick(long now, int wakes)
     {
         while (_sleepers.TryPeek(out var sleeper, out var due) && due <= now)
@@ -214,9 +215,8 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     }
 
     /// <summary>
-    /// A silo is dead. The groups that it led elect other leaders: those in use at once; of those asleep the ones that must go on
-    /// without being asked, one after the other, since thousands of elections at a time would hold up all of them. The rest do so
-    /// when they are woken.
+    /// Handles a dead silo: the groups that it led elect new leaders. Awake groups do so at once. Sleeping groups that need a leader without requests are
+    /// queued, since thousands of elections at a time would hold up all of them. The rest elect a leader when they are woken.
     /// </summary>
     public void OnSiloLost(SiloNumber silo)
     {
@@ -243,8 +243,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     }
 
     /// <summary>
-    /// Has others take over up to <paramref name="limit"/> of the groups that are led here. Returns how many are led here that have other
-    /// voters.
+    /// Starts handing over up to <paramref name="limit"/> of the groups that are led here. Returns how many groups led here have other voters.
     /// </summary>
     public int HandOver(int limit)
     {
@@ -258,7 +257,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         return led.Count;
     }
 
-    /// <summary>Groups that are led here, in order of the time for which they have been.</summary>
+    /// <summary>The groups that are led here, longest led first.</summary>
     public IEnumerable<Replica> Led() => _replicas.Values.Where(replica => replica.IsLeading).OrderBy(replica => replica.LeadingSince);
 
     private void WakeIfDue(Replica sleeper, long call, long now)
@@ -310,7 +309,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         }
     }
 
-    /// <summary>False if something waits that this thread is not to run.</summary>
+    /// <summary>Runs queued tasks, then the output of the touched replicas. False if this thread must leave the remaining tasks to the scheduler.</summary>
     private bool RunInbox(bool isVisit, ref int left)
     {
         while (left > 0 && (_held is not null || _inbox.TryDequeue(out _held)))
@@ -326,7 +325,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
             task.Run(this);
         }
 
-        // A replica may touch another, or itself, while it hands out what it has.
+        // An indexed loop, since a replica may touch another, or itself, while its output is processed.
         for (var i = 0; i < _touched.Count; i++)
         {
             _touched[i].IsTouched = false;

@@ -3,7 +3,7 @@ namespace Bayou.Replication;
 /// <summary>How replicas keep time and what they hold in memory. The defaults suit silos in one data centre.</summary>
 public sealed record ReplicationOptions
 {
-    /// <summary>Replicas of a new channel, as far as there are silos. Default 3; 1, 3 or 5.</summary>
+    /// <summary>Replicas of a new channel, if there are enough silos. Default 3; 1, 3 or 5.</summary>
     public int Replicas { get; init; } = 3;
 
     /// <summary>The unit of time of consensus. Default 100 ms.</summary>
@@ -18,7 +18,7 @@ public sealed record ReplicationOptions
     /// <summary>A silo that was silent for so long is taken for dead by the groups that it leads. Default 500 ms.</summary>
     public TimeSpan SuspectAfter { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A silo whose own tick comes so late gives away what it leads, and takes nothing for <see cref="LatePause"/>. Default 2 s.</summary>
+    /// <summary>A silo whose own tick comes so late hands over the groups that it leads, and takes none for <see cref="LatePause"/>. Default 2 s.</summary>
     public TimeSpan LateAfter { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>See <see cref="LateAfter"/>. Default 15 s.</summary>
@@ -39,34 +39,32 @@ public sealed record ReplicationOptions
     /// <summary>Entries of one message to a follower, in bytes; a larger entry goes alone. Default 256 KiB.</summary>
     public int MaxAppendBytes { get; init; } = 256 << 10;
 
-    /// <summary>A piece of a segment that is fetched at a time, in bytes. Default 256 KiB.</summary>
+    /// <summary>Size of a piece of a segment that is fetched with one request, in bytes. Default 256 KiB.</summary>
     public int ChunkBytes { get; init; } = 256 << 10;
 
     /// <summary>Pieces that are asked for at a time, by one group. Default 4.</summary>
     public int ChunksUnderWay { get; init; } = 4;
 
-    /// <summary>Entries after which the leader has all replicas compare their digests. Default 10,000.</summary>
+    /// <summary>Entries after which the replicas of a group compare their digests. Default 10,000.</summary>
     public int DigestEntries { get; init; } = 10_000;
 
-    /// <summary>The same in time, for groups with fewer entries. Default one minute.</summary>
+    /// <summary>Time after which replicas compare their digests, for groups with fewer entries. Default one minute.</summary>
     public TimeSpan DigestInterval { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>Bytes a second that compaction may read and write. Default 64 MiB.</summary>
     public long CompactionRate { get; init; } = 64 << 20;
 
-    /// <summary>Groups that one worker wakes in one tick when the silo that led them is lost; the most recently used go first. Default 50.</summary>
+    /// <summary>Sleeping groups that one worker wakes in one tick when the silo that led them is lost. Default 50.</summary>
     public int WakesPerTick { get; init; } = 50;
 
-    /// <summary>Time between two looks at whether this silo leads more than its share of the channels. Default 1 s.</summary>
+    /// <summary>Time between checks whether this silo leads more than its share of the channels. Default 1 s.</summary>
     public TimeSpan LeaderRound { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// Channels that a silo gives up at a time because it leads more than its share; a twentieth of those that are too many, if that is more. Default 4.
-    /// </summary>
+    /// <summary>Channels that a silo gives up at a time because it leads more than its share; a twentieth of the surplus, if that is more. Default 4.</summary>
     public int LeaderMoves { get; init; } = 4;
 
     /// <summary>
-    /// How long a channel stays where it came to be led, and how long a silo that has come up waits before it is given any. Default 5 s.
+    /// How long a channel stays with a new leader before it may be moved, and how long a newly started silo waits before it is given channels. Default 5 s.
     /// </summary>
     public TimeSpan LeaderProbation { get; init; } = TimeSpan.FromSeconds(5);
 

@@ -7,9 +7,8 @@ using Bayou.Replication.Peers.Wire;
 namespace Bayou.Replication;
 
 /// <summary>
-/// Tells the other silos that this one is alive, and the groups of this one when another silo is not. Heartbeats are silo to silo:
-/// their number does not grow with that of the groups. They are sent only while workers and journal make progress; a silo that
-/// cannot write must not hold on to what it leads.
+/// Sends this silo's heartbeats, and tells the local groups when another silo is dead. Heartbeats are silo to silo, so their number does not grow with the
+/// number of groups. They are sent only while workers and journal make progress: a silo that cannot write must not keep its leaderships.
 /// </summary>
 internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<ReplicaWorker> workers, LeaderBalancer balance, Action<TimeSpan> onLate)
 {
@@ -20,7 +19,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
     private long _ticks;
     private long _tickedAt;
 
-    /// <summary>A unit of time has passed. Any thread, one at a time.</summary>
+    /// <summary>Suspects silent silos, ticks the workers and the balancer, and sends heartbeats. Any thread, one at a time.</summary>
     public void Tick()
     {
         var tick = ++_ticks;
@@ -61,7 +60,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
         balance.OnHeartbeat(from, heartbeat);
     }
 
-    /// <summary>The link to a peer broke, and it does not answer a new call. True if that is news.</summary>
+    /// <summary>Takes a peer for dead whose link broke and which refuses a new connection. True if it was alive until now.</summary>
     public bool OnLinkDown(string peer)
     {
         var isNews = false;

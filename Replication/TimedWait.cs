@@ -1,8 +1,8 @@
 namespace Bayou.Replication;
 
 /// <summary>
-/// Waits with a limit. Unlike <see cref="Task.WaitAsync(TimeSpan, TimeProvider)"/> it takes no way over the thread pool to a caller that has a
-/// synchronization context, so that a simulation, which is such a context, decides what happens when.
+/// Waits with a time limit. Unlike <see cref="Task.WaitAsync(TimeSpan, TimeProvider)"/> it does not go through the thread pool to resume a caller that has a
+/// synchronization context, so that a simulation, which is such a context, controls the order of events.
 /// </summary>
 internal static class TimedWait
 {

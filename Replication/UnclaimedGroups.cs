@@ -5,14 +5,14 @@ namespace Bayou.Replication;
 
 /// <summary>
 /// Groups that the store recovered and no replica has claimed: groups that the metadata on this silo does not know yet, or whose replica is elsewhere now.
-/// Nothing of theirs is removed; checkpoints carry them on as they are.
+/// Their data are not removed; checkpoints carry them over unchanged.
 /// </summary>
 internal sealed class UnclaimedGroups(ISiloStore store)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<GroupId, RecoveredGroup> _groups = store.Groups.ToDictionary(group => group.Group);
 
-    /// <summary>Whether any of them is a channel.</summary>
+    /// <summary>Whether any unclaimed group is a channel.</summary>
     public bool HasChannels
     {
         get
@@ -24,7 +24,7 @@ internal sealed class UnclaimedGroups(ISiloStore store)
         }
     }
 
-    /// <summary>A group of which the store cannot say whether it had anything.</summary>
+    /// <summary>A stand-in for a group whose data the store may have lost entirely.</summary>
     public static RecoveredGroup Lost(GroupId group) => new()
     {
         Group = group,
@@ -36,7 +36,7 @@ internal sealed class UnclaimedGroups(ISiloStore store)
         Fault = GroupFault.Unknown,
     };
 
-    /// <summary>Finds a recovered group that was not given out; null if that is nothing.</summary>
+    /// <summary>Finds a recovered group that has not been claimed; null if there is none.</summary>
     public RecoveredGroup? Find(GroupId group)
     {
         lock (_gate)
@@ -45,7 +45,7 @@ internal sealed class UnclaimedGroups(ISiloStore store)
         }
     }
 
-    /// <summary>Gives out a group, once; null if the store has nothing of it.</summary>
+    /// <summary>Claims a group, which works only once; null if the store has no data for it.</summary>
     public RecoveredGroup? Claim(GroupId group)
     {
         lock (_gate)
@@ -54,7 +54,7 @@ internal sealed class UnclaimedGroups(ISiloStore store)
         }
     }
 
-    /// <summary>Takes back a group that was given out too early.</summary>
+    /// <summary>Takes back a group that was claimed too early.</summary>
     public void Return(RecoveredGroup group)
     {
         lock (_gate)
@@ -64,8 +64,8 @@ internal sealed class UnclaimedGroups(ISiloStore store)
     }
 
     /// <summary>
-    /// Removes what is left of channels that are no more, because a silo ended before it could. <paramref name="isDeleted"/> asks the
-    /// metadata that the store recovered: a later start knows no less.
+    /// Removes the remains of deleted channels that the silo could not remove before it stopped. <paramref name="isDeleted"/> asks the metadata that the store
+    /// recovered, so a later start also knows of these deletions.
     /// </summary>
     public void RemoveDeleted(Func<GroupId, bool> isDeleted)
     {
@@ -86,7 +86,7 @@ internal sealed class UnclaimedGroups(ISiloStore store)
         {
             if (!_groups.TryGetValue(group, out var recovered))
             {
-                // It was deleted a moment ago; the store does not complete a checkpoint that lacks anything else.
+                // The group was deleted a moment ago. The store does not complete a checkpoint that lacks a group for any other reason.
                 return;
             }
 

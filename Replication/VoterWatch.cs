@@ -3,16 +3,16 @@ using Bayou.Replication.Peers;
 
 namespace Bayou.Replication;
 
-/// <summary>Knowledge of this silo about the voters of a group. Those never heard of get the benefit of the doubt.</summary>
+/// <summary>Tells which voters of a group are alive, as this silo sees it. Voters that were never heard of count as alive.</summary>
 internal sealed class VoterWatch(RaftNode node, Replica replica, ReplicaServices services)
 {
-    /// <summary>Enough voters are there to elect a leader.</summary>
+    /// <summary>Whether enough voters are alive to elect a leader.</summary>
     public bool IsQuorumAlive => IsMajorityAlive(node.ConfState.Voters) && IsMajorityAlive(node.ConfState.VotersOutgoing);
 
-    /// <summary>This replica has a vote, so that it can have a leader elected.</summary>
+    /// <summary>Whether this replica has a vote, so that it can start an election.</summary>
     public bool IsVoter => node.ConfState.Voters.Contains(node.Id) || node.ConfState.VotersOutgoing.Contains(node.Id);
 
-    /// <summary>Another voter, or one that is to be one; null if none is there.</summary>
+    /// <summary>Another voter, current or wanted, that is not known to be dead; null if there is none.</summary>
     public ReplicaId? AnyOther
     {
         get

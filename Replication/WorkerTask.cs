@@ -4,15 +4,15 @@ namespace Bayou.Replication;
 internal abstract class WorkerTask
 {
     /// <summary>
-    /// Whether the task may wait for the disk, or for the journal to write something, and so must not run on a thread that others wait for: the journal's own,
-    /// or one that hears of sockets.
+    /// Whether the task may wait for the disk or for a journal write, and so must not run on a thread that others depend on: the journal's thread, or a socket
+    /// event thread.
     /// </summary>
     public virtual bool MayBlock => false;
 
     public abstract void Run(ReplicaWorker worker);
 }
 
-/// <summary>Has a worker do one thing that concerns no replica in particular.</summary>
+/// <summary>A worker task that concerns no particular replica.</summary>
 internal sealed class WorkerAction(Action<ReplicaWorker> action, bool mayBlock = false) : WorkerTask
 {
     public override bool MayBlock => mayBlock;

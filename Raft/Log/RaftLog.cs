@@ -90,7 +90,7 @@ internal sealed class RaftLog
         return (0, 0);
     }
 
-    /// <summary>The first of the entries that the log lacks or contradicts; the number of entries if there is none.</summary>
+    /// <summary>The position of the first entry that the log lacks or contradicts; the number of entries if there is none.</summary>
     public int FindConflict(ReadOnlySpan<Entry> entries)
     {
         for (var i = 0; i < entries.Length; i++)
@@ -104,7 +104,7 @@ internal sealed class RaftLog
         return entries.Length;
     }
 
-    /// <summary>Puts entries at their place. Committed entries are never replaced.</summary>
+    /// <summary>Writes entries at their indexes. Committed entries are never replaced.</summary>
     public TailChange Put(ReadOnlySpan<Entry> entries)
     {
         if (entries[0].Index <= Committed)
@@ -187,7 +187,7 @@ internal sealed class RaftLog
         return low >= FirstIndex && TryRead(low, LastIndex + 1, maxBytes, out entries);
     }
 
-    /// <summary>Entries [low, high) up to a size, which must be there.</summary>
+    /// <summary>Reads the entries [low, high), up to a size limit. They must not be compacted.</summary>
     public ReadOnlyMemory<Entry> Read(ulong low, ulong high, ulong maxBytes) =>
         low >= FirstIndex && TryRead(low, high, maxBytes, out var entries)
             ? entries

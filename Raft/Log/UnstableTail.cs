@@ -2,7 +2,7 @@ namespace Bayou.Raft.Log;
 
 /// <summary>
 /// The end of the log that is not known to be durable: an optional snapshot, then entries from <see cref="Offset"/> on.
-/// Entries before <see cref="OffsetInProgress"/> are being written; an answer for them frees them unless they were replaced meanwhile.
+/// Entries before <see cref="OffsetInProgress"/> are being written; they are freed when reported durable, unless they were replaced meanwhile.
 /// Invariant: Offset &lt;= OffsetInProgress &lt;= Offset + number of entries.
 /// </summary>
 internal sealed class UnstableTail(ulong offset)
@@ -62,7 +62,7 @@ internal sealed class UnstableTail(ulong offset)
 
     public void Add(in Entry entry) => _entries.Add(entry);
 
-    /// <summary>Puts the entries in place, dropping what they contradict.</summary>
+    /// <summary>Writes the entries at their indexes, dropping the existing entries from the first of those indexes on.</summary>
     public TailChange Put(ReadOnlySpan<Entry> entries)
     {
         var first = entries[0].Index;
@@ -103,7 +103,7 @@ internal sealed class UnstableTail(ulong offset)
         OffsetInProgress = Offset;
     }
 
-    /// <summary>Everything has been handed out for writing.</summary>
+    /// <summary>Marks all entries and the snapshot as handed out for writing.</summary>
     public void AcceptInProgress()
     {
         OffsetInProgress = End;
@@ -131,12 +131,12 @@ internal sealed class UnstableTail(ulong offset)
 /// <summary>Effects of new entries on those in the tail.</summary>
 internal enum TailChange : byte
 {
-    /// <summary>They follow the others.</summary>
+    /// <summary>The new entries follow the existing ones.</summary>
     Appended,
 
-    /// <summary>They take the place of all entries in the tail, and perhaps of stable ones.</summary>
+    /// <summary>The new entries replace the whole tail, and perhaps stable entries.</summary>
     Replaced,
 
-    /// <summary>They take the place of the end of the tail.</summary>
+    /// <summary>The new entries replace the end of the tail.</summary>
     Truncated,
 }

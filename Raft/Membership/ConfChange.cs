@@ -18,7 +18,7 @@ public sealed record ConfChange
     /// <summary>Whether a joint configuration is used.</summary>
     public ConfChangeTransition Transition { get; init; }
 
-    /// <summary>The steps, taken in order; none leaves a joint configuration.</summary>
+    /// <summary>The steps, taken in order; a change without steps leaves a joint configuration.</summary>
     public IReadOnlyList<ConfChangeStep> Steps { get; init; } = [];
 
     /// <summary>Passed on to the code that applies the change.</summary>
@@ -126,22 +126,22 @@ public enum ConfChangeTransition : byte
 /// <summary>Kinds of changes of one replica.</summary>
 public enum ConfChangeKind : byte
 {
-    /// <summary>The replica becomes a voter, be it new or a learner.</summary>
+    /// <summary>A new replica or a learner becomes a voter.</summary>
     AddVoter,
 
     /// <summary>The replica leaves the group.</summary>
     Remove,
 
-    /// <summary>Nothing, for the core; the change carries news about the replica for the application.</summary>
+    /// <summary>No effect in the core; the change carries information about the replica for the application.</summary>
     Update,
 
-    /// <summary>The replica becomes a learner, be it new or a voter.</summary>
+    /// <summary>A new replica or a voter becomes a learner.</summary>
     AddLearner,
 }
 
 /// <summary>One replica's part in a change.</summary>
-/// <param name="Kind">What happens to it.</param>
-/// <param name="Replica">Its id; a step for replica 0 is skipped.</param>
+/// <param name="Kind">What happens to the replica.</param>
+/// <param name="Replica">The replica's id; a step for replica 0 is skipped.</param>
 public readonly record struct ConfChangeStep(ConfChangeKind Kind, ulong Replica);
 
 /// <summary>Why a leader does not take a membership change now.</summary>
@@ -153,6 +153,6 @@ public enum ConfChangeRefusal : byte
     /// <summary>The joint configuration must be left first.</summary>
     MustLeaveJointFirst,
 
-    /// <summary>No joint configuration is there to leave.</summary>
+    /// <summary>The group is not in a joint configuration, so it cannot leave one.</summary>
     NotJoint,
 }

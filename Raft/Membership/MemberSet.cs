@@ -3,7 +3,7 @@ using Bayou.Raft.Quorum;
 namespace Bayou.Raft.Membership;
 
 /// <summary>
-/// The members that hold now, as sorted arrays.
+/// The current members, as sorted arrays.
 /// Invariants: Outgoing is empty unless joint; LearnersNext is a subset of Outgoing; learners are in neither list of voters;
 /// AutoLeave only while joint.
 /// </summary>
@@ -36,7 +36,7 @@ internal sealed class MemberSet
 
     public ConfState ConfState { get; }
 
-    /// <summary>Everyone whose vote counts, each once.</summary>
+    /// <summary>All voters, incoming and outgoing, each once.</summary>
     public IReadOnlyList<ulong> AllVoters { get; }
 
     public bool IsJoint => _outgoing.Length > 0;

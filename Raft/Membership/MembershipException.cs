@@ -12,7 +12,7 @@ public sealed class MembershipException : Exception
     /// <summary>Says which rule the change breaks, and how.</summary>
     public MembershipException(MembershipError error, string detail) : base(detail) => Error = error;
 
-    /// <summary>The rule that it breaks.</summary>
+    /// <summary>The rule that the change breaks.</summary>
     public MembershipError Error { get; }
 }
 
@@ -22,7 +22,7 @@ public enum MembershipError : byte
     /// <summary>A joint configuration cannot be entered twice.</summary>
     AlreadyJoint,
 
-    /// <summary>No joint configuration is there to leave.</summary>
+    /// <summary>The group is not in a joint configuration, so it cannot leave one.</summary>
     NotJoint,
 
     /// <summary>A group without voters cannot enter a joint configuration.</summary>

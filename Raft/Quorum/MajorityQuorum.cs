@@ -26,7 +26,7 @@ internal static class MajorityQuorum
             indexes[i] = acknowledged.AcknowledgedBy(voters[i]);
         }
 
-        // In ascending order, the majority of the indexes begins where as many lie before it as may be missing.
+        // In ascending order, a majority has acknowledged at least the index that stands a majority's size from the end.
         indexes.Sort();
         return indexes[voters.Length - SizeOf(voters.Length)];
     }

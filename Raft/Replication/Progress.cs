@@ -1,7 +1,7 @@
 namespace Bayou.Raft.Replication;
 
 /// <summary>
-/// Knowledge of the leader about one replica's log. Its transitions:
+/// The leader's view of one replica's log. Its transitions:
 /// <code>
 ///   Probe --answer matches--> Replicate --rejected, or unreachable--> Probe
 ///   Probe, Replicate --entries compacted--> Snapshot --installed, or failed--> Probe
@@ -10,14 +10,14 @@ namespace Bayou.Raft.Replication;
 /// </summary>
 public sealed class Progress
 {
-    /// <summary>A probe that is repeated takes its entries along once more up to this size, which saves a round trip if the first one was lost.</summary>
+    /// <summary>A repeated probe carries its entries again if they are at most this size, which saves a round trip if the first probe was lost.</summary>
     private const ulong MaxRepeatedBytes = 4096;
 
     private readonly Inflights _inflights;
 
     /// <summary>
-    /// The highest commit index the replica has been told, as far as messages arrive. May lie beyond what it can commit yet;
-    /// then it commits up to the end of its log.
+    /// The highest commit index sent to the replica, though the message may be lost. It may lie beyond the replica's log; then the replica commits up to the
+    /// end of its log.
     /// </summary>
     private ulong _sentCommit;
 
@@ -44,25 +44,25 @@ public sealed class Progress
         _inflights = source._inflights;
     }
 
-    /// <summary>The replica.</summary>
+    /// <summary>The replica's id.</summary>
     public ulong Id { get; }
 
-    /// <summary>Whether it has no vote.</summary>
+    /// <summary>Whether the replica has no vote.</summary>
     public bool IsLearner { get; }
 
-    /// <summary>How it is fed.</summary>
+    /// <summary>How the leader sends entries to the replica.</summary>
     public ProgressState State { get; private set; }
 
-    /// <summary>The highest entry known to be durable there and equal to the leader's.</summary>
+    /// <summary>The highest entry known to be durable on the replica and equal to the leader's.</summary>
     public ulong MatchIndex { get; private set; }
 
     /// <summary>The next entry to send.</summary>
     public ulong NextIndex { get; private set; }
 
-    /// <summary>The index of the snapshot it is being sent; 0 in the other states.</summary>
+    /// <summary>The index of the snapshot that is being sent to the replica; 0 in the other states.</summary>
     public ulong PendingSnapshot { get; private set; }
 
-    /// <summary>Whether anything was heard from it since the last check of the quorum.</summary>
+    /// <summary>Whether anything was heard from the replica since the last check of the quorum.</summary>
     public bool IsRecentlyActive { get; internal set; }
 
     /// <summary>Whether nothing more is sent until an answer arrives.</summary>
@@ -75,8 +75,8 @@ public sealed class Progress
     public bool IsWindowFull => _inflights.IsFull;
 
     /// <summary>
-    /// Whether a probe has taken many bytes along. Each heartbeat that the replica answers lets one more probe go, and those ask only whether the
-    /// entries have arrived: a replica that is slow to answer is not sent the same ones again and again.
+    /// Whether a probe has carried a large payload. Each answered heartbeat allows one more probe, and those are empty and only check whether the entries have
+    /// arrived, so that a slow replica is not sent the same entries again and again.
     /// </summary>
     internal bool IsProbed { get; private set; }
 
@@ -139,10 +139,10 @@ public sealed class Progress
 
     internal void OnCommitSent(ulong commit) => _sentCommit = commit;
 
-    /// <summary>Whether telling the replica this commit index would get it further.</summary>
+    /// <summary>Whether sending this commit index would let the replica commit more.</summary>
     internal bool CanLearnCommit(ulong commit) => commit > _sentCommit && _sentCommit < NextIndex - 1;
 
-    /// <summary>The replica has everything up to <paramref name="index"/>. False if that is old news.</summary>
+    /// <summary>Records that the replica has all entries up to <paramref name="index"/>. False if that was known already.</summary>
     internal bool TryAdvance(ulong index)
     {
         if (index <= MatchIndex)
@@ -183,14 +183,14 @@ public sealed class Progress
         return true;
     }
 
-    /// <summary>The replica lost entries that it had acknowledged.</summary>
+    /// <summary>Resets the progress of a replica that lost entries which it had acknowledged.</summary>
     internal void StartOver(ulong nextIndex)
     {
         Reset(nextIndex, matchIndex: 0);
         IsRecentlyActive = true;
     }
 
-    /// <summary>The leader wakes, and the replica has everything.</summary>
+    /// <summary>Sets the progress when the leader wakes from hibernation: the replica has the whole log.</summary>
     internal void Resume(ulong lastIndex)
     {
         Reset(lastIndex + 1, lastIndex);
@@ -223,7 +223,7 @@ public sealed class Progress
     private void LimitSentCommit() => _sentCommit = Math.Min(_sentCommit, NextIndex - 1);
 }
 
-/// <summary>How a leader feeds one replica.</summary>
+/// <summary>How a leader sends entries to one replica.</summary>
 public enum ProgressState : byte
 {
     /// <summary>Where the logs match is not known: one append at a time until an answer tells.</summary>
@@ -232,6 +232,6 @@ public enum ProgressState : byte
     /// <summary>The logs match up to MatchIndex: appends are sent ahead of the answers.</summary>
     Replicate,
 
-    /// <summary>The replica needs a snapshot: nothing else is sent until it has it.</summary>
+    /// <summary>The replica needs a snapshot: no entries are sent until it has installed the snapshot.</summary>
     Snapshot,
 }

@@ -33,7 +33,7 @@ internal sealed class ProgressTable : IAcknowledgedIndexes
 
     public ulong AcknowledgedBy(ulong voter) => Find(voter)?.MatchIndex ?? 0;
 
-    /// <summary>Members that were heard of since the last check, as a vote.</summary>
+    /// <summary>Presents recent activity as a vote: a voter that was heard from since the last quorum check counts as a yes.</summary>
     public readonly struct Activity(ProgressTable table) : IBallots
     {
         public bool? AnswerOf(ulong voter) => table.Find(voter) is { IsLearner: false } member ? member.IsRecentlyActive : null;

@@ -4,18 +4,18 @@ using Bayou.Replication.Peers;
 namespace Bayou.Replication.Balance;
 
 /// <summary>
-/// Which of the groups that a silo leads others should lead instead, so that all silos come to lead as many, give or take one. Pure.
-/// Every silo plans for itself, from what all say that they lead. Each transfer goes to a silo that leads at least two less, so with
-/// true figures none makes it worse, and at rest none is planned. Silos that plan at the same time could give the same one too much;
-/// so none gives more than it has above the average, or one where that is nothing.
+/// Plans which groups a silo hands over, so that all silos lead the same number of groups, give or take one. Pure. Every silo plans for itself, from the counts
+/// that all silos report. Each transfer goes to a silo that leads at least two groups fewer, so with true counts no transfer worsens the balance, and a
+/// balanced cluster plans none. Silos that plan at the same time could overload the same target, so a silo gives up only its surplus over the average, or one
+/// group if that surplus is zero.
 /// </summary>
 internal static class LeaderBalance
 {
     /// <summary>Plans which groups <paramref name="own"/> gives up now, at most <paramref name="limit"/>, in the order given.</summary>
     /// <param name="own">The silo that plans.</param>
-    /// <param name="led">How many groups each silo leads that may lead; a silo that is missing here is to lead none.</param>
-    /// <param name="groups">What <paramref name="own"/> leads.</param>
-    /// <param name="limit">Transfers at most.</param>
+    /// <param name="led">How many groups each eligible silo leads; a silo that is missing here is to lead none.</param>
+    /// <param name="groups">The groups that <paramref name="own"/> leads.</param>
+    /// <param name="limit">The maximum number of transfers.</param>
     public static IReadOnlyList<LeaderTransfer> Plan(SiloNumber own, IReadOnlyDictionary<SiloNumber, int> led, IEnumerable<LedGroup> groups, int limit)
     {
         var counts = new SortedDictionary<SiloNumber, int>(led.ToDictionary());
@@ -56,7 +56,7 @@ internal static class LeaderBalance
 
 /// <summary>A group that a silo leads.</summary>
 /// <param name="Group">The group.</param>
-/// <param name="Successors">The silos whose voters have all that is committed.</param>
+/// <param name="Successors">The silos whose voters have all committed entries.</param>
 internal readonly record struct LedGroup(GroupId Group, IReadOnlyList<SiloNumber> Successors);
 
 /// <summary>A group that another silo is to lead.</summary>

@@ -4,19 +4,19 @@ using Bayou.Replication.Peers;
 namespace Bayou.Replication.Balance;
 
 /// <summary>
-/// Spreads leadership over the silos, as <see cref="LeaderBalance"/> plans: from time to time this silo gives up some of what it leads
-/// above its share, and without pause all of it if it is to lead nothing, has no room for messages, or was late. Groups that it has led for a short while
-/// stay, so that what was just elected or transferred does not move again at once.
+/// Spreads leadership over the silos, as <see cref="LeaderBalance"/> plans. From time to time this silo gives up some of the groups that it leads above its
+/// share; it gives up all of them without pause if it is exempt, has no room for messages, or was late. Recently elected or transferred groups stay, so that
+/// they do not move again at once.
 /// </summary>
-/// <param name="services">What the replicas share.</param>
+/// <param name="services">The services that the replicas share.</param>
 /// <param name="workers">Run the replicas.</param>
-/// <param name="onSpace">Called when the disk has no more room for messages, and when it has.</param>
+/// <param name="onSpace">Called with false when the disk runs out of room for messages, and with true when it has room again.</param>
 internal sealed class LeaderBalancer(ReplicaServices services, IReadOnlyList<ReplicaWorker> workers, Action<bool> onSpace)
 {
     /// <summary>Groups that an exempt silo gives up at a time.</summary>
     private const int ExemptBatch = 50;
 
-    /// <summary>Share of many groups too many that goes at a time, rather than the few that are given up otherwise.</summary>
+    /// <summary>Divisor of a large surplus: one part in so many is given up per round, if that is more than the usual few groups.</summary>
     private const int Part = 20;
 
     private long _nextRound;
@@ -26,25 +26,25 @@ internal sealed class LeaderBalancer(ReplicaServices services, IReadOnlyList<Rep
     private volatile bool _isExempt;
     private volatile bool _isShort;
 
-    /// <summary>This silo is to lead nothing, as the metadata says.</summary>
+    /// <summary>Whether the metadata says that this silo is to lead no groups.</summary>
     public bool IsExempt
     {
         get => _isExempt;
         set => _isExempt = value;
     }
 
-    /// <summary>Others may give this silo groups to lead.</summary>
+    /// <summary>Whether other silos may give this silo groups to lead.</summary>
     public bool MayLead => _isAccepting && !LeadsNothing;
 
     private bool LeadsNothing => _isExempt || _isShort || services.Now < Volatile.Read(ref _lateUntil);
 
-    /// <summary>This silo can serve what it leads.</summary>
+    /// <summary>Starts accepting leadership: this silo can now serve the groups that it leads.</summary>
     public void Accept() => _isAccepting = true;
 
-    /// <summary>This silo is about to stop.</summary>
+    /// <summary>Stops accepting leadership, because this silo is about to stop.</summary>
     public void Refuse() => _isAccepting = false;
 
-    /// <summary>This silo was late, and may well be so again.</summary>
+    /// <summary>Makes this silo lead nothing for a while: its tick came late, and may well do so again.</summary>
     public void OnLate(long now) => Volatile.Write(ref _lateUntil, now + services.Options.LatePause.Ticks);
 
     public void OnHeartbeat(SiloNumber from, Peers.Wire.Heartbeat heartbeat) =>
@@ -52,7 +52,7 @@ internal sealed class LeaderBalancer(ReplicaServices services, IReadOnlyList<Rep
 
     public void Forget(SiloNumber silo) => services.Loads.Forget(silo);
 
-    /// <summary>A unit of time has passed. One worker at a time gives up what is too much. Any thread, one at a time.</summary>
+    /// <summary>Once per round, lets the next worker in turn give up surplus groups. Any thread, one at a time.</summary>
     public void Tick(long now)
     {
         if (now < _nextRound || services.Peers.Current.Own == SiloNumber.None || (!_isAccepting && !_isExempt))

@@ -3,15 +3,15 @@ using Bayou.Replication.Peers;
 namespace Bayou.Replication.Balance;
 
 /// <summary>
-/// Loads of the other silos, as they report them. One that has not said for a while that it may lead is left out: it has just come, or is to lead nothing.
-/// Pure: time is an argument, in ticks of 100 ns from any fixed origin. Any thread.
+/// How many groups the other silos lead, as they report it. A silo counts only after it has said for the probation time that it may lead, which leaves out new
+/// and exempt silos. Pure: time is an argument, in ticks of 100 ns from any fixed origin. Any thread.
 /// </summary>
 internal sealed class LeaderLoads(TimeSpan probation)
 {
     private readonly Lock _gate = new();
     private readonly SortedDictionary<SiloNumber, Load> _loads = [];
 
-    /// <summary>A silo said what it leads, and whether it may.</summary>
+    /// <summary>Records how many groups a silo leads, and whether it may lead.</summary>
     public void OnHeartbeat(SiloNumber silo, int led, bool mayLead, long now)
     {
         lock (_gate)

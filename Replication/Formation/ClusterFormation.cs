@@ -16,7 +16,7 @@ namespace Bayou.Replication.Formation;
 /// </list>
 /// A founder whose directory is lost before all have founded leaves its peers without agreement until it is back, under a new
 /// id, and all of them have heard of that. Founders whose configurations name different founders would wait for ever, so they give up.
-/// It rests on the links: after the word of a new directory none of the old one arrives.
+/// This relies on the links: after a message from a new directory, no message from the old one arrives.
 /// <para>
 /// A silo whose disk has lost the metadata of its cluster founds none either: it waits for a peer that knows that cluster. When no peer does, or
 /// one belongs to another cluster, the data on its disk are useless, and the operator has to know.
@@ -35,7 +35,7 @@ internal sealed class ClusterFormation : IFormation
     /// <param name="own">This silo.</param>
     /// <param name="peers">The names of the other founders.</param>
     /// <param name="mayFound">Whether this silo is one of those that found a cluster; otherwise it waits to be taken in.</param>
-    /// <param name="cluster">The cluster that its data belong to, though they do not hold its metadata; empty if there is none.</param>
+    /// <param name="cluster">The cluster that this silo's data belong to, though they do not hold its metadata; empty if there is none.</param>
     public ClusterFormation(PeerIdentity own, IReadOnlyList<string> peers, bool mayFound, Guid cluster = default)
     {
         _own = own;
@@ -61,7 +61,7 @@ internal sealed class ClusterFormation : IFormation
         }
     }
 
-    /// <summary>Word to every peer, again and again, until this silo belongs to a cluster.</summary>
+    /// <summary>The formation message that is sent to every peer repeatedly, until this silo belongs to a cluster.</summary>
     public Wire.Formation Word
     {
         get
@@ -77,7 +77,7 @@ internal sealed class ClusterFormation : IFormation
         }
     }
 
-    /// <summary>A silo that is to join a cluster knows no peer by name, so it asks all that show up.</summary>
+    /// <summary>The peers to contact. A silo that is to join a cluster knows no peer by name, so it asks every peer that is found.</summary>
     public IEnumerable<string> Peers => _peers.Count > 0 ? _peers.Order(StringComparer.Ordinal) : _found;
 
     public Wire.Formation WordTo(string peer) => Word;
@@ -135,7 +135,7 @@ internal sealed class ClusterFormation : IFormation
         return JoinIfListed(_own, word);
     }
 
-    /// <summary>The step of a silo that a cluster has answered: it joins once the cluster lists its directory.</summary>
+    /// <summary>The next step after a cluster has answered: the silo joins once the cluster lists its directory, and waits until then.</summary>
     public static FormationStep JoinIfListed(PeerIdentity own, Wire.Formation answer)
     {
         var silos = answer.Silos.ToDictionary(entry => new SiloNumber(entry.Number), FromWire);
@@ -156,18 +156,18 @@ internal sealed class ClusterFormation : IFormation
 
     private bool IsBound => _cluster != Guid.Empty;
 
-    /// <summary>The names of those who found the cluster, in order.</summary>
+    /// <summary>The names of the founders, sorted.</summary>
     private IEnumerable<string> Founders => _peers.Append(_own.Name).Order(StringComparer.Ordinal);
 
     /// <summary>Whether a peer wants to found a cluster with this silo, but names other founders than this silo does.</summary>
     private bool Contradicts(Wire.Formation word) =>
         _mayFound && _peers.Count > 0 && word.Peers.Contains(_own.Name) && !word.Peers.Order(StringComparer.Ordinal).SequenceEqual(Founders);
 
-    /// <summary>Everybody known to be without a cluster, this silo included, in the order in which they would be numbered.</summary>
+    /// <summary>All silos known to be without a cluster, this one included, in the order in which they would be numbered.</summary>
     private List<PeerIdentity> Seen() =>
         [.. _heard.Values.Select(heard => heard.Identity).Append(_own).OrderBy(identity => identity.Name, StringComparer.Ordinal)];
 
-    /// <summary>The same founders found the same cluster, and others never do.</summary>
+    /// <summary>Derives the cluster id from the founders: the same founders always get the same id, and other founders never do.</summary>
     public static Guid ClusterOf(IEnumerable<PeerIdentity> founders)
     {
         var hash = new XxHash128();
@@ -188,16 +188,16 @@ internal abstract record FormationStep
 {
     public static readonly FormationStep Wait = new Waiting();
 
-    /// <summary>Begin, or take up, a cluster of these founders, numbered from 1 in this order.</summary>
+    /// <summary>Found a cluster of these founders, or take this silo's place in it. Founders are numbered from 1 in this order.</summary>
     internal sealed record Found(Guid Cluster, IReadOnlyList<PeerIdentity> Founders) : FormationStep;
 
-    /// <summary>The cluster has taken this silo in; these belong to it, and formats up to this level are in use.</summary>
+    /// <summary>The cluster has taken this silo in, and names its silos and the format level in use.</summary>
     internal sealed record Join(Guid Cluster, SiloNumber Number, IReadOnlyDictionary<SiloNumber, PeerIdentity> Silos, int Level) : FormationStep;
 
     /// <summary>The configurations of the founders exclude each other.</summary>
     internal sealed record Contradicted(string Reason) : FormationStep;
 
-    /// <summary>This silo's data belong to a cluster that they do not know the metadata of, and that none of its peers belongs to.</summary>
+    /// <summary>This silo's data belong to a cluster whose metadata they lack, and to which none of its peers belongs.</summary>
     internal sealed record Orphaned(string Reason) : FormationStep;
 
     private sealed record Waiting : FormationStep;

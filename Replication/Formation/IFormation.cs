@@ -5,19 +5,19 @@ namespace Bayou.Replication.Formation;
 /// <summary>How a silo with an empty directory comes to belong to a cluster.</summary>
 internal interface IFormation
 {
-    /// <summary>The silos that it speaks to.</summary>
+    /// <summary>The silos to which formation messages are sent.</summary>
     IEnumerable<string> Peers { get; }
 
-    /// <summary>The reason why it waits, for the operator; the text follows the word "Waiting".</summary>
+    /// <summary>Why the silo is waiting, for the operator; the text follows the word "Waiting".</summary>
     string Outlook { get; }
 
-    /// <summary>Its word to a peer, which is sent with every tick.</summary>
+    /// <summary>The formation message for a peer, which is sent with every tick.</summary>
     Wire.Formation WordTo(string peer);
 
     /// <summary>The address of another silo has become known.</summary>
     void OnPeerFound(string peer);
 
-    /// <summary>A peer said how it stands.</summary>
+    /// <summary>Handles a peer's formation message and returns the next step.</summary>
     FormationStep OnWord(string peer, Guid silo, Wire.Formation word);
 
     /// <summary>Decides on the next step as things stand. Called once with every tick.</summary>

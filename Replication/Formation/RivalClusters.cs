@@ -3,15 +3,15 @@ using Wire = Bayou.Replication.Peers.Wire;
 namespace Bayou.Replication.Formation;
 
 /// <summary>
-/// Other clusters on the same routes as this silo's. A cluster without channels gives way to a better one: its silos begin with empty directories, and join
-/// that. Clusters with channels stay as they are. Pure.
+/// Tracks other clusters on the same routes as this silo's. A cluster without channels gives way to one of higher rank: its silos start over with empty
+/// directories and join that cluster. Clusters with channels stay as they are. Pure.
 /// </summary>
 internal sealed class RivalClusters
 {
-    /// <summary>A word counts for so many ticks. Peers repeat theirs every second.</summary>
+    /// <summary>Ticks for which a peer's formation message stays valid. Peers repeat theirs every second.</summary>
     private const int WordTicks = 30;
 
-    /// <summary>A silo that has been away learns within so many ticks of the channels that its cluster has got meanwhile.</summary>
+    /// <summary>Ticks to wait before giving way, so that a silo that was away can learn of channels that its cluster has created meanwhile.</summary>
     private const int DoubtTicks = 20;
 
     private readonly SortedDictionary<string, (ClusterRank Rank, long Tick)> _rivals = new(StringComparer.Ordinal);
@@ -19,10 +19,10 @@ internal sealed class RivalClusters
     private long _tick;
     private int _outrankedTicks;
 
-    /// <summary>A peer belongs to another cluster.</summary>
+    /// <summary>Records that a peer belongs to another cluster.</summary>
     public void OnWord(string peer, Wire.Formation word) => _rivals[peer] = (ClusterRank.Of(word), _tick);
 
-    /// <summary>A peer belongs to this cluster, or to none.</summary>
+    /// <summary>Forgets a peer that belongs to this cluster, or to none.</summary>
     public void Forget(string peer) => _rivals.Remove(peer);
 
     /// <summary>Whether any other cluster is known.</summary>

@@ -6,24 +6,24 @@ namespace Bayou.Replication.Formation;
 /// <summary>
 /// Formation of a cluster from the servers that the routes lead to. Pure.
 /// <list type="bullet">
-/// <item>If a peer belongs to a cluster, this silo joins it. Of several clusters it asks one, by <see cref="ClusterRank"/>.</item>
-/// <item>If none does and enough are there, the silo with the smallest directory id founds a cluster of one, and the others join that.</item>
+/// <item>If a peer belongs to a cluster, this silo joins it. Among several clusters it picks one by <see cref="ClusterRank"/>.</item>
+/// <item>If no peer does and enough servers are there, the silo with the smallest directory id founds a cluster of one, and the others join it.</item>
 /// </list>
 /// A founder that is cut off at that moment may find on its return that the others have founded another cluster. Its own has stored nothing, since a cluster
 /// serves only after <see cref="Neighbours.Needed"/> servers have joined it; so it gives way (<see cref="RivalClusters"/>).
 /// </summary>
 /// <param name="own">This silo.</param>
-/// <param name="neighbours">Says whom the routes lead to.</param>
-/// <param name="bound">The cluster that its data belong to, though they do not hold its metadata; empty if there is none.</param>
+/// <param name="neighbours">Returns the servers that the routes lead to.</param>
+/// <param name="bound">The cluster that this silo's data belong to, though they do not hold its metadata; empty if there is none.</param>
 internal sealed class RouteFormation(PeerIdentity own, Func<Neighbours> neighbours, Guid bound = default) : IFormation
 {
-    /// <summary>A word counts for so many ticks. Peers repeat theirs with every tick.</summary>
+    /// <summary>Ticks for which a peer's formation message stays valid. Peers repeat theirs with every tick.</summary>
     private const int WordTicks = 30;
 
-    /// <summary>Ticks in which the routes may bring news of one more server.</summary>
+    /// <summary>Ticks to wait in case the routes report one more server.</summary>
     private const int SettleTicks = 10;
 
-    /// <summary>Ticks that a server without routes waits to be called: it may be the seed of a cluster, with a new disk. Routes call every 2 s.</summary>
+    /// <summary>Ticks that a server without routes waits for incoming routes: it may be a cluster's seed with a new disk. Routes reconnect every 2 s.</summary>
     private const int SeedTicks = 40;
 
     /// <summary>Ticks that a majority waits for the other servers, one of which may have data.</summary>
@@ -57,7 +57,7 @@ internal sealed class RouteFormation(PeerIdentity own, Func<Neighbours> neighbou
     /// <summary>Peers in the cluster that this silo wants to join.</summary>
     private IEnumerable<Heard> Members => _heard.Values.Where(heard => _wanted != Guid.Empty && heard.Cluster == _wanted);
 
-    /// <summary>The silo that is to found the cluster, of those known here.</summary>
+    /// <summary>The silo that is to found the cluster: the one with the smallest directory id among the known silos without a cluster.</summary>
     private PeerIdentity Founder =>
         _heard.Values.Where(static heard => heard.Cluster == Guid.Empty).Select(static heard => heard.Identity).Append(own).MinBy(static silo => silo.Silo);
 
@@ -70,14 +70,14 @@ internal sealed class RouteFormation(PeerIdentity own, Func<Neighbours> neighbou
 
     public void OnPeerFound(string peer)
     {
-        // The routes say who is there now.
+        // Nothing to record: the current peers come from the routes.
     }
 
     public FormationStep OnWord(string peer, Guid silo, Wire.Formation word)
     {
         var heard = _heard[peer] = new Heard(new PeerIdentity(peer, silo), word, _tick);
 
-        // Only an answer to this directory: with it comes the check that the directory is no old copy.
+        // Join only on an answer addressed to this directory: only such an answer includes the check that the directory is not an old copy.
         return !word.Asker.IsEmpty && (bound == Guid.Empty || bound == heard.Cluster) ? ClusterFormation.JoinIfListed(own, word) : FormationStep.Wait;
     }
 
@@ -109,7 +109,7 @@ internal sealed class RouteFormation(PeerIdentity own, Func<Neighbours> neighbou
     private bool IsForThisFounder(Heard heard) =>
         heard.Cluster == Guid.Empty && heard.Word.Unformed is [var founder] && new Guid(founder.Directory.Span) == own.Silo;
 
-    /// <summary>Stays with one cluster while it answers: each cluster that is asked keeps a place for this silo.</summary>
+    /// <summary>Chooses the cluster to join, and sticks to it while it answers, since each cluster that is asked reserves a place for this silo.</summary>
     private void ChooseCluster(bool hasHeardAll)
     {
         if (Members.Any())

@@ -15,12 +15,12 @@ namespace Bayou.Replication.Peers;
 ///  48  u64  its start
 ///  56  u64  number of the silo it is meant for, 0 for any silo with that name
 ///  64  u64  the newest start of that silo which the sender knows, 0 for none
-///  72  u64  the start of the sender that the receiver knows, as it said last and the sender remembers it; 0 for none
+///  72  u64  the start of the sender that the receiver last said it knows, if the sender remembers that start; 0 for none
 ///  80       items: u8 kind, u32 length, content
 /// </code>
-/// A frame meant for a silo that was lost never reaches the one that took its place, and one that was sent before its sender's
-/// last start is told by that. <see cref="StartMemory"/> says why silos tell each other the starts that they know. The receiver looks at that before
-/// anything else: what it had acknowledged, and has no more, a leader takes for given.
+/// A frame meant for a lost silo never reaches the silo that took its place, and a frame sent before its sender's last start is recognised by its start.
+/// <see cref="StartMemory"/> says why silos tell each other the starts that they know. The receiver checks that start before anything else, since a leader
+/// relies on entries that an outdated receiver acknowledged and no longer has.
 /// </summary>
 internal readonly record struct FrameHeader(Guid Cluster, Guid Silo, SiloNumber From, SiloStart Start, SiloNumber To, SiloStart ToStart, SiloStart Follows)
 {

@@ -1,6 +1,6 @@
 namespace Bayou.Replication.Peers;
 
-/// <summary>Kinds of items in a frame. The values are the wire's.</summary>
+/// <summary>Kinds of items in a frame. The values are part of the wire format.</summary>
 internal enum FrameItem : byte
 {
     /// <summary>A message of one group's consensus.</summary>
@@ -15,7 +15,7 @@ internal enum FrameItem : byte
     /// <summary>Asks for a piece of a segment.</summary>
     ChunkRequest = 4,
 
-    /// <summary>A piece of a segment, or that it is gone.</summary>
+    /// <summary>A piece of a segment, or notice that the segment is gone.</summary>
     Chunk = 5,
 
     /// <summary>A damaged replica asks how far the others' logs go.</summary>

@@ -41,7 +41,7 @@ internal sealed class Outbox(PeerDirectory peers, PeerLiveness liveness, IPeerNe
 
     private static PeerLane LaneOf(MessageKind kind) => kind switch
     {
-        // Sleep must not overtake the entries before it.
+        // Quiesce shares the append lane, so that it cannot overtake the entries before it.
         MessageKind.Append or MessageKind.AppendResponse or MessageKind.Quiesce => PeerLane.Append,
         MessageKind.Snapshot => PeerLane.Bulk,
         _ => PeerLane.Control,
@@ -70,7 +70,7 @@ internal sealed class Outbox(PeerDirectory peers, PeerLiveness liveness, IPeerNe
             return;
         }
 
-        // A silo that is not in the directory (any more) gets nothing: whatever this was, consensus does without it.
+        // A silo that is not in the directory (any more) gets nothing: consensus tolerates lost messages.
         if (peers.Current.NameOf(target) is { } name)
         {
             network.Send(name, lane, frame.Complete(peers.Current.HeaderTo(target, liveness.StartsFor(target))));

@@ -5,8 +5,8 @@ using Bayou.Storage;
 namespace Bayou.Replication.Peers;
 
 /// <summary>
-/// Directory of the silos in the cluster: what the metadata says as far as it is applied here, and silos heard since that it does not know yet. Readers see a
-/// whole picture; the metadata group's worker replaces it.
+/// Directory of the silos in the cluster: those in the metadata applied here, plus newer silos that have been heard and that the metadata does not list yet.
+/// Readers see a consistent picture; the metadata group's worker replaces it.
 /// </summary>
 internal sealed class PeerDirectory(PeerDirectory.Picture initial)
 {
@@ -30,14 +30,14 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
         /// <summary>The highest number that is known to have been given to a silo, which may be gone.</summary>
         public SiloNumber Newest { get; private init; }
 
-        /// <summary>Names under which silos were heard, by their directories, where the metadata had others. They come before those.</summary>
+        /// <summary>Names under which silos were heard, by directory id, where they differ from the metadata. They override the metadata's names.</summary>
         private ImmutableDictionary<Guid, string> Renamed { get; init; } = ImmutableDictionary<Guid, string>.Empty.Add(OwnSilo, OwnName);
 
         public string? NameOf(SiloNumber silo) => Silos.TryGetValue(silo, out var identity) ? identity.Name : null;
 
         /// <summary>
-        /// Questions that this start asks of others are numbered from here: an answer to one that was asked before it must not be taken for
-        /// the answer to another. The lower bits of the start, its epoch's last 16 and all that is random, are enough for as long as an answer may take.
+        /// The first request number of this start, so that an answer to a request of an earlier start matches no new request. The lower bits of the start (the
+        /// last 16 of its epoch, and all random bits) keep starts apart for as long as an answer may take.
         /// </summary>
         public ulong FirstRequest => Start.Value << 32;
 
@@ -56,8 +56,8 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
         }
 
         /// <summary>
-        /// The same with these silos, which are all that are left of those up to <paramref name="newest"/>. Silos known here that are newer stay,
-        /// since what tells of the others is behind.
+        /// A copy in which these silos replace all silos numbered up to <paramref name="newest"/>. Newer silos known here stay, since the source of the list is
+        /// behind.
         /// </summary>
         public Picture With(IEnumerable<KeyValuePair<SiloNumber, PeerIdentity>> silos, SiloNumber newest)
         {
@@ -71,7 +71,7 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
             };
         }
 
-        /// <summary>The same with a silo that has another name now.</summary>
+        /// <summary>A copy in which a silo has a new name.</summary>
         public Picture WithName(Guid silo, string name) =>
             (this with { Renamed = Renamed.RemoveRange(Renamed.Where(pair => pair.Value == name).Select(static pair => pair.Key)).SetItem(silo, name) })
                 .With(Silos, Newest);
@@ -88,8 +88,8 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
             && !Silos.ContainsKey(header.From);
 
         /// <summary>
-        /// The same with a newcomer in the place of the older silo that bore its name. <see cref="Newest"/> stays, since newcomers with smaller
-        /// numbers may still be unknown here.
+        /// A copy in which a newcomer replaces the older silo of the same name. <see cref="Newest"/> stays, since newcomers with smaller numbers may still be
+        /// unknown here.
         /// </summary>
         public Picture WithNewcomer(string name, in FrameHeader header) => NumberOf(name).CompareTo(header.From) > 0 ? this : this with
         {
@@ -99,8 +99,8 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
                 .ToFrozenDictionary(),
         };
 
-        /// <param name="target">Whom the frame is for.</param>
-        /// <param name="starts">The newest start of it that is known here, and the one of this silo that it knows.</param>
+        /// <param name="target">The silo that the frame is for.</param>
+        /// <param name="starts">The target's newest start that is known here, and the start of this silo that the target knows.</param>
         public FrameHeader HeaderTo(SiloNumber target, (SiloStart Known, SiloStart Told) starts) =>
             new(Cluster, OwnSilo, Own, Start, target, starts.Known, starts.Told);
 

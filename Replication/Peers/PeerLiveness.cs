@@ -3,12 +3,12 @@ using Bayou.Storage;
 namespace Bayou.Replication.Peers;
 
 /// <summary>
-/// Which silos are alive, by their heartbeats and by what the links say. Groups ask about their leader's silo instead of
-/// exchanging heartbeats of their own. Pure: time is an argument, in ticks of 100 ns from any fixed origin. A silo that was never
-/// heard of is neither alive nor suspected. Any thread.
+/// Tracks which silos are alive, from their heartbeats and the state of the links. Groups ask here about their leader's silo instead of exchanging heartbeats
+/// of their own. Pure: time is an argument, in ticks of 100 ns from any fixed origin. A silo that was never heard of is neither alive nor suspected. Any
+/// thread.
 /// <para>
-/// It also knows what the others have heard of this silo, since heartbeats are echoed. A peer that has heard this silo within <see cref="Lease"/> does not
-/// suspect it yet, whatever happens on the network, and while the replicas are awake does not help to elect other leaders in their place.
+/// Heartbeats are echoed, so it also knows when each peer last heard this silo. A peer that has heard this silo within <see cref="Lease"/> does not suspect it
+/// yet, whatever happens on the network, and does not help to replace this silo's leaders while their replicas are awake.
 /// </para>
 /// </summary>
 internal sealed class PeerLiveness(TimeSpan suspectAfter)
@@ -17,10 +17,10 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
     private readonly SortedDictionary<SiloNumber, Peer> _peers = [];
     private long _lookedAt;
 
-    /// <summary>Less than the silence after which a silo is suspected, by more than clocks differ in that time.</summary>
+    /// <summary>How long a heard heartbeat protects this silo's leaders: shorter than the suspicion timeout by more than clocks drift in that time.</summary>
     public TimeSpan Lease { get; } = suspectAfter * 0.7;
 
-    /// <summary>So long after a leader was sure to be the only one there is no other yet.</summary>
+    /// <summary>How long no other leader can exist after a leader was last sure to be the only one.</summary>
     public TimeSpan Grace { get; } = suspectAfter * 0.3;
 
     public bool IsAlive(SiloNumber silo)
@@ -31,7 +31,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         }
     }
 
-    /// <summary>Whether the silo was heard of once, and is not any more.</summary>
+    /// <summary>Whether the silo was heard once, and is now taken for dead.</summary>
     public bool IsDead(SiloNumber silo)
     {
         lock (_gate)
@@ -49,7 +49,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         }
     }
 
-    /// <summary>The newest start known of a silo, and the one of this silo that it knows.</summary>
+    /// <summary>A peer's newest known start, and the start of this silo that the peer knows.</summary>
     public (SiloStart Known, SiloStart Told) StartsFor(SiloNumber silo)
     {
         lock (_gate)
@@ -59,8 +59,8 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
     }
 
     /// <summary>
-    /// A frame of an earlier start must not count for the present one, nor one of a directory that is not what it was. A newer start
-    /// counts once it says that it <paramref name="follows"/> the one that is known.
+    /// Whether a frame must be ignored because it comes from an earlier start, or from an outdated copy of the sender's directory. A newer start counts once it
+    /// says that it <paramref name="follows"/> the known start.
     /// </summary>
     public bool IsStale(SiloNumber silo, SiloStart start, SiloStart follows)
     {
@@ -70,7 +70,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         }
     }
 
-    /// <summary>A silo says which start of this one it knows, and this one remembers that.</summary>
+    /// <summary>Records which start of this silo a peer says it knows.</summary>
     public void OnTold(SiloNumber silo, SiloStart own)
     {
         lock (_gate)
@@ -80,8 +80,8 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
     }
 
     /// <summary>
-    /// The cluster has noted a start of a silo: nothing older counts from here on, whether this process has heard of it or not. Of two starts
-    /// with one epoch the noted one stays.
+    /// Records a start of a silo that the cluster has noted: older starts no longer count, whether this process has heard the noted one or not. Of two starts
+    /// with the same epoch, the noted one wins.
     /// </summary>
     public void Raise(SiloNumber silo, SiloStart noted)
     {
@@ -124,8 +124,8 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
     }
 
     /// <summary>
-    /// A heartbeat of a silo says when it was sent, by that silo's clock, and when the latest that it has of this silo was sent, by this one's.
-    /// An echo to an earlier start than <paramref name="own"/> says nothing.
+    /// Records a heartbeat's send time, by the peer's clock, and its echo: the send time of the latest heartbeat that the peer has from this silo, by this
+    /// silo's clock. An echo meant for an earlier start than <paramref name="own"/> is ignored.
     /// </summary>
     public void OnHeartbeat(SiloNumber silo, long sent, long echo, SiloStart own)
     {
@@ -143,7 +143,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         }
     }
 
-    /// <summary>A silo says, beside its heartbeats, when something was sent by its clock.</summary>
+    /// <summary>Records a send time, by the peer's clock, that arrived outside a heartbeat.</summary>
     public void OnSent(SiloNumber silo, long sent)
     {
         lock (_gate)
@@ -155,7 +155,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         }
     }
 
-    /// <summary>When the latest was sent that was heard of a silo, by its clock; 0 if there is nothing.</summary>
+    /// <summary>The latest send time received from a silo, by that silo's clock; 0 if there is none.</summary>
     public long EchoFor(SiloNumber silo)
     {
         lock (_gate)
@@ -165,8 +165,8 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
     }
 
     /// <summary>
-    /// Whether most of these replicas are on this silo, or on others that have heard of it all the time from <paramref name="since"/> until less than a
-    /// <see cref="Lease"/> ago. What they believed of their leader then they believe still.
+    /// Whether a majority of these replicas are on this silo, or on silos that have heard it without a gap from <paramref name="since"/> until less than a
+    /// <see cref="Lease"/> ago. Those replicas still follow the leader that they followed then.
     /// </summary>
     public bool HaveMostHeard(IReadOnlyList<ulong> replicas, SiloNumber own, long since, long now)
     {
@@ -183,7 +183,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         return count > replicas.Count / 2;
     }
 
-    /// <summary>Compares the sender's wall clock in a heartbeat with ours.</summary>
+    /// <summary>Records how far a silo's wall clock, as sent in its heartbeat, is ahead of ours.</summary>
     public void OnClock(SiloNumber silo, TimeSpan ahead)
     {
         lock (_gate)
@@ -221,7 +221,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         }
     }
 
-    /// <summary>This silo was late by so much. It could not listen meanwhile, so that time does not count as the others' silence.</summary>
+    /// <summary>Discounts the time by which this silo was late: it could not listen meanwhile, so that time does not count as the peers' silence.</summary>
     public void Excuse(TimeSpan lateness, long now)
     {
         lock (_gate)
@@ -233,7 +233,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         }
     }
 
-    /// <summary>The silos that have been silent for too long since the last call.</summary>
+    /// <summary>Marks silos that have been silent for too long as dead, and returns the newly suspected ones.</summary>
     public IReadOnlyList<SiloNumber> Suspect(long now)
     {
         var suspects = new List<SiloNumber>();
@@ -254,8 +254,8 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
     }
 
     /// <summary>
-    /// How far this silo's wall clock is ahead of the median of all that are alive. What rests on the clock, such as the age of
-    /// messages, must wait while that is much.
+    /// How far this silo's wall clock is ahead of the median of all live silos. Work that depends on the clock, such as expiry of messages by age, must wait
+    /// while the difference is large.
     /// </summary>
     public TimeSpan OwnClockAhead()
     {
@@ -270,7 +270,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         return ahead.Count % 2 == 1 ? -ahead[middle] : -Farther(ahead[middle - 1], ahead[middle]);
     }
 
-    /// <summary>Chooses between the middle ones of an even number of clocks: either may be right, and waiting is the mistake that can be mended.</summary>
+    /// <summary>Picks the larger deviation of the two middle clocks: either may be right, and waiting needlessly is the harmless mistake.</summary>
     private static TimeSpan Farther(TimeSpan left, TimeSpan right) => left.Duration() >= right.Duration() ? left : right;
 
     private Peer PeerOf(SiloNumber silo)
@@ -288,7 +288,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         /// <summary>The newest start that is known, heard or not.</summary>
         public SiloStart Newest { get; set; }
 
-        /// <summary>The start of this silo that it knows, as it said last.</summary>
+        /// <summary>The start of this silo that the peer last said it knows.</summary>
         public SiloStart Told { get; set; }
 
         /// <summary>The start that was heard last; none before the first.</summary>
@@ -298,13 +298,13 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
 
         public bool IsAlive { get; set; }
 
-        /// <summary>When the latest that was heard of it was sent, by its clock.</summary>
+        /// <summary>The latest send time received from the peer, by the peer's clock.</summary>
         public long Sent { get; set; }
 
-        /// <summary>When the latest heartbeat of this silo that it has heard was sent, by this silo's clock.</summary>
+        /// <summary>Send time of this silo's latest heartbeat that the peer has heard, by this silo's clock.</summary>
         public long Echo { get; set; }
 
-        /// <summary>Since when it has heard this silo without a gap, by this silo's clock.</summary>
+        /// <summary>Since when the peer has heard this silo without a gap, by this silo's clock.</summary>
         public long HeardSince { get; set; }
 
         public TimeSpan ClockAhead { get; set; }

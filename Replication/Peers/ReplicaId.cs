@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Bayou.Replication.Peers;
 
 /// <summary>
-/// A replica of a group as consensus knows it: its silo, and how often the replica on that silo had to start over. What a replica promised and then lost is
-/// never promised again under the same id.
+/// Id of a replica in consensus: its silo, and how often the replica on that silo had to start over. A replica that lost its promises never promises again
+/// under the same id.
 /// </summary>
 internal readonly record struct ReplicaId
 {

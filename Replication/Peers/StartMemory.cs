@@ -3,17 +3,17 @@ using Bayou.Storage;
 namespace Bayou.Replication.Peers;
 
 /// <summary>
-/// The starts that this silo's data directory has been through. Others remember the newest start that they heard of, in the metadata and
-/// as long as they run, and say it in every frame. A directory that does not know it is an earlier state of the one that they have heard, or a
-/// copy that went another way: it lacks what was acknowledged since, and must take part in nothing. The number of starts alone would not do, since
-/// one that is started often enough, as by a supervisor, has had more than any other.
+/// The starts that this silo's data directory has been through. Peers remember the newest start that they heard of, in the metadata and in memory, and name it
+/// in every frame. A directory that does not know that start is an earlier state of the directory that they heard, or a copy that has diverged: it lacks data
+/// acknowledged since, and must take part in nothing. Counting starts would not do, since a copy that is restarted often enough, as by a supervisor, reaches a
+/// higher count than any other.
 /// <para>
-/// A copy made since the newest start that any peer remembers cannot be detected: the silo may as well have been stopped then. That is a copy made
-/// since the silo was started last; or one from the start before, if everything lost its power when the last one had been heard and
-/// the metadata had not noted it, which takes its leader one round. A leader that goes on finds out all the same: it knows the log to have been longer.
+/// A copy made since the newest start that any peer remembers cannot be detected: the silo may as well have been stopped then. That covers a copy made since
+/// the silo's last start. It also covers a copy from the start before, if all silos lost power after hearing the last start and before the metadata noted it,
+/// which takes the metadata leader one round. A leader that keeps running still finds out: it knows that the log was longer.
 /// </para>
 /// </summary>
-/// <param name="starts">The latest first, the present one among them. A directory remembers some hundreds.</param>
+/// <param name="starts">The starts, latest first, including the present one. A directory remembers some hundreds.</param>
 internal sealed class StartMemory(IReadOnlyList<SiloStart> starts)
 {
     private ulong _noted;

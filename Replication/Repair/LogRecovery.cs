@@ -6,8 +6,8 @@ using Bayou.Replication.Peers.Wire;
 namespace Bayou.Replication.Repair;
 
 /// <summary>
-/// Gets a replica whose log was damaged back to full rights, where no leader can: asks the other voters how far their logs go, and
-/// lifts its <see cref="VoteRestriction"/> as far as the answers prove that nothing can be lost by it. Runs on the group's worker.
+/// Restores the vote of a replica whose log was damaged, where no leader can: asks the other voters how far their logs go, and lifts its
+/// <see cref="VoteRestriction"/> as far as the answers prove that safe. Runs on the group's worker.
 /// </summary>
 internal sealed class LogRecovery(Replica replica, ReplicaServices services)
 {
@@ -16,15 +16,15 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
     /// <summary>The newest answer of each voter.</summary>
     private readonly SortedDictionary<ulong, LogStatus> _answers = [];
 
-    /// <summary>Drawn for this start: an answer to an earlier one says nothing about what happened since.</summary>
+    /// <summary>Random for each start, since an answer to a request of an earlier start is out of date.</summary>
     private readonly ulong _nonce = unchecked((ulong)services.Random.NextInt64());
 
-    /// <summary>Added to the nonce of each round of questions: an answer that was overtaken by a later one says less.</summary>
+    /// <summary>Number of request rounds, added to the nonce so that an answer overtaken by a later one can be ignored.</summary>
     private ulong _rounds;
 
     private int _ticks;
 
-    /// <summary>A replica that could still answer a question of another one.</summary>
+    /// <summary>Builds this replica's answer to another replica's log status request.</summary>
     public static LogStatus Answer(LogStatusRequest request, RaftNode node) => new()
     {
         Group = request.Group,
@@ -40,7 +40,7 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
 
     public void Tick(RaftNode node)
     {
-        // A leader mends a lost end of the log by itself; a lost vote is known only to those who were there.
+        // A leader restores a lost end of the log by itself; after a lost vote, only the other voters know which terms it may have been given in.
         var needsAnswers = node.VoteRestriction.IsNoVote || (!node.VoteRestriction.IsNone && node.Leader == 0);
         if (!needsAnswers || _ticks++ % TicksBetweenQuestions != 0)
         {

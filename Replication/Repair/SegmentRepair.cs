@@ -8,9 +8,8 @@ using Bayou.Storage;
 namespace Bayou.Replication.Repair;
 
 /// <summary>
-/// Mends damaged segments with the bytes of another replica, whichever has them: committed data are the same everywhere. It goes on
-/// while the replica does its ordinary work, and asks one member after the other until nothing is damaged any more. Runs on the
-/// group's worker.
+/// Mends damaged segments with the bytes of any other replica that has them: committed data are the same everywhere. Runs alongside the replica's ordinary
+/// work, and asks one member after the other until no damage is left. Runs on the group's worker.
 /// </summary>
 internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
 {
@@ -24,10 +23,12 @@ internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
     private bool _isPreparing;
     private bool _isVerifying;
 
-    /// <summary>Something is damaged here, as far as is known.</summary>
+    /// <summary>Whether any segment of this replica is known to be damaged.</summary>
     public bool IsNeeded => replica.Messages is { Faults.Count: > 0 };
 
-    /// <summary>Time passes. While <paramref name="isBusy"/> the segments are being replaced by a snapshot's, which mends them too.</summary>
+    /// <summary>
+    /// Starts or continues a repair. None starts while <paramref name="isBusy"/>: a snapshot is replacing the segments, which mends them too.
+    /// </summary>
     public void Tick(RaftNode node, bool isBusy)
     {
         if (_fetch is { } fetch)
@@ -41,7 +42,7 @@ internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
         }
     }
 
-    /// <summary>A replica of the same group says what it has.</summary>
+    /// <summary>Starts fetching the damaged parts, once the member that was asked has sent its manifest.</summary>
     public void OnManifest(SiloNumber from, Manifest answer, bool isBusy)
     {
         if (isBusy || replica.Messages is not { IsImporting: false } || answer.From != _asked || answer.Data.IsEmpty || !IsNeeded)
@@ -109,7 +110,7 @@ internal sealed class SegmentRepair(Replica replica, ReplicaServices services)
         });
     }
 
-    /// <summary>Makes room for a snapshot.</summary>
+    /// <summary>Cancels the repair to make way for a snapshot, unless its fetched data are already being checked.</summary>
     public void Cancel()
     {
         if (!_isPreparing)

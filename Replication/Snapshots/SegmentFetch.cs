@@ -6,15 +6,15 @@ using Bayou.Storage;
 namespace Bayou.Replication.Snapshots;
 
 /// <summary>
-/// Fetches from another silo what an import lacks, piece by piece with a few pieces under way. Pieces that go astray are asked for
-/// again. Runs on the group's worker.
+/// Fetches the missing ranges of an import from another silo, piece by piece with a few pieces under way. Lost pieces are requested again. Runs on the group's
+/// worker.
 /// </summary>
 internal sealed class SegmentFetch
 {
     /// <summary>A piece that is not here after so long is asked for again.</summary>
     private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Pieces in a row that may go astray before the source is given up.</summary>
+    /// <summary>Timeouts in a row that are tolerated before the source is given up.</summary>
     private const int MaxTimeouts = 5;
 
     private readonly Replica _replica;
@@ -33,7 +33,7 @@ internal sealed class SegmentFetch
         _import = import;
         _source = source;
 
-        // An answer to an earlier fetch must not be taken for one to this.
+        // A random start, so that an answer to an earlier fetch matches no request of this fetch.
         _lastRequest = unchecked((ulong)services.Random.NextInt64());
         foreach (var range in import.Missing)
         {
@@ -43,10 +43,10 @@ internal sealed class SegmentFetch
         Ask();
     }
 
-    /// <summary>Everything is here.</summary>
+    /// <summary>Whether all pieces have arrived.</summary>
     public bool IsComplete => _asked.Count == 0 && _missing.Count == 0;
 
-    /// <summary>The source does not have it, or does not answer.</summary>
+    /// <summary>Whether the source lacks a piece, or does not answer.</summary>
     public bool HasFailed { get; private set; }
 
     public void OnChunk(Chunk chunk)

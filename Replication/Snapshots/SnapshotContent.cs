@@ -11,7 +11,7 @@ namespace Bayou.Replication.Snapshots;
 /// <param name="Manifest">The segments; <see cref="ChannelManifest.Empty"/> for a group without messages.</param>
 internal readonly record struct SnapshotContent(ReadOnlyMemory<byte> State, ChannelManifest Manifest)
 {
-    /// <summary>A group as it stands at this moment, at its applied index.</summary>
+    /// <summary>Takes a snapshot of a group at its applied index.</summary>
     public static Snapshot Capture(ReplicaId replica, ReplicaPosition position, IReplicatedStateMachine machine, ChannelLog? messages)
     {
         var data = new SnapshotData { State = UnsafeByteOperations.UnsafeWrap(position.Encode(replica, machine.Save())) };
@@ -29,7 +29,7 @@ internal readonly record struct SnapshotContent(ReadOnlyMemory<byte> State, Chan
         return new SnapshotContent(data.State.Memory, data.Manifest.IsEmpty ? ChannelManifest.Empty : ChannelManifest.Decode(data.Manifest.Span));
     }
 
-    /// <summary>The same for the journal of another replica, which remembers its own id.</summary>
+    /// <summary>Converts the snapshot for the journal of the receiving replica, replacing the sender's replica id with the receiver's.</summary>
     public StoredSnapshot ToStored(Snapshot snapshot, ReplicaId replica)
     {
         var position = new ReplicaPosition();

@@ -7,9 +7,8 @@ using Bayou.Storage;
 namespace Bayou.Replication.Snapshots;
 
 /// <summary>
-/// Fetches what a leader's snapshot stands for and this replica lacks before consensus hears of the snapshot. Segments that are here
-/// already, and pieces that an earlier try fetched, are not fetched again. A newer snapshot takes the place of an older one. Runs on
-/// the group's worker.
+/// Fetches the segments of a leader's snapshot that this replica lacks, before the snapshot is passed to the Raft node. Segments that are here already, and
+/// pieces that an earlier try fetched, are not fetched again. A newer snapshot replaces an older one. Runs on the group's worker.
 /// </summary>
 internal sealed class SnapshotPull(Replica replica, ReplicaServices services)
 {
@@ -29,7 +28,7 @@ internal sealed class SnapshotPull(Replica replica, ReplicaServices services)
     public bool IsUnderWay => _state != State.None;
 
     /// <summary>A leader sent a snapshot.</summary>
-    /// <exception cref="InvalidDataException">What is here differs from what the leader has, where both have the same messages.</exception>
+    /// <exception cref="InvalidDataException">The local data differ from the leader's in a range of messages that both have.</exception>
     public void Offer(in RaftMessage message)
     {
         if (_state == State.Preparing || (_state != State.None && IsNoNewer(message)))
@@ -58,14 +57,12 @@ internal sealed class SnapshotPull(Replica replica, ReplicaServices services)
         GoOn();
     }
 
-    /// <summary>
-    /// The message that brought the snapshot, once everything that it stands for is here. The caller completes the import, or ends it.
-    /// </summary>
+    /// <summary>Takes the message that brought the snapshot, once all its segments are here. The caller completes the import, or disposes of it.</summary>
     public bool TryTake(out RaftMessage message, out SegmentImport? import)
     {
         if (_state == State.Ready && _import is { IsOutgrown: true })
         {
-            // Another leader has sent entries while this one's snapshot was fetched.
+            // Another leader has sent entries while this snapshot was being fetched.
             GiveUp(isUnsound: false);
         }
 
@@ -142,7 +139,7 @@ internal sealed class SnapshotPull(Replica replica, ReplicaServices services)
         Cancel();
     }
 
-    /// <summary>Ends it, whatever it has come to; what was fetched is there for the next.</summary>
+    /// <summary>Cancels the pull at any stage; pieces that were fetched are kept for the next pull.</summary>
     public void Cancel()
     {
         _import?.Dispose();
@@ -158,12 +155,12 @@ internal sealed class SnapshotPull(Replica replica, ReplicaServices services)
     }
 }
 
-/// <summary>Segments that were fetched have been checked and synced, away from the worker since that takes its time.</summary>
+/// <summary>Reports that fetched segments have been checked and synced. That work is slow, so it runs off the worker.</summary>
 internal sealed class ImportPrepared(Replica replica, SegmentImport import, bool isSound) : ReplicaTask(replica)
 {
     public SegmentImport Import => import;
 
-    /// <summary>They are what the manifest names.</summary>
+    /// <summary>Whether the fetched segments match the manifest.</summary>
     public bool IsSound => isSound;
 
     /// <summary>Always true: the content that was prepared is moved into place right after it.</summary>
@@ -178,7 +175,7 @@ internal sealed class ImportPrepared(Replica replica, SegmentImport import, bool
         }
         catch (Exception exception) when (exception is StorageCorruptException or IOException)
         {
-            // Damaged, or not to be read. A write that failed has stopped the process.
+            // The data are damaged or unreadable. A failed write would have stopped the process.
             isSound = false;
         }
 
