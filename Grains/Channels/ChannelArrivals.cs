@@ -2,7 +2,7 @@ using Bayou.Records;
 
 namespace Bayou.Grains.Channels;
 
-/// <summary>Wakes those who wait for channels to come into being. Any thread.</summary>
+/// <summary>Wakes callers that wait for new channels. Any thread.</summary>
 internal sealed class ChannelArrivals
 {
     private readonly Lock _gate = new();
@@ -18,7 +18,7 @@ internal sealed class ChannelArrivals
         }
     }
 
-    /// <summary>The metadata have been read, and this is their newest group.</summary>
+    /// <summary>Records the newest group in the metadata, and wakes the waiting callers if it is new.</summary>
     public void Note(GroupId newest)
     {
         lock (_gate)

@@ -10,7 +10,7 @@ internal sealed partial class ChannelNotices(ILogger logger)
 {
     private static readonly string[] Units = ["KB", "MB", "GB", "TB", "PB", "EB"];
 
-    /// <summary>A channel drops messages because it is full.</summary>
+    /// <summary>Logs that a channel drops messages because it is full.</summary>
     public void Full(ChannelReplica channel, ChannelStateMachine machine)
     {
         if (!StreamChannels.IsStream(channel.Name.Value) && logger.IsEnabled(LogLevel.Warning))
@@ -24,7 +24,7 @@ internal sealed partial class ChannelNotices(ILogger logger)
     public void Unused(ChannelReplica channel, ChannelStateMachine machine) =>
         LogUnused(channel.Name.Value, machine.MessageCount, channel.Limits.MaxInactivity);
 
-    /// <summary>A channel is no more.</summary>
+    /// <summary>Logs that a channel was deleted.</summary>
     public void Deleted(ChannelName channel)
     {
         if (!StreamChannels.IsStream(channel.Value))

@@ -3,7 +3,7 @@ using Bayou.Grains.Interfaces.Identity;
 
 namespace Bayou.Grains.Channels;
 
-/// <summary>Finds the policy of a channel: that of the narrowest name or pattern that takes it in, as a whole. It is the same in all accounts.</summary>
+/// <summary>Finds the policy of a channel: the whole policy of the narrowest matching name or pattern. Policies are the same in all accounts.</summary>
 public static class ChannelPolicyResolver
 {
     public static ChannelPolicy Resolve(StreamingOptions options, string channel)

@@ -31,19 +31,19 @@ internal sealed class ChannelRegistry(
 
     public IReadOnlyCollection<ChannelReplica> All => (IReadOnlyCollection<ChannelReplica>)_byGroup.Values;
 
-    /// <summary>The way to channels that other silos lead.</summary>
+    /// <summary>Forwards publishes to channels that other silos lead.</summary>
     public PublishForwarder Forwarder { get; } = new(services.Time, services.Peers);
 
     /// <summary>Messages that subscriptions gave up.</summary>
     public GivenUpCount GivenUp { get; } = new();
 
-    /// <summary>Tells of channels that come into being, here or elsewhere.</summary>
+    /// <summary>Announces new channels, on this silo or elsewhere.</summary>
     public ChannelArrivals Arrivals { get; } = new();
 
     /// <summary>All channels, here or elsewhere, and where they are.</summary>
     public IEnumerable<KeyValuePair<ChannelName, ChannelPlacement>> Placements => _placements;
 
-    /// <summary>Ends when there is something new about channels.</summary>
+    /// <summary>Completes at the next change to the channels.</summary>
     public Task Changed
     {
         get
@@ -63,15 +63,15 @@ internal sealed class ChannelRegistry(
     public ChannelReplica? Find(ChannelName name) => _byName.GetValueOrDefault(name);
 
     /// <summary>
-    /// Replicas that their groups have let go of. Their data stay until a checkpoint holds the metadata that says so: a silo that came back
-    /// with older metadata would open the replica once more, and it must not have forgotten what it promised.
+    /// Replicas that their groups have released. Their data stay until a checkpoint holds the metadata that says so: a silo that restarted with older metadata
+    /// would reopen the replica, which must still know its votes and log entries.
     /// </summary>
     public IReadOnlyCollection<Replica> LetGo => [.. _letGo.Values];
 
-    /// <summary>A replica that its group has let go of, and that is not deleted yet.</summary>
+    /// <summary>Finds a replica that its group has released and that is not deleted yet.</summary>
     public Replica? FindLetGo(GroupId group) => _letGo.GetValueOrDefault(group);
 
-    /// <summary>Deletes replicas that were let go, after a checkpoint that began later.</summary>
+    /// <summary>Deletes released replicas. Call after a checkpoint that began after their release.</summary>
     public async Task DeleteAsync(IEnumerable<Replica> replicas)
     {
         foreach (var replica in replicas)
@@ -86,7 +86,7 @@ internal sealed class ChannelRegistry(
     /// <summary>Where the channel of a group is; null as long as this silo has not heard of it.</summary>
     public ChannelPlacement? PlacementOf(GroupId group) => _placementsByGroup.GetValueOrDefault(group);
 
-    /// <summary>Names of the silos that may lead a channel: the one that is known to, then those that are to have replicas and are alive.</summary>
+    /// <summary>Names of the silos that may lead a channel: the known leader first, then the live silos that are to have replicas.</summary>
     public IEnumerable<string> LeaderCandidates(ChannelPlacement? placement)
     {
         if (placement is null)
@@ -109,7 +109,7 @@ internal sealed class ChannelRegistry(
         }
     }
 
-    /// <summary>The living silos that may lead a channel of which this silo has no replica; none if it has one, which knows the leader.</summary>
+    /// <summary>The live silos that may lead a channel of which this silo has no replica. Empty if it has a replica, since that knows the leader.</summary>
     public IEnumerable<SiloNumber> RemoteCandidates(GroupId group) => Find(group) is null && PlacementOf(group) is { } placement
         ? placement.Replicas.Concat(placement.Leaving).Select(static replica => new ReplicaId(replica).Silo)
             .Where(silo => silo != services.Peers.Current.Own && services.Liveness.IsAlive(silo))
@@ -184,7 +184,7 @@ internal sealed class ChannelRegistry(
         SignalChange();
     }
 
-    /// <summary>On the group's worker: lets the replica of this silo go, if there is one, and opens the one that it is to have.</summary>
+    /// <summary>On the group's worker: releases this silo's current replica, if any, and opens the wanted one, if any.</summary>
     private void Renew(ReplicaWorker worker, ChannelName name, ChannelPlacement placement, ReplicaId? wanted)
     {
         if (wanted is not { } id)
@@ -199,15 +199,14 @@ internal sealed class ChannelRegistry(
 
         if (recovered is not null && held is { } later && later.Silo == id.Silo && later.Incarnation > id.Incarnation)
         {
-            // The metadata is not yet where it was before the restart, and will ask for this one in the end.
+            // The metadata has not caught up with its state before the restart, and will ask for the recovered replica later.
             unclaimed.Return(recovered);
             return;
         }
 
         if (held is { } former && former != id)
         {
-            // What was promised under another id is not to be built upon; nor is it to be lost.
-            // Only a store of files has replicas elsewhere.
+            // Data written under another replica id must not be reused, but must not be lost either. Only a file store has replicas on other silos.
             services.Store.Files!.Quarantine(placement.Group);
             services.Observer.OnRenewed(placement.Group, id);
             recovered = null;
@@ -219,14 +218,14 @@ internal sealed class ChannelRegistry(
 
         if (recovered is null && held is null && services.Store.MayLackGroups)
         {
-            // The store cannot tell whether there was anything: the replica must not count as one that never had it.
+            // The store cannot tell whether it had data of this group, so the replica counts as one that lost its data.
             recovered = UnclaimedGroups.Lost(placement.Group);
         }
 
         Open(worker, name, placement, id, recovered);
     }
 
-    /// <summary>On the group's worker: a channel is no more.</summary>
+    /// <summary>On the group's worker: releases the replica of a deleted channel.</summary>
     private void End(ReplicaWorker worker, ChannelName name, GroupId group)
     {
         LetGoOf(worker, name, group);
@@ -242,7 +241,7 @@ internal sealed class ChannelRegistry(
         }
     }
 
-    /// <summary>On the group's worker: a group that is to have other members is seen to, even if it sleeps.</summary>
+    /// <summary>On the group's worker: applies new stream settings, and wakes a group whose members have to change, even if it sleeps.</summary>
     private void Attend(ReplicaWorker worker, ChannelPlacement placement)
     {
         if (placement.Stream is { } stream && Find(placement.Group) is { } channel)
@@ -257,7 +256,7 @@ internal sealed class ChannelRegistry(
         }
     }
 
-    /// <summary>On the group's worker: takes the replica that this silo has, or has let go and not deleted yet, out of its place.</summary>
+    /// <summary>On the group's worker: unregisters and returns this silo's replica, whether active or released and not deleted yet.</summary>
     private Replica? Take(ReplicaWorker worker, ChannelName name, GroupId group)
     {
         if (_byGroup.TryRemove(group, out var existing))
@@ -270,7 +269,7 @@ internal sealed class ChannelRegistry(
         return _letGo.TryRemove(group, out var letGo) ? letGo : null;
     }
 
-    /// <summary>On the group's worker: false if the group has come back meanwhile.</summary>
+    /// <summary>On the group's worker: deletes a released replica; false if the group has come back meanwhile.</summary>
     private bool TryDelete(Replica replica)
     {
         if (!_letGo.TryRemove(KeyValuePair.Create(replica.Group, replica)))
@@ -332,7 +331,7 @@ internal sealed class ChannelRegistry(
         }
     }
 
-    /// <summary>Under which id the store's replica of a group began; null if it holds nothing.</summary>
+    /// <summary>The replica id under which a group was stored; null if the store holds nothing for it.</summary>
     public static ReplicaId? IdOf(RecoveredGroup? recovered)
     {
         if (recovered is null || recovered.State.IsEmpty)

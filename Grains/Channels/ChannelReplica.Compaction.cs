@@ -5,24 +5,22 @@ using Google.Protobuf;
 
 namespace Bayou.Grains.Channels;
 
-/// <summary>
-/// Giving back what a stream's deleted messages take on the disk: the leader decides it, by an entry of the log, and every silo does it for itself.
-/// </summary>
+/// <summary>Reclaims the disk space of a stream's deleted messages: the leader decides by a log entry, and every silo compacts its own segments.</summary>
 public sealed partial class ChannelReplica
 {
     /// <summary>How soon to look again whether there is more to do.</summary>
     private static readonly TimeSpan CompactionPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>An entry that was proposed and is not applied by then is lost.</summary>
+    /// <summary>A proposed compaction that is not applied within this time counts as lost.</summary>
     private static readonly long CompactionPatience = TimeSpan.FromSeconds(10).Ticks;
 
-    /// <summary>Until when nothing is proposed, because something was; 0 if nothing is.</summary>
+    /// <summary>Time until which a proposed compaction blocks the next one; 0 if none is under way.</summary>
     private long _compactionNext;
 
-    /// <summary>As the leader, how soon to go on with it; null if nothing is to be done.</summary>
+    /// <summary>As the leader: how soon to continue compacting or removing; null if there is nothing to do.</summary>
     private TimeSpan? UntilCompaction => _compactionNext != 0 || _log.HasOrders || !_machine.Erasing.IsEmpty || MustRemove ? CompactionPause : null;
 
-    /// <summary>As the leader, from time to time: proposes the next one, if it is time for it and none is under way.</summary>
+    /// <summary>As the leader, from time to time: proposes the next compaction, if one is due and none is under way.</summary>
     private void ProposeCompaction()
     {
         if (_services.Now < _compactionNext || _services.Level.InForce < FormatLevels.Streams || IsReading)
@@ -42,7 +40,9 @@ public sealed partial class ChannelReplica
         }
     }
 
-    /// <summary>By the entry at this index, while the state still knows what is to be erased.</summary>
+    /// <summary>
+    /// Starts the compaction of the entry at this index. Runs before the state machine applies the entry and forgets which messages to erase.
+    /// </summary>
     private void Compact(ulong index, Compact entry)
     {
         _compactionNext = 0;
@@ -50,7 +50,7 @@ public sealed partial class ChannelReplica
         _log.Compact(index, entry.First, entry.Last, floor, dead, entry.IsErasure);
     }
 
-    /// <summary>As the leader: has the log know what of it was deleted. What is to be erased does not wait for others.</summary>
+    /// <summary>As the leader: tells the log how many of its bytes were deleted, for planning compactions. Erasures are not counted: they never wait.</summary>
     private void CountRemoved(Remove removed)
     {
         if (removed.IsErasure)

@@ -5,7 +5,7 @@ using Google.Protobuf;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// Ends a channel that clients have not used for as long as <c>max_inactivity</c> says. Streams have no such limit: <see cref="Limits"/> are their own.
+/// Ends a channel that clients have not used for as long as <c>max_inactivity</c> says. Streams have their own <see cref="Limits"/>, without this one.
 /// </summary>
 public sealed partial class ChannelReplica
 {
@@ -22,7 +22,7 @@ public sealed partial class ChannelReplica
 
     private TimeSpan? UntilUnused => _inactivity.UntilDue(_machine, Limits.MaxInactivity, _services.Now);
 
-    /// <summary>As the leader, from time to time: proposes the end, if it is time for it.</summary>
+    /// <summary>As the leader, from time to time: proposes to end the channel if its inactivity period is over.</summary>
     private void ProposeEnd()
     {
         if (UntilUnused != TimeSpan.Zero)
@@ -30,7 +30,7 @@ public sealed partial class ChannelReplica
             return;
         }
 
-        // Whether it is so is decided when the entry is applied. If not, another period begins.
+        // Whether the channel is really unused is decided when the entry is applied. If it is in use, a new period begins.
         NoteUse();
         if (!HasReceivers())
         {

@@ -10,16 +10,16 @@ namespace Bayou.Grains.Channels;
 /// </summary>
 public sealed partial class ChannelReplica
 {
-    /// <summary>Places in a batch.</summary>
+    /// <summary>Most placeholders in one batch.</summary>
     private const ulong MaxPlaces = 10_000;
 
-    /// <summary>How many messages behind the last one are lost, at most.</summary>
+    /// <summary>Upper bound for the number of messages lost after the last stored one.</summary>
     internal ulong LostCount { get; }
 
-    /// <summary>Leaves out the sequences of what is lost, before anybody publishes. Returns them; null where there are none to leave out.</summary>
+    /// <summary>Fills the sequences of lost messages with placeholders, before any client publishes. Returns the range; null if nothing was filled.</summary>
     internal async Task<SequenceRange?> LeaveOutLostAsync(CancellationToken cancellation)
     {
-        // A copy goes on with what the other server has.
+        // A mirror copies the lost messages from the other server again.
         if (LostCount == 0 || Mirror == MirrorStage.Copying)
         {
             return null;

@@ -6,25 +6,25 @@ using Google.Protobuf;
 
 namespace Bayou.Grains.Channels;
 
-/// <summary>A channel that is a copy of one on another server: its messages come with their sequences and their time.</summary>
+/// <summary>A channel that mirrors one on another server: its messages keep their original sequences and timestamps.</summary>
 public sealed partial class ChannelReplica
 {
     private const string HasOwnMessages = "It has messages of its own and is left alone.";
 
     private volatile MirrorStage _mirror;
 
-    /// <summary>Whether it is a copy. Any thread.</summary>
+    /// <summary>The channel's stage as a mirror. Any thread.</summary>
     public MirrorStage Mirror => _mirror;
 
     /// <summary>
-    /// Has the channel be a copy, which goes on at <paramref name="firstSequence"/>; if that leaves some out, without what it holds now. Any thread.
+    /// Makes the channel a mirror that continues at <paramref name="firstSequence"/>. If that skips sequences, the stored messages are dropped. Any thread.
     /// </summary>
     /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel, or it has messages that clients published here.</exception>
     internal Task BeginMirrorAsync(ulong firstSequence)
     {
         if (_mirror == MirrorStage.None && LastSequence > 0)
         {
-            // The mirror asks again and again, which is not to keep a leader from its sleep.
+            // Refuse without a proposal: the mirror keeps asking, and that must not keep the leader awake.
             return Task.FromException(OutOfOrder(HasOwnMessages));
         }
 
@@ -34,7 +34,7 @@ public sealed partial class ChannelReplica
     }
 
     /// <summary>Appends batches as they are on the other server; completed when the last one is durable on a quorum and applied. Any thread.</summary>
-    /// <exception cref="ReplicaUnavailableException">Not all of them were appended, as far as is known.</exception>
+    /// <exception cref="ReplicaUnavailableException">Some batches may not have been appended.</exception>
     internal Task CopyAsync(IEnumerable<RecordBatch> batches)
     {
         List<MirrorProposal> proposals = [.. batches.Select(batch => new MirrorProposal(_replica, this, batch.BaseSequence, batch))];
@@ -43,7 +43,7 @@ public sealed partial class ChannelReplica
         return Task.WhenAll(proposals.Select(static proposal => proposal.Applied));
     }
 
-    /// <summary>As the leader: why the channel cannot begin to be a copy, or not go on with this batch; null if it can.</summary>
+    /// <summary>As the leader: why the channel cannot become a mirror, or cannot append this batch; null if it can.</summary>
     internal ReplicaUnavailableException? RefuseMirror(ulong firstSequence, bool isBatch)
     {
         if (_machine.IsEnded)
@@ -68,7 +68,7 @@ public sealed partial class ChannelReplica
         return problem is null ? null : OutOfOrder(problem);
     }
 
-    /// <summary>As the leader: adds what was not refused.</summary>
+    /// <summary>As the leader: adds the entries for an accepted batch or, without a batch, for the start of the mirror.</summary>
     internal void PrepareMirror(ulong firstSequence, RecordBatch? batch, ulong term, List<ReadOnlyMemory<byte>> commands)
     {
         if (batch is { } copied)
@@ -99,7 +99,7 @@ public sealed partial class ChannelReplica
 
     private void OnMirrorChanged()
     {
-        // After a restart the segments may be further already.
+        // After a restart the segments may already be past this sequence.
         _log.SkipTo(_machine.FirstSequence);
         if (_machine.Mirror == MirrorStage.Finished)
         {

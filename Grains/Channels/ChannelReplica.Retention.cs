@@ -7,7 +7,7 @@ using Google.Protobuf;
 
 namespace Bayou.Grains.Channels;
 
-/// <summary>Which messages go, and when. The leader decides it, by entries of the log.</summary>
+/// <summary>Retention: which messages are removed, and when. The leader decides by entries of the log.</summary>
 public sealed partial class ChannelReplica
 {
     private bool _isFullNoticed;
@@ -17,10 +17,10 @@ public sealed partial class ChannelReplica
     /// <summary>Subscriptions that are proposed, and perhaps not applied yet.</summary>
     private int _newSubscriptions;
 
-    /// <summary>Whether messages go once all subscriptions and consumers have acknowledged them. Any thread.</summary>
+    /// <summary>Whether messages are removed once all subscriptions and consumers have acknowledged them. Any thread.</summary>
     internal bool RemovesAcknowledged => _stream is { Retention: not StreamRetention.Limits } || Policy.Retention == Retention.Acknowledged;
 
-    /// <summary>Whether the message under a sequence was taken out, on request or by a limit. Any thread.</summary>
+    /// <summary>Whether the message at a sequence was removed, on request or by a limit. Any thread.</summary>
     internal bool IsDeleted(ulong sequence) =>
         sequence < FirstSequence || (_deleted is { IsEmpty: false } deleted && deleted.Contains(sequence)) || _removed.Contains(sequence);
 
@@ -36,10 +36,10 @@ public sealed partial class ChannelReplica
         return sequence;
     }
 
-    /// <summary>How many messages there are after this one, those that an operator took out included. Any thread.</summary>
+    /// <summary>Counts the messages after a sequence, including those that an operator deleted. Any thread.</summary>
     internal ulong CountAfter(ulong sequence) => CountBetween(sequence, LastSequence);
 
-    /// <summary>The same for those up to another message.</summary>
+    /// <summary>Counts the messages after one sequence and up to another, including those that an operator deleted. Any thread.</summary>
     internal ulong CountBetween(ulong after, ulong until)
     {
         after = Math.Max(after, FirstSequence - 1);
@@ -61,7 +61,7 @@ public sealed partial class ChannelReplica
     internal byte[]? TakeBelow(ulong sequence) =>
         !_machine.IsEnded && _tail!.TakeBelow(sequence) is { } trim ? new ChannelCommand { Trim = trim }.ToByteArray() : null;
 
-    /// <summary>Proposes a subscription. Until it is known, everything stays that only the others have acknowledged.</summary>
+    /// <summary>Proposes a new subscription. Until it is applied, messages that the other subscriptions have acknowledged are not trimmed.</summary>
     /// <exception cref="Replication.ReplicaUnavailableException">This silo does not lead the channel, or it has ended.</exception>
     internal async Task ProposeSubscriptionAsync(SubscriptionRecord subscription)
     {
@@ -76,24 +76,25 @@ public sealed partial class ChannelReplica
         }
     }
 
-    /// <summary>Whether messages may go because of the settings that are known here.</summary>
+    /// <summary>Whether this silo's settings are known, so that messages may be removed because of them.</summary>
     private bool KnowsSettings => _services.SettingsKnown.Task.IsCompleted;
 
     /// <summary>Whether the channel holds more than it may. One message is always allowed.</summary>
     private bool IsFull => _machine.MessageCount > 1 && Limits.AreExceededBy(_machine.MessageCount, _machine.Bytes);
 
     /// <summary>
-    /// Whether the channel holds messages that every subscription has acknowledged, and should not. The subscriptions to a copy come with its end.
+    /// Whether the channel holds messages that every subscription has acknowledged and that retention should remove. False for a mirror, whose subscriptions
+    /// arrive only when mirroring ends.
     /// </summary>
     private bool HoldsAcknowledged =>
         Policy.Retention == Retention.Acknowledged && _machine.Mirror != MirrorStage.Copying && _machine.FirstUnacknowledged > _machine.FirstSequence;
 
-    /// <summary>As the leader, from time to time: what has to go although nothing was published.</summary>
+    /// <summary>As the leader, from time to time: proposes the trims that fall due without a publish.</summary>
     private void ProposeTrims()
     {
         if (_services.Store.IsAway)
         {
-            // It would be refused, and the leader's idea of the channel's end would have gone on.
+            // The trim would be refused, but the leader's tail would already have moved on.
             return;
         }
 
@@ -103,7 +104,7 @@ public sealed partial class ChannelReplica
             return;
         }
 
-        // Limits that were lowered hold for what was stored before, too.
+        // Lowered limits also apply to messages that were stored earlier.
         if (TakeExcess() is { } excess)
         {
             _replica.Propose(excess);

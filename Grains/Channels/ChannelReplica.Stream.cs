@@ -11,21 +11,21 @@ using Google.Protobuf;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// A channel that is a stream. Its leader has to know which messages there are under which subjects, and reads that from the log when it begins to lead.
-/// What needs to know it waits until then; most publishes wait only for the ids of the duplicate window.
+/// A channel that is a stream. Its leader must know the messages of each subject, and reads them from the log when it begins to lead. Requests that need the
+/// subjects wait until then; most publishes wait only for the ids of the duplicate window.
 /// </summary>
 public sealed partial class ChannelReplica
 {
-    /// <summary>So many proposals wait for a stream to be read; others are sent away, and come again.</summary>
+    /// <summary>Most proposals that wait for the stream to be read; further ones are refused, and their senders retry.</summary>
     private const int MaxHeld = 4096;
 
-    /// <summary>How soon to read again what could not be read.</summary>
+    /// <summary>How soon to retry a failed read of the stream.</summary>
     private static readonly TimeSpan ReadPause = TimeSpan.FromSeconds(1);
 
     /// <summary>Proposals that came before the stream was read.</summary>
     private readonly List<Proposal> _held = [];
 
-    /// <summary>Changes that consumers want to hear of.</summary>
+    /// <summary>Tracks the messages that match the consumers' filters.</summary>
     private MatchCounts? _matches;
 
     /// <summary>State of the stream when this silo ceased to lead it, or the group went to sleep; for as long as nothing was applied since.</summary>
@@ -41,13 +41,13 @@ public sealed partial class ChannelReplica
     /// <summary>Settings of JetStream clients for the channel; null for a channel of NATS Streaming. Any thread.</summary>
     internal StreamSettings? Stream => _stream;
 
-    /// <summary>As the leader of a stream that takes messages of others: how far it is with each. Any thread.</summary>
+    /// <summary>As the leader of a stream with a mirror or sources: the progress with each origin. Any thread.</summary>
     internal OriginFigures[] Feeds { get; set; } = [];
 
-    /// <summary>Messages of this reign that are to be published once more, and the one of their subject before each. Any thread.</summary>
+    /// <summary>Messages stored under this leader that wait to be republished, each with the previous sequence of its subject. Any thread.</summary>
     internal ConcurrentQueue<(ulong Sequence, ulong Previous)> Republished => LazyInitializer.EnsureInitialized(ref _republished);
 
-    /// <summary>On the channel's worker: the streams that take messages of this one.</summary>
+    /// <summary>On the channel's worker: the streams that mirror or source this one.</summary>
     internal StreamCopier[] Copiers
     {
         get;
@@ -62,7 +62,7 @@ public sealed partial class ChannelReplica
         }
     } = [];
 
-    /// <summary>On the channel's worker: the metadata have other settings.</summary>
+    /// <summary>On the channel's worker: applies the stream's settings from the metadata.</summary>
     internal void Follow(StreamSettings stream)
     {
         _streamLimits = new ChannelLimits
@@ -94,7 +94,7 @@ public sealed partial class ChannelReplica
         }
     }
 
-    /// <summary>As the leader: keeps a proposal until enough of the stream was read; false if it was, or if this is none.</summary>
+    /// <summary>As the leader: holds a proposal back until enough of the stream is read. False if enough is read, or the channel is not a stream.</summary>
     internal bool Holds(Proposal proposal)
     {
         if (!IsReading)
@@ -128,13 +128,13 @@ public sealed partial class ChannelReplica
     /// <summary>Whether this silo leads a stream that it has not read yet.</summary>
     private bool IsReading => _stream is not null && _tail is { Stream: null };
 
-    /// <summary>As the leader: what is known of the stream's subjects.</summary>
+    /// <summary>As the leader: the state of the stream's subjects.</summary>
     internal StreamTail StreamTail => _tail!.Stream!;
 
-    /// <summary>As the leader: the entry for what was taken out of the stream; null for nothing.</summary>
+    /// <summary>As the leader: the log entry for the messages just removed from the stream; null for none.</summary>
     internal byte[]? TakeRemoved() => _tail!.TakeRemoved() is { } removed ? new Log.ChannelCommand { Remove = removed }.ToByteArray() : null;
 
-    /// <summary>Reads what is known of a stream that this silo leads, once it has been read. To be called without holding a lock.</summary>
+    /// <summary>Queries the state of a stream that this silo leads, once the stream has been read. Call without holding a lock.</summary>
     /// <exception cref="ReplicaUnavailableException">Another silo leads the channel, or no leader is known.</exception>
     internal Task<T> QueryStreamAsync<T>(Func<StreamTail, T> read)
     {
@@ -168,7 +168,7 @@ public sealed partial class ChannelReplica
         return null;
     }
 
-    /// <summary>Takes messages out of the stream, as <paramref name="remove"/> does; how many it says that they are.</summary>
+    /// <summary>Removes messages from the stream by calling <paramref name="remove"/>, and returns the count that it reports.</summary>
     /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel, or it has ended.</exception>
     internal Task<ulong> RemoveAsync(Func<StreamTail, ulong> remove, ulong next = 0)
     {
@@ -177,7 +177,9 @@ public sealed partial class ChannelReplica
         return proposal.Applied;
     }
 
-    /// <summary>As the leader: adds the batches that leave out all sequences before <paramref name="next"/>. A mirror has those of its origin.</summary>
+    /// <summary>
+    /// As the leader: adds gap batches that skip all sequences before <paramref name="next"/>. A mirror skips none: it keeps its origin's sequences.
+    /// </summary>
     internal void SkipTo(ulong next, ulong term, List<ReadOnlyMemory<byte>> commands)
     {
         while (!_tail!.IsMirror && _tail.NextSequence < next)
@@ -186,10 +188,10 @@ public sealed partial class ChannelReplica
         }
     }
 
-    /// <summary>Completes when the messages are gone that acks or lower limits have made due so far, as many as one entry takes. Any thread.</summary>
+    /// <summary>Completes when the running removal is applied: one log entry of messages that acks or lowered limits made due. Any thread.</summary>
     internal async Task WhenRemovedAsync() => await await _replica.QueryAsync(() => _removal);
 
-    /// <summary>Keeps count of the messages that a filter finds, until it is released.</summary>
+    /// <summary>Tracks the messages that match a filter, until the result is released.</summary>
     internal Task<MatchCount> CountMatchesAsync(SubjectFilter filter) => QueryStreamAsync(stream =>
     {
         var count = new MatchCount(filter, released => _replica.Post(new WorkerAction(_ => _matches?.Remove(released))));
@@ -220,7 +222,7 @@ public sealed partial class ChannelReplica
 
         _services.Scheduler.RunLong(async () =>
         {
-            // What publishers and consumers find depends on the settings, too: they wait like those that come before the stream is read.
+            // Answers to publishers and consumers also depend on the settings, so they wait for the settings as they wait for the stream to be read.
             await _services.SettingsKnown.Task;
             var hasIds = false;
             while (_tail == tail)
@@ -248,7 +250,7 @@ public sealed partial class ChannelReplica
                 }
                 catch (UnreadableException)
                 {
-                    // The log has taken note of damage, and it is being mended; a store that is out of reach comes back.
+                    // A damaged log is being repaired, and an unreachable store comes back, so try again.
                     await Task.Delay(ReadPause, _services.Time);
                 }
             }
@@ -318,7 +320,7 @@ public sealed partial class ChannelReplica
         }
     }
 
-    /// <summary>As the leader: consumers of the stream have come further, or others have come.</summary>
+    /// <summary>As the leader: tells interest retention that consumers have progressed, or were created, changed or removed.</summary>
     private void OnConsumerCommand(Log.ChannelCommand command)
     {
         if (_tail?.Stream?.Interest is not { } interest)
@@ -343,7 +345,7 @@ public sealed partial class ChannelReplica
         RemoveDone();
     }
 
-    /// <summary>Another stream has everything up to a message, and waits for more.</summary>
+    /// <summary>Notes that a copying stream has all messages up to a sequence, and waits for more.</summary>
     internal void OnCopied(string copier, ulong last)
     {
         NoteUse();
@@ -360,7 +362,7 @@ public sealed partial class ChannelReplica
     /// <summary>As the leader: whether messages may be no longer needed, or over the limit of their subject, and no removal is under way.</summary>
     private bool MustRemove => _tail?.Stream is { MayHaveExcess: true } or { Interest.IsDue: true } && !_isRemoving;
 
-    /// <summary>As the leader: takes out of the stream what is done with, one turn after the other.</summary>
+    /// <summary>As the leader: starts removing messages that are no longer needed or over their subject's limit, one proposal at a time.</summary>
     private void RemoveDone()
     {
         if (MustRemove)

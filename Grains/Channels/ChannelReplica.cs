@@ -16,18 +16,18 @@ using Google.Protobuf;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// A channel on this silo: its replica, its state and its messages. As the leader it gives batches their sequences and decides
-/// what retention takes; every replica applies what was decided.
+/// A channel on this silo: its replica, its state and its messages. The leader gives batches their sequences and decides which messages retention removes;
+/// every replica applies those decisions.
 /// </summary>
 public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPort
 {
-    /// <summary>Gateways that are remembered although they have been silent for <see cref="OriginSilence"/>.</summary>
+    /// <summary>Gateways that have been silent for <see cref="OriginSilence"/> are forgotten only when more than this many gateways are remembered.</summary>
     private const int MaxSilentOrigins = 64;
 
     /// <summary>No gateway repeats a batch after such a time.</summary>
     private static readonly TimeSpan OriginSilence = TimeSpan.FromMinutes(10);
 
-    /// <summary>Pause between two words to the metadata that the channel has ended.</summary>
+    /// <summary>Pause between two reports to the metadata that the channel has ended.</summary>
     private static readonly TimeSpan EndedPause = TimeSpan.FromSeconds(1);
 
     /// <summary>Answer to proposals that came after the channel's end.</summary>
@@ -80,7 +80,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
 
     public GroupId Group => _replica.Group;
 
-    /// <summary>Limits of the channel: as a stream says, or the configuration.</summary>
+    /// <summary>Limits of the channel: from the stream's settings, or else from the configuration.</summary>
     public ChannelLimits Limits => _stream is null ? _limits : _streamLimits;
 
     /// <summary>Policy of the channel for its messages.</summary>
@@ -98,21 +98,21 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     /// <summary>Bytes of the committed messages, as of a moment ago. Any thread.</summary>
     internal long StoredBytes => (long)Volatile.Read(ref _committedBytes);
 
-    /// <summary>The channel is over. One of the same name is another one, with a group of its own. Any thread.</summary>
+    /// <summary>Whether the channel has ended. A later channel of the same name is a different channel, with its own group. Any thread.</summary>
     public bool IsEnded => _isEnded;
 
     internal Replica Replica => _replica;
 
-    /// <summary>The way to the silo that leads the channel; null where there are no others.</summary>
+    /// <summary>Forwards publishes to the channel's leader; null where there are no other silos.</summary>
     internal PublishForwarder? Forwarder { get; init; }
 
-    /// <summary>Finds the room that the channel's account has for messages; null for any amount.</summary>
+    /// <summary>Finds the storage room of the channel's account; null for no limit.</summary>
     internal Func<StorageRoom?> FindRoom { get; init; } = static () => null;
 
-    /// <summary>That room, while this replica leads.</summary>
+    /// <summary>The storage room of the channel's account, while this replica leads.</summary>
     internal StorageRoom? Room { get; private set; }
 
-    /// <summary>Counts what its subscriptions give up.</summary>
+    /// <summary>Counts the messages that the channel's subscriptions give up.</summary>
     internal GivenUpCount GivenUp { get; init; } = new();
 
     /// <summary>Called, on the worker, when this silo begins to lead the channel. It must not block.</summary>
@@ -129,7 +129,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     /// </summary>
     public Task<PublishResult> Enqueue(BatchBytes batch) => Enqueue(batch, isFromHere: false);
 
-    /// <summary>The same. A batch that was built in this process, a moment ago, has its checksums from there: they are not calculated once more.</summary>
+    /// <summary>Queues a batch. The checksums of a batch that this process has just built are not verified again.</summary>
     private Task<PublishResult> Enqueue(BatchBytes batch, bool isFromHere)
     {
         var error = RecordBatch.TryRead(batch.Bytes, out var header);
@@ -150,7 +150,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
 
     public void Run() => _replica.Run();
 
-    /// <summary>Queues a batch, or forwards it if another silo leads the channel. If no leader is known, this replica sees to it that one is elected.</summary>
+    /// <summary>Queues a batch, or forwards it if another silo leads the channel. If no leader is known, this replica gets one elected.</summary>
     Task<PublishResult> IChannelPort.Enqueue(BatchBytes batch) =>
         Forwarder is { } forwarder && forwarder.TryForward(this, batch, out var answer) ? answer : Enqueue(batch, isFromHere: true);
 
@@ -164,15 +164,15 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     public Task ConfirmLeadingAsync() => _replica.ConfirmLeadingAsync();
 
     /// <summary>
-    /// Completed when this silo knows that it leads the channel still: nothing is decided by what a replica has, only by what the leader has. It asks the
-    /// others, but not for what may be done <paramref name="underLease"/> while it holds that.
+    /// Confirms that this silo still leads the channel, since only the leader's state may decide anything. Asks the other replicas, unless the request may run
+    /// <paramref name="underLease"/> and this silo holds the lease.
     /// </summary>
     /// <exception cref="ReplicaUnavailableException">Another silo leads the channel, or no leader is known, or the channel has ended.</exception>
     internal async Task RequireLeadingAsync(bool underLease = false)
     {
         if (!underLease || !HoldsLease)
         {
-            // With their answer it may hold its lease again.
+            // The other replicas' answers may also renew the lease.
             await ConfirmLeadingAsync();
         }
 
@@ -207,7 +207,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     public Task<T> QueryAsync<T>(Func<ChannelStateMachine, T> read) => _replica.QueryAsync(() => read(_machine));
 
     /// <summary>
-    /// The same for figures that people see. After a start an idle channel does not apply its newest entries until it is used; here they count already.
+    /// Reads the state for monitoring figures. After a start, an idle channel applies its newest entries only when used; this query includes them already.
     /// </summary>
     public Task<T> QueryFiguresAsync<T>(Func<ChannelStateMachine, T> read) => _replica.QueryAsync(() => read(Foresee()));
 
@@ -219,7 +219,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     /// <summary>The first message with this timestamp, in Unix nanoseconds, or a later one.</summary>
     public bool TryFindByTime(long timestamp, out ulong sequence) => _log.TryFindByTime(timestamp, out sequence);
 
-    /// <summary>Calls <paramref name="onNews"/>, which must not block, when messages came or went, until the result is disposed.</summary>
+    /// <summary>Calls <paramref name="onNews"/>, which must not block, when messages are stored or removed, until the result is disposed.</summary>
     public IDisposable Listen(Action onNews) => _news.Add(onNews);
 
     /// <summary>Waits for this replica to have everything up to a message; false if that takes too long.</summary>
@@ -255,7 +255,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         }
     }
 
-    /// <summary>As the leader: adds what may be proposed now, with each gateway's batches in the order in which they were sent.</summary>
+    /// <summary>As the leader: adds to <c>due</c> the batches that may be proposed now, each gateway's in the order in which they were sent.</summary>
     internal void Sequence(PublishProposal batch, List<Proposal> due)
     {
         if (_machine.IsEnded)
@@ -283,7 +283,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         }
     }
 
-    /// <summary>As the leader: why no message of a client is taken now; null if it is.</summary>
+    /// <summary>As the leader: why a client's batch is refused now; null if it is accepted.</summary>
     internal ReplicaUnavailability? Refuse(PublishProposal proposal)
     {
         ReplicaUnavailability? reason = _tail!.IsMirror ? ReplicaUnavailability.Mirror
@@ -298,7 +298,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         return reason;
     }
 
-    /// <summary>As the leader: stamps a batch with what follows the last one, and adds the trim that makes room for it.</summary>
+    /// <summary>As the leader: stamps a batch with the next sequences, and adds the trim that makes room for it.</summary>
     internal void Prepare(Memory<byte> bytes, ulong term, List<ReadOnlyMemory<byte>> commands) => Prepare(bytes, term, NowNanoseconds, commands);
 
     internal static RecordBatch Read(ReadOnlyMemory<byte> bytes)
@@ -309,7 +309,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             : throw new InvalidDataException($"A channel's log holds a damaged record batch: {error}.");
     }
 
-    /// <summary>Subscribers wait for redeliveries, copies for what is new on the other server, and messages, or the whole channel, for their end.</summary>
+    /// <summary>A leader is needed for redeliveries, mirroring, the removal of messages, and the end of the channel.</summary>
     bool IReplicatedStateMachine.NeedsLeader =>
         Limits.MaxInactivity > TimeSpan.Zero
         || _machine.IsEnded
@@ -337,7 +337,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
 
     void IReplicatedStateMachine.OnApplied()
     {
-        // What consumers report is no news for others, of whom there may be thousands.
+        // Wake listeners only if the messages changed: one consumer's progress is no news for the others, of which there may be thousands.
         var known = (FirstSequence, LastSequence, MessageCount, _deleted, _isEnded);
         PublishPositions();
         Interlocked.MemoryBarrier();
@@ -436,7 +436,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     {
         var isTaken = _machine.Apply(batch);
 
-        // After a restart the journal repeats what may be in the segments already. A batch of repetitions alone has nothing for them.
+        // After a restart the journal replays batches that may already be in the segments. A batch of only duplicates has no messages to append.
         if (isTaken && batch.Count > 0 && batch.BaseSequence > _log.LastSequence)
         {
             _log.Append(batch, index);
@@ -508,7 +508,9 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         return null;
     }
 
-    /// <summary>Batches that wait for others would wait for ever.</summary>
+    /// <summary>
+    /// Handles the channel's end: fails the batches that wait for earlier ones, which would wait for ever, and on the leader reports the end.
+    /// </summary>
     private void OnEnded(bool isUnused)
     {
         AbandonOrders();

@@ -19,7 +19,7 @@ internal readonly record struct ChannelRequest(ulong Number, ChannelRequestKind 
     /// <summary>Bytes before the content.</summary>
     public static int HeadBytes(ReadOnlySpan<byte> channel) => FixedBytes + channel.Length;
 
-    /// <summary>Writes what stands before the content.</summary>
+    /// <summary>Writes the header that precedes the content.</summary>
     public static void WriteHead(Span<byte> target, ulong number, ChannelRequestKind kind, ReadOnlySpan<byte> channel)
     {
         BinaryPrimitives.WriteUInt64LittleEndian(target, number);
@@ -28,7 +28,7 @@ internal readonly record struct ChannelRequest(ulong Number, ChannelRequestKind 
         channel.CopyTo(target[FixedBytes..]);
     }
 
-    /// <exception cref="InvalidDataException">It is none.</exception>
+    /// <exception cref="InvalidDataException">The frame is not a request.</exception>
     public static ChannelRequest Read(ReadOnlyMemory<byte> frame)
     {
         var bytes = frame.Span;
@@ -37,7 +37,7 @@ internal readonly record struct ChannelRequest(ulong Number, ChannelRequestKind 
             throw new InvalidDataException("A gateway sent what is no request.");
         }
 
-        // The frame is the receiver's, and a leader stamps a batch in place.
+        // The receiver owns the frame, so the content may be writable: a leader stamps a batch in place.
         return new ChannelRequest(
             BinaryPrimitives.ReadUInt64LittleEndian(bytes), (ChannelRequestKind)bytes[8], new ChannelName(Encoding.UTF8.GetString(bytes[FixedBytes..head])),
             MemoryMarshal.AsMemory(frame[head..]));
@@ -50,7 +50,7 @@ internal enum ChannelRequestKind : byte
     /// <summary>Which silo leads the channel?</summary>
     Locate = 1,
 
-    /// <summary>Append a batch to it.</summary>
+    /// <summary>Append a batch to the channel.</summary>
     Append = 2,
 
     /// <summary>Take acks for a subscription, which names its channel by its group.</summary>

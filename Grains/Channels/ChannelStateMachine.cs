@@ -45,19 +45,19 @@ public sealed class ChannelStateMachine
     /// <summary>The next number for a subscription or a member; numbers are never used twice.</summary>
     public ulong NextNumber { get; private set; } = 1;
 
-    /// <summary>Those of NATS Streaming's clients.</summary>
+    /// <summary>The subscriptions of NATS Streaming clients.</summary>
     public IReadOnlyCollection<SubscriptionState> Subscriptions => _subscriptions.All;
 
-    /// <summary>Those of all others.</summary>
+    /// <summary>The JetStream consumers.</summary>
     internal IReadOnlyCollection<SubscriptionState> Consumers => _consumers.All;
 
-    /// <summary>Consumers that another leader goes on with.</summary>
+    /// <summary>Number of consumers that are not volatile, and so survive a change of leader.</summary>
     internal int LastingConsumerCount => _consumers.All.Count - _consumers.VolatileCount;
 
-    /// <summary>The channel is over: nothing is taken any more, and who wants to use it has to wait for its successor.</summary>
+    /// <summary>Whether the channel has ended: it accepts no more entries, and clients have to wait for a new channel of the same name.</summary>
     public bool IsEnded { get; private set; }
 
-    /// <summary>Whether it is a copy of a channel on another server.</summary>
+    /// <summary>The channel's stage as a mirror of a channel on another server.</summary>
     public MirrorStage Mirror { get; private set; }
 
     /// <summary>Subscriptions that count against <c>max_subs</c>: every member, and every durable without one.</summary>
@@ -78,21 +78,21 @@ public sealed class ChannelStateMachine
         LastSequence + 1);
 
     /// <summary>
-    /// Messages that an operator took out one by one. Their sequences, and what the messages count, stay until a trim goes past them. A set that was handed out
-    /// never changes.
+    /// Messages that an operator deleted one by one. They keep their sequences, and count towards the totals, until a trim passes them. A set that was handed
+    /// out never changes.
     /// </summary>
     internal RangeSet Deleted { get; private set; } = new();
 
-    /// <summary>Sequences of messages that a database has lost. They count for nothing.</summary>
+    /// <summary>Sequences of messages that a database has lost. They do not count towards the totals.</summary>
     internal RangeSet Lost { get; } = new();
 
-    /// <summary>Messages of a stream that went in its middle. They count for nothing. Other threads may look into it.</summary>
+    /// <summary>Messages removed from the middle of a stream. They do not count towards the totals. Other threads may read the set.</summary>
     internal SequenceSet Removed { get; private set; } = new();
 
     /// <summary>Removed messages whose erasure from the disk was requested, until a compaction has erased them.</summary>
     internal SequenceSet Erasing { get; private set; } = new();
 
-    /// <summary>How far a stream was with others, by the key of the <c>StreamOrigin</c>, when it trimmed the newest message of each.</summary>
+    /// <summary>The position in each source, by the key of the <c>StreamOrigin</c>, recorded when the newest message from that source was trimmed.</summary>
     internal IReadOnlyDictionary<string, ulong> Sources => _sources;
 
     /// <summary>Whether there is a message under a sequence.</summary>
@@ -109,7 +109,7 @@ public sealed class ChannelStateMachine
 
     public SubscriptionState? Find(ulong number) => _subscriptions.Find(number) ?? _consumers.Find(number);
 
-    /// <summary>A queue group by its names, or a durable by its name and its client.</summary>
+    /// <summary>Finds a queue group by its names, or a durable by its name and its client.</summary>
     internal SubscriptionState? FindSubscription(string queueGroup, string durableName, ClientId client) =>
         _subscriptions.Find(queueGroup, durableName, client);
 
@@ -121,18 +121,18 @@ public sealed class ChannelStateMachine
 
     internal SubscriptionState? FindConsumer(string name) => _consumers.Find(queueGroup: string.Empty, name, new ClientId(string.Empty));
 
-    /// <summary>Memory of a gateway's batches; null for nothing.</summary>
+    /// <summary>The remembered batches of a gateway; null if there are none.</summary>
     internal OriginState? FindOrigin(ulong origin) => _origins.GetValueOrDefault(origin);
 
-    /// <summary>The publishers' ids of the newest messages, where a publish that is repeated is to be recognised by them.</summary>
+    /// <summary>The publishers' ids of the newest messages, where the policy uses them to recognise repeated publishes.</summary>
     internal RecentMessages Recent => _recent;
 
     /// <summary>The gateways whose batches are remembered.</summary>
     internal IReadOnlyDictionary<ulong, OriginState> Origins => _origins;
 
     /// <summary>
-    /// Takes a batch that the leader stamped. It must begin right behind the last message, and must not be one that is stored
-    /// already: the leader recognises repetitions before it proposes. False if the channel has ended.
+    /// Applies a batch that the leader stamped. The batch must begin right after the last message, and must not be stored already: the leader recognises
+    /// repetitions before it proposes. False if the channel has ended.
     /// </summary>
     public bool Apply(in RecordBatch batch)
     {
@@ -165,7 +165,7 @@ public sealed class ChannelStateMachine
         return true;
     }
 
-    /// <summary>Takes a command other than a batch. False if the channel has ended.</summary>
+    /// <summary>Applies a command other than a batch. False if the channel has ended.</summary>
     internal bool Apply(ChannelCommand command)
     {
         if (IsEnded)
@@ -206,7 +206,7 @@ public sealed class ChannelStateMachine
                 Remove(command.Remove);
                 break;
             case ChannelCommand.CommandOneofCase.Compact when command.Compact.IsErasure:
-                // The lowest are seen to first.
+                // Erasures run from the lowest sequence upwards, so everything up to here is erased.
                 Erasing.RemoveBelow(command.Compact.Last + 1);
                 break;
             case ChannelCommand.CommandOneofCase.Compact:
@@ -444,7 +444,7 @@ public sealed class ChannelStateMachine
         }
     }
 
-    /// <summary>Begins the channel at a sequence, without a message before it.</summary>
+    /// <summary>Moves the channel's first sequence forward, and forgets all state about earlier messages.</summary>
     private void BeginAt(ulong firstSequence)
     {
         if (firstSequence == FirstSequence)

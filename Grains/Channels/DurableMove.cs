@@ -2,10 +2,10 @@ using Bayou.Grains.Channels.Log;
 
 namespace Bayou.Grains.Channels;
 
-/// <summary>Plan to have a durable go on with another message. Pure.</summary>
+/// <summary>Plans the log entries that move a durable to another message. Pure.</summary>
 internal static class DurableMove
 {
-    /// <summary>The durable as it will be: all before the message is settled, and nothing else was sent.</summary>
+    /// <summary>The durable's record after the move: all messages before <c>next</c> are acknowledged, and no later one was sent.</summary>
     public static SubscriptionRecord Of(SubscriptionState durable, ulong next)
     {
         var moved = durable.ToRecord();
@@ -15,10 +15,10 @@ internal static class DurableMove
         return moved;
     }
 
-    /// <summary>The entries, in their order. After each of them there is a record of the durable.</summary>
-    /// <param name="moved">The durable as it will be.</param>
-    /// <param name="numbers">The records that there are of it, its own first.</param>
-    /// <param name="spare">A number that is free.</param>
+    /// <summary>The log entries of the move, in order. After each entry the durable still has at least one record.</summary>
+    /// <param name="moved">The durable's record after the move.</param>
+    /// <param name="numbers">The numbers of the durable's existing records, its own first.</param>
+    /// <param name="spare">An unused number, for the temporary record.</param>
     public static IEnumerable<ChannelCommand> Plan(SubscriptionRecord moved, IReadOnlyList<ulong> numbers, ulong spare)
     {
         var stopgap = new SubscriptionRecord(moved) { Number = spare };
@@ -32,7 +32,7 @@ internal static class DurableMove
         ];
     }
 
-    /// <summary>How many messages come again, and how many that were not acknowledged are skipped.</summary>
+    /// <summary>Counts the messages that a move delivers again, and the unacknowledged ones that it skips.</summary>
     public static (ulong Again, ulong Skipped) Count(ChannelStateMachine channel, SubscriptionState durable, ulong next)
     {
         var skipped = next > durable.LastSent + 1 ? channel.CountMessages(durable.LastSent + 1, next - 1) : 0;

@@ -76,7 +76,7 @@ public sealed partial class ChannelReplica : IChannelView
 
     private void TellRemoved(Remove entry)
     {
-        // A listener that is added meanwhile looks at the channel afterwards: either it sees this removal there, or it is seen here.
+        // A listener added concurrently checks the channel afterwards: either that check sees this removal, or this loop sees the listener.
         Interlocked.MemoryBarrier();
         foreach (var listener in Volatile.Read(ref _removals) is { } listeners ? listeners.All : [])
         {

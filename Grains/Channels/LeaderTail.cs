@@ -15,7 +15,7 @@ namespace Bayou.Grains.Channels;
 /// </summary>
 internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, ChannelLimits limits, int nameBytes, TimeSpan deduplicationWindow)
 {
-    /// <summary>Messages that one trim takes at most, so that a long pause, or a limit that was lowered, does not make for a long turn.</summary>
+    /// <summary>Most messages in one trim, so that a long pause or a lowered limit does not cause a long turn.</summary>
     private const int MaxPerTrim = 10_000;
 
     private readonly Queue<RecordBatch> _proposed = new();
@@ -34,7 +34,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <summary>Rules of a stream for new messages; null for a channel of NATS Streaming.</summary>
     public StreamTail? Stream { get; private set; }
 
-    /// <summary>The rules for as long as only the ids of a stream are read, and not its subjects.</summary>
+    /// <summary>The stream's rules while only its message ids have been read, and not yet its subjects.</summary>
     public StreamTail? Early { get; set; }
 
     public ChannelLimits Limits { get; set; } = limits;
@@ -45,14 +45,14 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <summary>Sequence of the next message.</summary>
     public ulong NextSequence => _nextSequence;
 
-    /// <summary>Everything that was proposed is applied: what is known here is what the log says.</summary>
+    /// <summary>Whether every proposal is applied, so that the tail matches the state machine.</summary>
     public bool IsSettled => _proposed.Count == 0
         && (_firstSequence, _nextSequence, _removed.Count, _bytes) == (machine.FirstSequence, machine.LastSequence + 1, machine.Removed.Count, machine.Bytes);
 
-    /// <summary>The channel is a copy of one on another server: messages come from there alone.</summary>
+    /// <summary>Whether the channel mirrors one on another server, and takes messages only from there.</summary>
     public bool IsMirror { get; private set; } = machine.Mirror == MirrorStage.Copying;
 
-    /// <summary>The channel is a copy, which goes on at a sequence; if that leaves some out, nothing of what was before stays.</summary>
+    /// <summary>Makes the channel a mirror that continues at a sequence. If that skips sequences, the earlier messages are dropped.</summary>
     public void BeginMirror(ulong firstSequence)
     {
         IsMirror = true;
@@ -63,7 +63,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         }
     }
 
-    /// <summary>The stream was read. What went meanwhile is forgotten.</summary>
+    /// <summary>Takes over the stream's state once it has been read, without the messages that were trimmed meanwhile.</summary>
     public void Begin(StreamTail stream)
     {
         if (Early is { } early)
@@ -76,15 +76,15 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         (Stream, Early) = (stream, null);
     }
 
-    /// <summary>The first message, of which there was none, gets this sequence.</summary>
+    /// <summary>Sets the first sequence of a channel that never had a message.</summary>
     public void StartAt(ulong firstSequence) => (_firstSequence, _nextSequence) = (firstSequence, firstSequence);
 
-    /// <summary>The channel is none any more.</summary>
+    /// <summary>The channel stops being a mirror.</summary>
     public void EndMirror() => IsMirror = false;
 
     /// <summary>
-    /// Gives a batch its place behind the last one. Time never goes back within a channel. What it repeats is left out, where that is wanted: the
-    /// result is another batch then, perhaps one without a message. A copy has what the other server has. Places of messages that were lost count nothing.
+    /// Stamps a batch with the next sequences and a timestamp, which never goes back within a channel. Where deduplication is on, repeated messages are left
+    /// out, and the result is a new batch, perhaps an empty one. A mirror keeps every message. Placeholders of lost messages count no bytes.
     /// </summary>
     public Memory<byte> Stamp(Memory<byte> bytes, ulong term, long now)
     {
@@ -118,7 +118,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         return bytes;
     }
 
-    /// <summary>The entry for messages of a stream that others have taken the place of, or that were taken out; null for nothing.</summary>
+    /// <summary>The log entry for messages of a stream that were replaced or removed; null for none.</summary>
     public Remove? TakeRemoved()
     {
         if (Stream?.TakeRemoved() is not { } entry)
@@ -137,7 +137,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         return entry;
     }
 
-    /// <summary>A batch is in the segments now.</summary>
+    /// <summary>Forgets a proposed batch, which is in the segments now.</summary>
     public void OnApplied(in RecordBatch batch)
     {
         if (_proposed.TryPeek(out var oldest) && oldest.BaseSequence == batch.BaseSequence)
@@ -149,8 +149,8 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     }
 
     /// <summary>
-    /// Trims messages over the limits on number and size, oldest first; the newest message always stays. Damaged messages, and all behind them, stay until they
-    /// are mended, because the size of a damaged message is unknown.
+    /// Trims messages over the limits on number and size, oldest first; the newest message always stays. A damaged message, and all after it, stay until it is
+    /// repaired, because its size is unknown.
     /// </summary>
     public Trim? TakeExcess()
     {
@@ -194,7 +194,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     }
 
     /// <summary>
-    /// Trims messages below a sequence, oldest first. If that is all there is, it goes at once, damaged messages too: all that is left is what they take.
+    /// Trims messages below a sequence, oldest first. If that covers the whole channel, all go at once, damaged ones too, since their total size is known.
     /// </summary>
     public Trim? TakeBelow(ulong wanted)
     {
@@ -214,7 +214,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         return TrimTo(first, removed);
     }
 
-    /// <summary>The entry that gives up trimmed messages that were kept for their ids, once that is over for all; null for nothing.</summary>
+    /// <summary>The log entry that releases trimmed messages kept for their ids, once the duplicate window has passed for all of them; null for none.</summary>
     public Trim? TakeForgotten(long now)
     {
         if (_hasForgotten || Stream is null || !log.HoldsTrimmed || Stream.HasIdsBefore(_firstSequence, Math.Max(now, _lastTimestamp)))
@@ -226,7 +226,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         return new Trim { FirstSequence = _firstSequence, Remains = Stream.TakeRemains(_firstSequence) };
     }
 
-    /// <summary>How long until <see cref="TakeForgotten"/> has something; null for never.</summary>
+    /// <summary>How long until <see cref="TakeForgotten"/> returns an entry; null for never.</summary>
     public TimeSpan? UntilForgotten(long now) => _hasForgotten || !log.HoldsTrimmed ? null : Stream?.UntilForgotten(Math.Max(now, _lastTimestamp));
 
     /// <summary>How long until the oldest message expires; null for never.</summary>
@@ -246,7 +246,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         return age >= Limits.MaxAge ? TimeSpan.Zero : Limits.MaxAge - age;
     }
 
-    /// <summary>The reign is over.</summary>
+    /// <summary>Releases the readers when this silo stops leading.</summary>
     public void End()
     {
         _oldest?.Dispose();

@@ -1,12 +1,12 @@
 namespace Bayou.Grains.Channels;
 
-/// <summary>Callbacks for an event. Any thread adds and removes; telling takes no lock.</summary>
+/// <summary>Callbacks for an event. Any thread may add and remove; calling them takes no lock.</summary>
 internal class Listeners<T>
     where T : Delegate
 {
     private readonly Lock _gate = new();
 
-    /// <summary>Places of which some are free again, and twice as many when all are taken: where thousands listen, one more does not copy them all.</summary>
+    /// <summary>Free places in the array, which doubles when it is full: with thousands of listeners, adding one does not copy them all.</summary>
     private readonly Stack<int> _free = new();
     private T?[] _places = [];
 

@@ -4,8 +4,8 @@ using Bayou.Replication;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// A batch that has its place and its time from another server, on its way into a channel's log; without a batch, the word that the channel is such a copy
-/// and goes on at a sequence.
+/// Proposes a mirrored batch, which keeps its sequences and timestamp from the other server. Without a batch, proposes that the channel becomes a mirror and
+/// continues at a sequence.
 /// </summary>
 internal sealed class MirrorProposal(Replica replica, ChannelReplica channel, ulong firstSequence, RecordBatch? batch) : Proposal(replica)
 {
@@ -35,7 +35,7 @@ internal sealed class MirrorProposal(Replica replica, ChannelReplica channel, ul
 
     public override void Complete(object? result)
     {
-        // A batch gives its first sequence, a command nothing.
+        // An applied batch returns its first sequence, an applied command null.
         if (result is null or ulong)
         {
             _applied.TrySetResult();

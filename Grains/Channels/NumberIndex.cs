@@ -4,7 +4,7 @@ namespace Bayou.Grains.Channels;
 internal sealed class NumberIndex<TKey>
     where TKey : notnull
 {
-    /// <summary>Keys of one number, as most are. The others are in <see cref="_several"/>.</summary>
+    /// <summary>Keys that have a single number, as most do. The others are in <see cref="_several"/>.</summary>
     private readonly Dictionary<TKey, ulong> _one = [];
     private readonly Dictionary<TKey, SortedSet<ulong>> _several = [];
 

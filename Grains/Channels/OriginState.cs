@@ -4,8 +4,7 @@ using Google.Protobuf;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// Memory of a channel for the batches of one gateway, so that one that is sent again is answered and not stored again. Part of the channel's state: it goes
-/// only by an entry of the log.
+/// Remembers one gateway's recent batches, so that a repeated batch is answered but not stored again. Part of the channel's state: only a log entry removes it.
 /// </summary>
 internal sealed class OriginState
 {

@@ -12,12 +12,12 @@ using Google.Protobuf;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// Brings batches of this silo's gateway to the silos that lead their channels, over the links between the replicas. A replica knows
-/// first who leads, and a leader that is lost is noticed here at once, so that the batch can go to the next one.
+/// Forwards the batches of this silo's gateway to the channels' leaders, over the replica links. A replica is the first to learn of a new or lost leader, so a
+/// batch can go to the next leader at once.
 /// </summary>
 internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
 {
-    /// <summary>How long an answer is waited for: a leader whose disk is slow is asked again, and knows the batch.</summary>
+    /// <summary>How long to wait for an answer. After that the batch is sent again, and a leader with a slow disk recognises the repetition.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private readonly OpenRequests<PublishResult> _underWay = new(time, Patience, peers.Current.FirstRequest, PublishResult.Lost);
@@ -56,14 +56,14 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
     /// <summary>Handles the result of a batch. Any thread.</summary>
     public void OnResult(PublishAnswer answer) => _underWay.Answer(answer.Request, Decode(answer));
 
-    /// <summary>Gives up batches whose silo is lost, or does not lead any more, or says nothing: they have to be sent again.</summary>
+    /// <summary>Fails batches whose target silo is lost, no longer leads or does not answer, so that they are sent again.</summary>
     public void Tick() => _underWay.Tick();
 
-    /// <summary>Another silo has sent a batch for a channel that it believes to be led here. Any thread.</summary>
+    /// <summary>Appends a batch that another silo forwarded to this one as the presumed leader, and answers it. Any thread.</summary>
     public static void OnPublish(ChannelReplica channel, SiloNumber from, Publish publish) =>
         channel.Replica.Post(new WorkerAction(worker => _ = AnswerAsync(channel, from, publish)));
 
-    /// <summary>The answer to a request, as it is sent.</summary>
+    /// <summary>Encodes the result of a batch for the wire.</summary>
     public static PublishAnswer Encode(ulong request, in PublishResult result) => new()
     {
         Request = request,
@@ -73,7 +73,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
         Verdicts = result.Verdicts is { } verdicts ? UnsafeByteOperations.UnsafeWrap(VerdictCodec.Encode(verdicts)) : ByteString.Empty,
     };
 
-    /// <summary>Result of a batch, out of an answer.</summary>
+    /// <summary>Decodes the result of a batch from an answer.</summary>
     public static PublishResult Decode(PublishAnswer answer) =>
         new(answer.FirstSequence, answer.Error.Length > 0 ? answer.Error : null, (PublishRetry)answer.Retry)
         {
@@ -82,7 +82,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
 
     private static WorkerAction Sending(GroupId group, SiloNumber target, ulong request, BatchBytes batch)
     {
-        // A copy: the gateway uses its buffer again when time was up, and the worker may come to it later.
+        // Copy the batch: the gateway reuses its buffer after a timeout, and the worker may run later than that.
         var content = new Publish { Group = group.Value, Request = request, Batch = ByteString.CopyFrom(batch.Bytes.Span) };
         return new WorkerAction(worker => worker.Outbox.Add(target, PeerLane.Append, ChannelWord.Publish, content));
     }
@@ -98,7 +98,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
             }
             catch (InvalidDataException)
             {
-                // The sender is of another version: its client is told so much that the message is not stored.
+                // The sender runs another version. Its client is only told that the message is not stored.
                 result = PublishResult.Lost with { Retry = PublishRetry.No };
             }
         }

@@ -3,14 +3,13 @@ using Bayou.Replication;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// Restores, as the leader, the order in which one gateway sent its batches to a channel, and recognises those that come again.
-/// Calls may overtake each other on their way, and a gateway that got no answer repeats its call here or at another leader; each
-/// batch has a number and says how many were under way ahead of it.
-/// Invariants: what waits has a number above <see cref="_last"/> + 1; a number is proposed once.
+/// As the leader: restores the order in which one gateway sent its batches to a channel, and recognises repeated batches. Calls may overtake each other, and a
+/// gateway that got no answer repeats its call here or at another leader. Each batch has a number, and says how many batches were under way ahead of it.
+/// Invariants: a waiting batch has a number above <see cref="_last"/> + 1; a number is proposed once.
 /// </summary>
 internal sealed class PublishOrder(ChannelStateMachine machine, ulong origin)
 {
-    /// <summary>More than any gateway has under way at a time.</summary>
+    /// <summary>Most batches that may wait: more than any gateway has under way at a time.</summary>
     private const int MaxWaiting = 64;
 
     private readonly SortedDictionary<ulong, PublishProposal> _waiting = [];
@@ -18,8 +17,8 @@ internal sealed class PublishOrder(ChannelStateMachine machine, ulong origin)
     private ulong _last = machine.FindOrigin(origin)?.LastNumber ?? 0;
 
     /// <summary>
-    /// Adds to <paramref name="due"/> what may be proposed now: the batch, if nothing is missing before it, and what waited for
-    /// it. True if it was a repetition of one that is stored or under way.
+    /// Adds to <paramref name="due"/> the batch, unless an earlier one is missing, and the batches that waited for it. True if the batch repeats one that is
+    /// stored or under way.
     /// </summary>
     public bool Take(PublishProposal batch, List<Proposal> due)
     {
@@ -45,10 +44,10 @@ internal sealed class PublishOrder(ChannelStateMachine machine, ulong origin)
         return false;
     }
 
-    /// <summary>The batch of this number was applied, or refused.</summary>
+    /// <summary>Forgets a proposed batch once it is applied or refused.</summary>
     public void OnDecided(ulong number) => _proposed.Remove(number);
 
-    /// <summary>This replica leads no more: what waits is to be sent to the next leader.</summary>
+    /// <summary>Fails the waiting batches when this replica stops leading, so that they are sent to the next leader.</summary>
     public void Abandon()
     {
         foreach (var batch in _waiting.Values)
@@ -84,7 +83,7 @@ internal sealed class PublishOrder(ChannelStateMachine machine, ulong origin)
         return false;
     }
 
-    /// <summary>Fails batches that waited for one that never came, and that their gateway gave up when it went on.</summary>
+    /// <summary>Fails waiting batches that a later batch has overtaken: their predecessor never came, and their gateway has moved on.</summary>
     private void FailOvertaken()
     {
         while (_waiting.Count > 0 && _waiting.Keys.First() is var oldest && oldest <= _last)
@@ -98,7 +97,7 @@ internal sealed class PublishOrder(ChannelStateMachine machine, ulong origin)
     {
         if (_waiting.Remove(number, out var earlier))
         {
-            // The gateway has given up the earlier call, or both are under way: the later one is answered, and the other with it.
+            // The gateway has given up the earlier call, or both are under way, so both calls get the same answer.
             batch.Attach(earlier);
         }
         else if (_waiting.Count >= MaxWaiting)

@@ -9,16 +9,16 @@ namespace Bayou.Grains.Channels;
 /// <summary>A record batch on its way into a channel's log.</summary>
 internal sealed class PublishProposal(Replica replica, ChannelReplica channel, RecordBatch header, Memory<byte> batch) : Proposal(replica)
 {
-    // A gateway in this process continues right here, on the worker, and a grain on its own scheduler: no further change of thread.
+    // Continuations run inline to save a thread switch: an in-process gateway continues on the worker, a grain on its own scheduler.
     private readonly TaskCompletionSource<PublishResult> _applied = new();
     private PublishProposal? _attached;
 
     public Task<PublishResult> Applied => _applied.Task;
 
-    /// <summary>Gateway, number and what is ahead; the leader's fields are not stamped yet.</summary>
+    /// <summary>The batch's header: gateway, batch number and count of batches ahead. The leader's fields are not stamped yet.</summary>
     public RecordBatch Header { get; } = header;
 
-    /// <summary>Another copy of the same batch shares this one's fate.</summary>
+    /// <summary>Attaches a repetition of this batch, which gets the same result.</summary>
     public void Attach(PublishProposal copy)
     {
         var last = this;

@@ -2,7 +2,7 @@ using Bayou.Replication;
 
 namespace Bayou.Grains.Channels;
 
-/// <summary>An operator's wish on its way into a channel's log: which trim it makes is decided when it is proposed, like every other trim.</summary>
+/// <summary>Proposes an operator's purge. Like every trim, its extent is decided at the moment of the proposal.</summary>
 internal sealed class PurgeProposal(Replica replica, ChannelReplica channel, ulong before) : Proposal(replica)
 {
     private readonly TaskCompletionSource<bool> _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);

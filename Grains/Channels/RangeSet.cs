@@ -3,8 +3,7 @@ using Bayou.Grains.Interfaces.Messages;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// A set of sequences as sorted ranges that neither touch nor overlap. What a subscription has in flight is a few ranges
-/// however many messages they span.
+/// A set of sequences as sorted ranges that neither touch nor overlap. A subscription's pending messages form few ranges, however many they are.
 /// </summary>
 public sealed class RangeSet
 {

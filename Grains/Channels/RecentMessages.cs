@@ -7,8 +7,8 @@ using Google.Protobuf;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// The publishers' ids of the newest messages of a channel, for as long as its batches say. Part of the channel's state: it follows from the entries
-/// of the log alone, so that every next leader knows the same, whatever limits or acknowledgements have taken since.
+/// The publishers' ids of a channel's newest messages, kept for the period that the batches state. Part of the channel's state: it follows from the log entries
+/// alone, so every later leader knows the same ids, even after limits or acks have removed the messages.
 /// </summary>
 internal sealed class RecentMessages
 {
@@ -26,7 +26,7 @@ internal sealed class RecentMessages
     /// <summary>Whether a message of this id was stored at or after <paramref name="since"/>, in Unix nanoseconds.</summary>
     public bool Contains(UInt128 id, long since) => _timestamps.TryGetValue(id, out var timestamp) && timestamp >= since;
 
-    /// <summary>Takes note of a batch that is stored, and forgets what is too old by its time.</summary>
+    /// <summary>Remembers the ids of a stored batch, and forgets ids that are too old at the batch's timestamp.</summary>
     public void Add(in RecordBatch batch)
     {
         if (batch.IdSeconds == 0)
@@ -105,7 +105,9 @@ internal sealed class RecentMessages
         _inOrder.Enqueue((id, timestamp));
     }
 
-    /// <summary>One that came again later, after a shorter window had ended, is remembered by that.</summary>
+    /// <summary>
+    /// Forgets the oldest entry. An id that was stored again later, after a shorter window had ended, stays remembered under its newer timestamp.
+    /// </summary>
     private void ForgetOldest()
     {
         var (id, timestamp) = _inOrder.Dequeue();

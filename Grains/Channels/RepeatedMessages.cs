@@ -3,15 +3,15 @@ using Bayou.Records;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// Leaves out of the batches that a leader proposes what the channel has already, or will have by then: messages whose ids came within the window. The rest of
-/// a batch follows the originals in the log, so a publisher is not told of a repetition before the original is stored.
+/// Removes duplicates from the batches that a leader proposes: messages whose ids were stored or proposed within the window. The rest of a batch follows the
+/// originals in the log, so a publisher is not told of a duplicate before the original is stored.
 /// </summary>
 internal sealed class RepeatedMessages(RecentMessages recent, TimeSpan window)
 {
     /// <summary>Ids in batches that are proposed and not applied yet.</summary>
     private readonly HashSet<UInt128> _proposed = [];
 
-    /// <summary>For how long the batches say that ids are to be remembered.</summary>
+    /// <summary>How long ids are remembered, as stamped into the batches.</summary>
     public ushort IdSeconds { get; } = checked((ushort)window.TotalSeconds);
 
     /// <summary>The batch without its repetitions, to be stored at <paramref name="timestamp"/>; the same bytes if there are none.</summary>
@@ -34,7 +34,7 @@ internal sealed class RepeatedMessages(RecentMessages recent, TimeSpan window)
         return repeated is null ? bytes : batch.Without(repeated);
     }
 
-    /// <summary>The channel itself remembers the batch from here on.</summary>
+    /// <summary>Forgets the ids of an applied batch, which the channel's state remembers from now on.</summary>
     public void OnApplied(in RecordBatch batch)
     {
         foreach (var record in batch)

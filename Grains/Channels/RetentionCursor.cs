@@ -43,7 +43,7 @@ internal sealed class RetentionCursor(IChannelLog log, IReadOnlyCollection<Recor
         }
         catch (UnreadableException)
         {
-            // The log has taken note of damage, and it is being mended.
+            // The log has recorded the damage, and is being repaired.
             _isLost = true;
             return false;
         }
@@ -69,7 +69,7 @@ internal sealed class RetentionCursor(IChannelLog log, IReadOnlyCollection<Recor
     {
         if (sequence <= log.LastSequence)
         {
-            // What was found among the proposed ones before did not move the reader.
+            // The reader may lag: batches that were found among the proposed ones did not move it.
             if (_isLost || sequence != _reader.NextSequence)
             {
                 _isLost = false;

@@ -6,13 +6,13 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// The room that each account has for messages. While an account with a limit stores something here, the cluster is asked every second how much it has, so that
-/// it may go beyond its limit by what comes within that time.
+/// Tracks the storage room of each account. While an account with a limit stores messages here, its usage in the cluster is read every second, so it can exceed
+/// its limit by one second's worth of messages.
 /// </summary>
-/// <param name="grains">Looked up with each use: they come after the store.</param>
+/// <param name="grains">Looked up with each use, because the grain factory is created after the store.</param>
 /// <param name="quotas">Also looked up with each use; null if no service in this process knows the accounts.</param>
-/// <param name="counts">Count what is refused.</param>
-/// <param name="time">Says when to ask.</param>
+/// <param name="counts">Counts refusals.</param>
+/// <param name="time">Provides the timer for reading the usage.</param>
 /// <param name="logger">Gets a warning when the accounts' usage cannot be read.</param>
 internal sealed partial class StorageRooms(
     Func<IGrainFactory> grains, Func<IStorageQuotas?> quotas, LimitCounts counts, TimeProvider time, ILogger<StorageRooms> logger) : IDisposable
@@ -26,7 +26,7 @@ internal sealed partial class StorageRooms(
     private int _isLooking;
     private bool _isFailing;
 
-    /// <summary>Limits for a channel of this key that has so many replicas, or is to have them.</summary>
+    /// <summary>The account's limits for a channel with this key and this number of replicas, existing or planned.</summary>
     public StorageQuota QuotaOf(string channel, int replicas) =>
         ChannelKey.Parse(channel).Account is not ChannelKey.Global and var account ? quotas()?.Find(account, replicas) ?? NoLimits : NoLimits;
 
@@ -47,7 +47,7 @@ internal sealed partial class StorageRooms(
         return _rooms.GetOrAdd((account, replicas), _ => new StorageRoom(account, () => QuotaOf(channel, replicas), counts));
     }
 
-    /// <summary>An account was refused one more channel.</summary>
+    /// <summary>Counts that an account was refused another channel.</summary>
     public void CountRefusedChannel(string channel) => counts.Count(ChannelKey.Parse(channel).Account, "max_streams");
 
     public void Dispose() => _timer?.Dispose();
@@ -95,7 +95,7 @@ internal sealed partial class StorageRooms(
 }
 
 /// <summary>
-/// Bytes that an account may still store, as this silo knows it: what was left in the whole cluster a moment ago, less what has come here since. Any thread.
+/// Bytes that an account may still store, as this silo knows it: the rest in the whole cluster a moment ago, less the bytes stored here since. Any thread.
 /// </summary>
 internal sealed class StorageRoom(string account, Func<StorageQuota> quota, LimitCounts counts)
 {
@@ -106,7 +106,7 @@ internal sealed class StorageRoom(string account, Func<StorageQuota> quota, Limi
 
     public StorageQuota Quota => quota();
 
-    /// <summary>Takes some of them; false if there are too few.</summary>
+    /// <summary>Takes bytes from the room; false if too few are left.</summary>
     public bool TryTake(long bytes)
     {
         Volatile.Write(ref _isUsed, 1);
@@ -135,6 +135,6 @@ internal sealed class StorageRoom(string account, Func<StorageQuota> quota, Limi
     /// <summary>Whether there was an attempt to store something since the last call.</summary>
     public bool TakeUse() => Interlocked.Exchange(ref _isUsed, 0) != 0;
 
-    /// <summary>Goes on with what is left now; null for no limit.</summary>
+    /// <summary>Sets the bytes that are left; null for no limit.</summary>
     public void Renew(long? left) => Interlocked.Exchange(ref _left, left ?? Unlimited);
 }

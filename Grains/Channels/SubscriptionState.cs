@@ -19,23 +19,25 @@ public sealed class SubscriptionState
 
     public required string QueueGroup { get; init; }
 
-    /// <summary>Client of a plain durable: whose it is. Of others: the client that created it.</summary>
+    /// <summary>The client that owns a plain durable; for other subscriptions, the client that created it.</summary>
     public required ClientId Client { get; init; }
 
-    /// <summary>Settings of a consumer that is none of NATS Streaming's; else null.</summary>
+    /// <summary>Settings of a JetStream consumer; null for a NATS Streaming subscription.</summary>
     internal ConsumerRecord? Consumer { get; private set; }
 
-    /// <summary>Deliveries of a consumer so far, each as often as it was made.</summary>
+    /// <summary>Deliveries of a consumer so far, including redeliveries.</summary>
     internal ulong Deliveries { get; private set; }
 
     public ulong LastSent { get; private set; }
 
-    /// <summary>Nothing beyond this was sent: a subscription goes no further before the log says that it may.</summary>
+    /// <summary>No message beyond this sequence was sent: a subscription sends further only after the log has a new reservation.</summary>
     public ulong ReservedTo { get; private set; }
 
     public RangeSet Pending { get; } = new();
 
-    /// <summary>How often messages among <see cref="Pending"/> were delivered in vain, where the channel's policy counts it; others are not in it.</summary>
+    /// <summary>
+    /// Counts of failed deliveries for messages in <see cref="Pending"/>, if the channel's policy counts them. Messages without a failure have no entry.
+    /// </summary>
     public IReadOnlyDictionary<ulong, uint> Failed => _failed;
 
     public IReadOnlyList<MemberState> Members => _members;
@@ -50,7 +52,7 @@ public sealed class SubscriptionState
 
     public bool IsQueueGroup => QueueGroup.Length > 0;
 
-    /// <summary>Whether a record is about this durable: a queue group is known by its names, any other by its client, too.</summary>
+    /// <summary>Whether a record describes this durable. A queue group is identified by its names, a plain durable also by its client.</summary>
     internal bool IsSameDurable(SubscriptionRecord record) =>
         IsDurable && DurableName == record.DurableName && QueueGroup == record.QueueGroup && (IsQueueGroup || Client.Value == record.ClientId);
 
@@ -114,7 +116,7 @@ public sealed class SubscriptionState
         return record;
     }
 
-    /// <summary>A consumer goes on with other settings.</summary>
+    /// <summary>Replaces a consumer's settings.</summary>
     internal void Change(ConsumerRecord consumer) => Consumer = consumer;
 
     internal void Add(MemberState member)
@@ -123,7 +125,7 @@ public sealed class SubscriptionState
         LastMember = null;
     }
 
-    /// <summary>The member that was removed; null if there was none.</summary>
+    /// <summary>Removes a member and returns it; null if there is no such member.</summary>
     internal MemberState? Remove(MemberId member)
     {
         var index = _members.FindIndex(candidate => candidate.Id == member);
@@ -139,7 +141,7 @@ public sealed class SubscriptionState
 
     internal void Advance(Progress progress, ulong firstSequence)
     {
-        // What is below the first message was skipped, or is gone since.
+        // Sequences below the first message were skipped or have been trimmed, so they do not become pending.
         var first = Math.Max(LastSent + 1, firstSequence);
         if (first <= progress.LastSent)
         {
@@ -169,7 +171,7 @@ public sealed class SubscriptionState
     }
 
     /// <summary>
-    /// Forgets what it knows of messages behind <paramref name="lastSequence"/>, which were another server's: others will have their sequences.
+    /// Forgets the state of messages after <paramref name="lastSequence"/>: they were another server's, and new messages will get their sequences.
     /// </summary>
     internal void CutBehind(ulong lastSequence)
     {

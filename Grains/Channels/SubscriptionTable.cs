@@ -4,8 +4,7 @@ using Bayou.Grains.Interfaces.Identity;
 namespace Bayou.Grains.Channels;
 
 /// <summary>
-/// Subscriptions by their numbers, and by what clients know of them. A channel may have thousands: to find one of them, or to say how many there are, takes no
-/// look at the others.
+/// Subscriptions by number, and by name, ack secret and client. A channel may have thousands, so neither finding nor counting them needs a scan.
 /// </summary>
 internal sealed class SubscriptionTable
 {
@@ -14,28 +13,28 @@ internal sealed class SubscriptionTable
     private readonly NumberIndex<ulong> _secrets = new();
     private readonly NumberIndex<ClientId> _clients = new();
 
-    /// <summary>In the order of their numbers.</summary>
+    /// <summary>All subscriptions, in the order of their numbers.</summary>
     public IReadOnlyCollection<SubscriptionState> All => _all.Values;
 
-    /// <summary>Every member, and every subscription without one.</summary>
+    /// <summary>Number of members, plus the number of subscriptions without a member.</summary>
     public int PlaceCount { get; private set; }
 
     /// <summary>Subscriptions that have members.</summary>
     public int ActiveCount { get; private set; }
 
-    /// <summary>Consumers that end with the reign of a leader.</summary>
+    /// <summary>Number of volatile consumers that are recorded in the log.</summary>
     public int VolatileCount { get; private set; }
 
     public SubscriptionState? Find(ulong number) => _all.GetValueOrDefault(number);
 
-    /// <summary>A queue group by its names, or a durable by its name and its client.</summary>
+    /// <summary>Finds a queue group by its names, or a durable by its name and its client.</summary>
     public SubscriptionState? Find(string queueGroup, string durableName, ClientId client) =>
         _names.First(KeyOf(queueGroup, durableName, client)) is { } number ? _all[number] : null;
 
     /// <summary>The subscription that has a member whose acks bear this secret.</summary>
     public SubscriptionState? FindBySecret(ulong secret) => _secrets.First(secret) is { } number ? _all[number] : null;
 
-    /// <summary>Those of which a client is a member.</summary>
+    /// <summary>The subscriptions of which a client is a member.</summary>
     public IEnumerable<SubscriptionState> Of(ClientId client) => _clients[client].Select(number => _all[number]);
 
     public void Add(SubscriptionState subscription)
@@ -101,7 +100,7 @@ internal sealed class SubscriptionTable
         Count(subscription, 1);
     }
 
-    /// <summary>A consumer goes on with other settings.</summary>
+    /// <summary>Replaces a consumer's settings.</summary>
     public void Change(ulong number, ConsumerRecord consumer)
     {
         if (Find(number) is { } subscription)

@@ -18,13 +18,15 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     /// </summary>
     private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>A consumer with this many unread bytes will not finish in a moment, either.</summary>
+    /// <summary>A consumer with this many unread bytes will not finish in a moment, so it is recorded without waiting for <c>WatchTime</c>.</summary>
     private const long LongReadBytes = 64 * 1024;
 
-    /// <summary>Deliveries that a volatile consumer has behind it under another leader: more than any client has counted.</summary>
+    /// <summary>
+    /// Delivery count with which a volatile consumer resumes under a new leader: higher than any client has counted, so the client sees a gap.
+    /// </summary>
     private const ulong OutOfTurn = 1UL << 40;
 
-    /// <summary>For so long the interest of a consumer's client may be on its way here.</summary>
+    /// <summary>How long the subscription of a consumer's client may take to become known on this silo.</summary>
     private static readonly TimeSpan InterestPatience = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan InterestPause = TimeSpan.FromMilliseconds(5);
@@ -32,7 +34,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     /// <summary>The newest message that an earlier leader can have sent.</summary>
     private readonly Task<ulong> _inherited = channel.QueryAsync(static machine => machine.LastSequence);
 
-    /// <summary>Those that end with the reign.</summary>
+    /// <summary>Volatile consumers by name. Their positions are not in the log, and are lost when this silo stops leading.</summary>
     private readonly ConcurrentDictionary<string, ConsumerDelivery> _volatile = new(StringComparer.Ordinal);
 
     private DeliveryTable<string, ConsumerDelivery>? _table;
@@ -41,7 +43,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     private volatile bool _isOver;
     private volatile bool _isClosed;
 
-    /// <summary>Consumers that end with the reign.</summary>
+    /// <summary>Number of volatile consumers that run on this leader.</summary>
     public int VolatileCount => _volatile.Count;
 
     /// <summary>Whether any of the consumers has a receiver waiting for messages. Any thread.</summary>
@@ -64,7 +66,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         }
         catch (ReplicaUnavailableException)
         {
-            // The reign is over already, and the next leader resumes them.
+            // This silo no longer leads; the next leader resumes the consumers.
         }
         catch (Exception exception)
         {
@@ -72,7 +74,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         }
     }
 
-    /// <summary>A consumer's delivery, which begins if it had not; null if there is no such consumer.</summary>
+    /// <summary>Finds a consumer's delivery, and starts it if necessary; null if there is no such consumer.</summary>
     public async Task<ConsumerDelivery?> FindAsync(string name)
     {
         var delivery = await Table.OpenAsync(name);
@@ -136,13 +138,13 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
 
         var created = await CreateAsync(settings);
 
-        // Clients take from the answer how many messages there were before the first one came.
+        // Inspect before delivering: clients read from the answer how many messages were pending before the first delivery.
         var figures = await created.InspectAsync();
         created.Resume();
         return new ConsumerChange(ConsumerOutcome.Done, figures);
     }
 
-    /// <summary>False if there is none.</summary>
+    /// <summary>Deletes a consumer; false if there is no such consumer.</summary>
     public async Task<bool> DeleteAsync(string name)
     {
         if (await FindAsync(name) is not { } delivery)
@@ -162,7 +164,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         return true;
     }
 
-    /// <summary>Describes all consumers, or the one of a name.</summary>
+    /// <summary>Describes all consumers, or only the named one.</summary>
     public async Task<ConsumerFigures[]> InspectAsync(string? name)
     {
         var figures = new List<ConsumerFigures>();
@@ -184,7 +186,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         return Task.WhenAll(Table.Running.Select(static delivery => delivery.CloseAsync()));
     }
 
-    /// <summary>Describes so many behind the first ones, in the order of their names; with how many there are.</summary>
+    /// <summary>Describes one page of the consumers, ordered by name, and returns the total number of consumers.</summary>
     public async Task<(int Count, ConsumerFigures[] Page)> InspectAsync(int offset, int limit)
     {
         var names = await ListNamesAsync();
@@ -207,14 +209,14 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         }
     }
 
-    /// <summary>The same before there is a new leader: completed when the log has all acks that were taken.</summary>
+    /// <summary>Ends the consumers before a new leader takes over; completes when all accepted acks are in the log.</summary>
     public Task LeaveAsync()
     {
         _isOver = true;
         return Task.WhenAll(Table.Running.Select(static delivery => delivery.LeaveAsync()));
     }
 
-    /// <summary>Whether another consumer of a work queue wants some of these messages.</summary>
+    /// <summary>Whether another consumer of a work queue has a filter that overlaps these filters.</summary>
     private Task<bool> IsTakenAsync(string[] filters) =>
         channel.QueryStreamAsync(stream => stream.Interest?.IsTaken(SubjectFilter.Of(filters) ?? SubjectFilter.All) == true);
 
@@ -226,7 +228,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         return [.. all.DistinctBy(static settings => settings.Name)];
     }
 
-    /// <summary>All names in their order, into which they are put once for a client that reads page by page.</summary>
+    /// <summary>All consumer names, sorted. The result is cached, so that a client that reads page by page causes only one sort.</summary>
     private async Task<string[]> ListNamesAsync()
     {
         var change = Volatile.Read(ref _change);
@@ -247,7 +249,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         _names = null;
     }
 
-    /// <summary>The message up to which a durable of NATS Streaming has acknowledged all; null if there is none of this name.</summary>
+    /// <summary>The sequence up to which a NATS Streaming durable has acknowledged every message; null if there is no durable of this name.</summary>
     private Task<ulong?> PositionOfAsync(string durable) => channel.QueryAsync(machine => machine.Subscriptions
         .Where(subscription => subscription.IsDurable && $"{OwnerOf(subscription)}/{subscription.DurableName}" == durable)
         .Select(static subscription => (ulong?)subscription.FirstUnacknowledged - 1)
@@ -285,7 +287,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
 
     private async Task<ConsumerDelivery> CreateAsync(ConsumerSettings settings)
     {
-        // Where messages stay for those who want them, everybody has to be known to the next leader, too.
+        // Under interest or work-queue retention, messages are kept for their consumers, so the next leader must know every consumer: none is volatile.
         settings = settings with { IsVolatile = settings.IsVolatile && channel.Stream?.Retention is null or StreamRetention.Limits };
         var origin = await FindOriginAsync(settings);
         ulong? number = null;
@@ -315,8 +317,8 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     }
 
     /// <summary>
-    /// Records in the log a volatile consumer whose client watches or reads much, though not its position. The next leader sends the client the newest message,
-    /// out of turn, and the client recreates the consumer at once; otherwise it would wait for missing heartbeats.
+    /// Records a volatile consumer in the log, without its position, if its client watches or has much to read. The next leader sends that client the newest
+    /// message with a gap in the delivery numbers, so the client recreates the consumer at once instead of waiting for missed heartbeats.
     /// </summary>
     private async Task NoteAsync(ConsumerDelivery delivery)
     {
@@ -345,7 +347,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         }
         catch (ReplicaUnavailableException)
         {
-            // Another silo leads: his client has to notice by itself.
+            // Another silo leads now; the client has to notice the lost consumer by itself.
         }
     }
 
@@ -429,7 +431,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         }
         catch (ReplicaUnavailableException)
         {
-            // Another silo leads the channel, and will find it abandoned as well.
+            // Another silo leads the channel, and will also find the consumer abandoned.
         }
     }
 
@@ -449,7 +451,9 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         return new ConsumerOrigin(Math.Max(after, first - 1), State: null, settings.Start == ConsumerStart.LastPerSubject ? newest : null, matches);
     }
 
-    /// <summary>The newest message of each subject that a consumer gets, up to one. A channel of NATS Streaming has one subject.</summary>
+    /// <summary>
+    /// The newest message of each subject that the consumer's filter matches, unless it is after <c>until</c>. A NATS Streaming channel has one subject.
+    /// </summary>
     private async Task<NewestMessages> NewestAsync(ConsumerSettings settings, ulong until)
     {
         if (channel.Stream is null)
@@ -480,7 +484,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         : filter.Matches(channel.Subjects.Default) ? null
         : new MatchCount(filter, static _ => { });
 
-    /// <summary>The names of all consumers in their order, as they were after a change.</summary>
+    /// <summary>The sorted names of all consumers, and the change count at which they were read.</summary>
     private sealed record OrderedNames(string[] Names, int Change);
 
     [LoggerMessage(2006, LogLevel.Error, "Delivery to consumer {Consumer} of channel {Channel} failed")]

@@ -15,7 +15,7 @@ internal sealed partial class ChannelDeliveries(
 
     private DeliveryTable<ulong, SubscriptionDelivery> Table => _table ?? LazyInitializer.EnsureInitialized(ref _table, () => new(OpenAsync));
 
-    /// <summary>Those that are none of NATS Streaming's.</summary>
+    /// <summary>The channel's JetStream consumers, as opposed to its NATS Streaming subscriptions.</summary>
     public ChannelConsumers Consumers { get; } = new(channel, ways.Port, services, logger);
 
     /// <summary>The newest message that an earlier leader can have sent.</summary>
@@ -24,7 +24,7 @@ internal sealed partial class ChannelDeliveries(
     private volatile bool _isOver;
 
     /// <summary>
-    /// Resumes every subscription that has members; <paramref name="onEnded"/> is called when the reign is over. On the channel's worker.
+    /// Resumes every subscription that has members; <paramref name="onEnded"/> is called when this silo stops leading. On the channel's worker.
     /// </summary>
     public void Begin(Action onEnded)
     {
@@ -37,7 +37,7 @@ internal sealed partial class ChannelDeliveries(
         _ = Consumers.ResumeAsync();
     }
 
-    /// <summary>The delivery of a subscription; null if there is none. It begins if it had not.</summary>
+    /// <summary>Finds a subscription's delivery, and starts it if necessary; null if there is no such subscription.</summary>
     public async Task<SubscriptionDelivery?> FindAsync(ulong number)
     {
         var delivery = await Table.OpenAsync(number);
@@ -53,7 +53,7 @@ internal sealed partial class ChannelDeliveries(
     /// <summary>The delivery of a subscription; null if it has not begun. Any thread.</summary>
     public SubscriptionDelivery? Find(ulong number) => Table.Find(number);
 
-    /// <summary>Takes acks for the subscription that has a member of their secret, if there is one.</summary>
+    /// <summary>Passes acks to the subscription whose member has their secret, if there is one.</summary>
     public async Task AcknowledgeAsync(AckBatch acks)
     {
         if (await channel.QueryAsync(machine => machine.FindSubscription(acks.Secret)?.Number) is { } number)
@@ -77,10 +77,10 @@ internal sealed partial class ChannelDeliveries(
         }
     }
 
-    /// <summary>Changes in the log how far a subscription is; before, its delivery ends, and then one begins from what the log says.</summary>
+    /// <summary>Moves a subscription's position: stops its delivery, runs the change to the log, and starts a new delivery from the log.</summary>
     public async Task MoveAsync(ulong number, Func<Task> change)
     {
-        // Until that is done it stays in its place: for acks that come meanwhile another one would begin.
+        // The stopped delivery stays in the table until the change is done; otherwise an incoming ack would start a new delivery.
         if (await FindAsync(number) is { } delivery)
         {
             await delivery.StopAsync();
@@ -126,7 +126,7 @@ internal sealed partial class ChannelDeliveries(
         }
         catch (Exception exception)
         {
-            // The others are to go on.
+            // One failure must not keep the other subscriptions from resuming.
             LogFailed(exception, new SubscriptionId(channel.Group, number));
         }
     }
@@ -146,10 +146,10 @@ internal sealed partial class ChannelDeliveries(
             id, channel, state, ways, letters, turns, services.Time, exception => LogFailed(exception, id))));
     }
 
-    /// <summary>Ends the deliveries although no other silo takes over: completed when the log has all acks that they took. Any thread.</summary>
+    /// <summary>Ends the deliveries although no other silo takes over; completes when all accepted acks are in the log. Any thread.</summary>
     public async Task EndAsync() => await await channel.Replica.QueryAsync(LeaveAsync);
 
-    /// <summary>The same, before another silo leads the channel. On the channel's worker.</summary>
+    /// <summary>Ends the deliveries before another silo leads; completes when all accepted acks are in the log. On the channel's worker.</summary>
     private Task LeaveAsync()
     {
         EndReign();

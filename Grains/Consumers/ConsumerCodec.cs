@@ -4,7 +4,7 @@ using Google.Protobuf;
 
 namespace Bayou.Grains.Consumers;
 
-/// <summary>Consumers as they stand in their channel's log.</summary>
+/// <summary>Converts between consumer settings and their records in the channel's log.</summary>
 internal static class ConsumerCodec
 {
     public static ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil) => new()

@@ -9,19 +9,20 @@ using Bayou.Storage;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Delivers one consumer of JetStream: to the pull requests that wait, in turn, or to its push subject. A <see cref="ConsumerPlan"/> knows what is pending.
+/// Delivers the messages of one JetStream consumer: to its waiting pull requests in turn, or to its push subject. A <see cref="ConsumerPlan"/> tracks the
+/// pending messages.
 /// </summary>
 internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 {
-    /// <summary>So much is written before others get their turn.</summary>
+    /// <summary>Bytes written in one turn, before other work gets to run.</summary>
     private const int TargetBytes = 64 * 1024;
 
     /// <summary>The largest message where a stream has no limit of its own: nats-server's default.</summary>
     private const int DefaultBurstBytes = 1024 * 1024;
 
     /// <summary>
-    /// A message that was given up is not acknowledged, so that retention keeps it. Where acks remove nothing, that matters only if the retention changes
-    /// later, and a client that never acknowledges must not fill the memory: so many of the newest are remembered there.
+    /// How many given-up messages (the newest) are remembered where acks remove nothing. They stay unacknowledged so that retention keeps them. There that
+    /// matters only if the retention changes later, and a client that never acknowledges must not fill the memory.
     /// </summary>
     private const int MaxGivenUp = 1000;
 
@@ -40,13 +41,13 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     private volatile bool _isAlone;
     private long _lastUse;
 
-    /// <summary>Up to here there was nothing more for those who asked.</summary>
+    /// <summary>The last search found no further message for the consumer up to this sequence.</summary>
     private ulong _searchedTo;
 
-    /// <summary>Null where messages go as fast as they are read.</summary>
+    /// <summary>Limits the delivery rate; null if messages are sent as fast as they are read.</summary>
     private DeliveryPace? _pace;
 
-    /// <summary>The next message waits until then.</summary>
+    /// <summary>Time until which the pace holds back the next message.</summary>
     private long? _nextAt;
     private int _samples;
 
@@ -57,13 +58,13 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     private long _tidiesAt;
 
     /// <param name="channel">The channel.</param>
-    /// <param name="settings">What the consumer is.</param>
-    /// <param name="start">Where it begins, and what it gets.</param>
-    /// <param name="number">Its number in the log; null for one that is not there.</param>
-    /// <param name="open">Opens the way to a receiver.</param>
-    /// <param name="turns">Its turns.</param>
+    /// <param name="settings">The consumer's settings.</param>
+    /// <param name="start">The consumer's start position and the messages that it gets.</param>
+    /// <param name="number">The consumer's number in the log; null for a volatile consumer, which reports no progress.</param>
+    /// <param name="open">Opens a writer to a receiver.</param>
+    /// <param name="turns">Runs the delivery's work, one turn at a time.</param>
     /// <param name="time">The clock.</param>
-    /// <param name="onFailed">Is told of what went wrong.</param>
+    /// <param name="onFailed">Called with failures that no caller waits for.</param>
     public ConsumerDelivery(
         IChannelView channel, ConsumerSettings settings, ConsumerOrigin start, ulong? number, Func<ConsumerSettings, string, IReceiverWriter> open,
         ITurns turns, TimeProvider time, Action<Exception> onFailed)
@@ -91,18 +92,18 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
     }
 
-    /// <summary>The consumer has been unused for as long as its inactive threshold allows. Called once, in its turns.</summary>
+    /// <summary>Called once, in the delivery's turns, when the consumer has been unused for its inactive threshold.</summary>
     public Action Abandoned { get; set; } = static () => { };
 
-    /// <summary>A message was given out as often as it may be. Called in its turns.</summary>
+    /// <summary>Called in the delivery's turns when a message has reached its delivery limit.</summary>
     public Action<ulong, uint> GivenUp { get; set; } = static (_, _) => { };
 
-    /// <summary>A message was acknowledged, and the consumer is to tell. Called in its turns.</summary>
+    /// <summary>Called in the delivery's turns for each ack that is picked as a sample.</summary>
     public Action<AcknowledgedDelivery> Sampled { get; set; } = static _ => { };
 
     public ConsumerSettings Settings { get; private set; }
 
-    /// <summary>Up to here it gets the newest message of each subject alone.</summary>
+    /// <summary>Up to this sequence the consumer gets only the newest message of each subject.</summary>
     public ulong NewestUntil { get; }
 
     /// <summary>Whether a receiver waits for the consumer's messages. Any thread.</summary>
@@ -113,10 +114,10 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>When the consumer ends unless a client uses it before.</summary>
     private long AbandonedAt => _receivers.Count == 0 && Settings.InactiveThreshold > TimeSpan.Zero ? _lastUse + Settings.InactiveThreshold.Ticks : Never;
 
-    /// <summary>Whether the consumer is told which messages it wants.</summary>
+    /// <summary>Whether a <c>MatchCount</c> lists the matching messages, so that the consumer need not search for them.</summary>
     private bool HasIndex => _matches is not null && Channel.Stream is not null;
 
-    /// <summary>Begins to work, or goes on with other settings.</summary>
+    /// <summary>Starts delivering, or continues with new settings.</summary>
     public void Resume(ConsumerSettings? settings = null) => Turns.Post(() =>
     {
         if (settings is not null)
@@ -134,7 +135,9 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
     });
 
-    /// <summary>From here on it gets what these are, or all messages, and <paramref name="newest"/> before.</summary>
+    /// <summary>
+    /// Changes the filter: the consumer gets <paramref name="newest"/> first, then the matching messages, or all messages if there is no filter.
+    /// </summary>
     public void Select(MatchCount? matches, NewestMessages? newest) => Turns.Post(() =>
     {
         if (IsStopped)
@@ -143,7 +146,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
             return;
         }
 
-        // Others that it wants from here on may lie behind the last one that it got, and it has passed them.
+        // The new filter may match messages after the last delivered one that the consumer has already searched past; they stay skipped.
         Pass(_searchedTo);
         _matches?.Release();
         _selection.Dispose();
@@ -153,8 +156,8 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         _plan.Selection = _selection;
     });
 
-    /// <summary>A client asks for messages. Whatever becomes of that it is told at its inbox.</summary>
-    /// <exception cref="ReplicaUnavailableException">The consumer is another silo's by now, or gone.</exception>
+    /// <summary>Adds a client's pull request. Messages and status replies go to the request's inbox.</summary>
+    /// <exception cref="ReplicaUnavailableException">The consumer has moved to another silo, or was deleted.</exception>
     public Task<bool> PullAsync(PullOrder order) => Turns.RunAsync(() =>
     {
         RequireRunning();
@@ -169,7 +172,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         return Task.FromResult(true);
     });
 
-    /// <summary>Takes acks; completed when they are in the log, if <paramref name="isConfirmed"/>. False where it needs none.</summary>
+    /// <summary>Applies acks; if <paramref name="isConfirmed"/>, completes only when they are in the log. False if the consumer takes no acks.</summary>
     public Task<bool> AcknowledgeAsync(IReadOnlyList<ConsumerAck> acks, bool isConfirmed) => Turns.RunAsync(async () =>
     {
         RequireRunning();
@@ -197,7 +200,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         return Settings.Acks != ConsumerAcks.None;
     });
 
-    /// <summary>How far it is.</summary>
+    /// <summary>The consumer's position and counts.</summary>
     public Task<ConsumerFigures> InspectAsync() => Turns.RunAsync(() =>
     {
         _gone.EndAll();
@@ -221,7 +224,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         });
     });
 
-    /// <summary>Tells everybody who waits for messages, now or later, that the server stops. Acks are taken until the end.</summary>
+    /// <summary>Tells current and later pull requests that the server is stopping. Acks are still accepted until the delivery ends.</summary>
     public Task CloseAsync() => Turns.RunAsync(() =>
     {
         _isClosed = true;
@@ -239,7 +242,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
     });
 
-    /// <summary>Makes way for another leader: waiting receivers are told. Completed when the log has all acks that were taken.</summary>
+    /// <summary>Ends the delivery for a change of leader, and tells waiting receivers. Completes when all accepted acks are in the log.</summary>
     public Task LeaveAsync() => Turns.RunAsync(() =>
     {
         _receivers.Clear(ReceiverNotice.LeadershipChange);
@@ -274,7 +277,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         Channel.NoteUse();
     }
 
-    /// <summary>Has itself woken by messages that it wants: those of other subjects, and what happens to other consumers, cost it nothing.</summary>
+    /// <summary>Subscribes to wake-ups for the messages that match the consumer's filter, so that other subjects and other consumers cost it nothing.</summary>
     private IDisposable? Listen(MatchCount? matches)
     {
         if (matches is not null && Channel.Stream is not null)
@@ -286,7 +289,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         return Channel.Listen(OnNews);
     }
 
-    /// <summary>Called by the replica's worker when messages came or went.</summary>
+    /// <summary>Called by the replica's worker when messages were stored or removed.</summary>
     private void OnNews()
     {
         if (!_isAlone)
@@ -331,7 +334,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
         catch (UnreadableException exception)
         {
-            // It is tried again with the next turn, since it may be mended.
+            // The next turn reads again, since the segment may be repaired by then.
             OnFailed(exception);
         }
         finally
@@ -368,7 +371,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
             var last = Channel.LastSequence;
             if (!_selection.TryFindNext(_plan.LastSent, last, out var sequence))
             {
-                // Where messages are found without looking, what lies between them is no news for the log.
+                // With an index no search has to be repeated, so skipping the messages that do not match is not worth a log entry.
                 Pass(HasIndex ? 0 : last);
                 _searchedTo = last;
                 break;
@@ -427,8 +430,8 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     }
 
     /// <summary>
-    /// An earlier leader has sent everything up to a message: a client has it. It counts as sent, so that the log can know what of that is acknowledged.
-    /// What is not goes out again.
+    /// Handles an ack which shows that an earlier leader sent all messages up to <c>last</c>. They count as sent, so that the log can record their acks.
+    /// Unacknowledged ones are redelivered.
     /// </summary>
     private void Inherit(ulong last)
     {
@@ -444,10 +447,10 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     private DeliveryPace? PaceOf(ConsumerSettings settings) => settings is { BytesPerSecond: <= 0, IsPaced: false } ? null : new DeliveryPace(
         settings.IsPaced, settings.BytesPerSecond, Channel.Stream is { MaxMessageBytes: > 0 and var largest } ? largest : DefaultBurstBytes, Now);
 
-    /// <summary>Null for a message that goes out again, which waits for no other.</summary>
+    /// <summary>The message's timestamp for pacing; null for a redelivery, which keeps no distance from other messages.</summary>
     private long? StoredAt(in Record message) => message.Sequence > _plan.LastSent ? message.Timestamp : null;
 
-    /// <summary>With what goes along with it.</summary>
+    /// <summary>Size of a message, including subject, headers and a fixed overhead.</summary>
     private static int SizeOf(in Record message) => message.Subject.Length + message.Headers.Length + message.Payload.Length + 64;
 
     private void Note(in ConsumerAck ack)
@@ -469,7 +472,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
     }
 
-    /// <summary>An ack of all messages up to one does not hold for those that were given up.</summary>
+    /// <summary>Reports a range as acknowledged, except for the messages in it that were given up.</summary>
     private void Acknowledge(SequenceRange range)
     {
         foreach (var sequence in range.First < range.Last && _plan.Failed.GivenUp.Count > 0 ? _plan.Failed.GivenUp : [])
@@ -491,7 +494,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         Progress?.Acknowledge(new SequenceRange(sequence, sequence));
     }
 
-    /// <summary>Passes over the messages up to here, which are not wanted.</summary>
+    /// <summary>Skips the messages up to this sequence, which the consumer does not want.</summary>
     private void Pass(ulong sequence)
     {
         if (sequence > _plan.LastSent)
@@ -501,7 +504,9 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
     }
 
-    /// <summary>Behind the last one that was the newest of its subject it gets all that come, whatever their subjects may be by then.</summary>
+    /// <summary>
+    /// Skips to <c>NewestUntil</c> once every newest-per-subject message is sent. From there the consumer gets all messages of whatever filter it has by then.
+    /// </summary>
     private void PassOlder()
     {
         var after = _plan.LastSent;
@@ -511,7 +516,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
     }
 
-    /// <summary>Messages that it has yet to be given after this one. It is exact: clients wait for the last one.</summary>
+    /// <summary>Counts the messages after a sequence that the consumer has yet to get. The count must be exact: clients wait for the last message.</summary>
     private ulong CountPending(ulong after)
     {
         var newest = _selection.CountNewest(ref after);
@@ -519,7 +524,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         return (ulong)newest + (_matches?.CountAfter(after) ?? Channel.CountBetween(after, Channel.LastSequence));
     }
 
-    /// <summary>Tells those who want what there is that there is no more.</summary>
+    /// <summary>Ends no-wait pulls when no message is left.</summary>
     private void DismissHasty()
     {
         if (_receivers.HasHasty() && !_plan.TryPeekAgain(out _) && !_selection.TryFindNext(_plan.LastSent, Channel.LastSequence, out _))
@@ -530,8 +535,8 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 }
 
 /// <summary>Where a consumer begins.</summary>
-/// <param name="After">Behind this message.</param>
-/// <param name="State">What the log knows of it; null for a new one.</param>
-/// <param name="Newest">Before anything else it gets these; null for no such rule.</param>
-/// <param name="Matches">Which messages it gets; null for all.</param>
+/// <param name="After">The consumer starts after this sequence.</param>
+/// <param name="State">The consumer's state in the log; null for a new consumer.</param>
+/// <param name="Newest">The newest message of each subject, delivered first; null if the consumer does not start that way.</param>
+/// <param name="Matches">The messages that match the consumer's filter; null for all.</param>
 internal sealed record ConsumerOrigin(ulong After, SubscriptionSnapshot? State, NewestMessages? Newest, MatchCount? Matches);

@@ -7,15 +7,15 @@ using Bayou.Grains.Streams;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Messages that a consumer has given out, and times at which they go out again. Pure: time is an argument, in ticks of 100 ns from any fixed origin, and
-/// nothing here sends. Invariant: a message that was given out is pending until it is acknowledged or given up, no matter which receiver got it. A message that
-/// was given up may still be acknowledged.
+/// Tracks the messages that a consumer has delivered, and when they are due for redelivery. Pure: time is an argument, in ticks of 100 ns from any fixed
+/// origin, and nothing here sends. Invariant: a delivered message is pending until it is acknowledged or given up, no matter which receiver got it. A message
+/// that was given up may still be acknowledged.
 /// </summary>
 internal sealed class ConsumerPlan : IDeliveryProgress
 {
     private readonly PendingMessages<Sent> _pending = new();
 
-    /// <summary>Pending messages that are to go out again, by the end of their wait: one that is always refused does not hold up the others.</summary>
+    /// <summary>Messages due for redelivery, ordered by the end of their wait, so that a message that is always refused does not hold up the others.</summary>
     private readonly SortedSet<(long Since, ulong Sequence)> _again = [];
 
     /// <summary>Pending messages by the number of their first delivery.</summary>
@@ -29,7 +29,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     private ChannelPolicy _policy;
     private int _repeatedCount;
 
-    /// <summary>Goes on from what the log knows. A client may still be working on a pending message, so its ack wait restarts.</summary>
+    /// <summary>Resumes from the state in the log. A client may still be working on a pending message, so its ack wait restarts.</summary>
     public ConsumerPlan(ConsumerSettings settings, SubscriptionSnapshot? state, ulong startAfter, long now)
     {
         _settings = settings;
@@ -64,7 +64,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
     public bool HasReceivers { get; set; }
 
-    /// <summary>Which messages it gets; null for all.</summary>
+    /// <summary>The messages that the consumer gets; null for all.</summary>
     public WantedMessages? Selection { get; set; }
 
     public ulong Reach => _settings.MaxPending > 0 ? (ulong)_settings.MaxPending : 1024;
@@ -74,23 +74,23 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>Messages that are pending or were given up.</summary>
     public int UnacknowledgedCount => _pending.Count + Failed.GivenUp.Count;
 
-    /// <summary>The oldest of those; null if there is none.</summary>
+    /// <summary>The oldest message that is pending or was given up; null if there is none.</summary>
     public ulong? FirstUnacknowledged =>
         Math.Min(_sequences.TryPeek(out _, out var pending) ? pending : ulong.MaxValue, Failed.GivenUp.Count > 0 ? Failed.GivenUp.First() : ulong.MaxValue)
             is < ulong.MaxValue and var first ? first : null;
 
-    /// <summary>Messages without an ack that went out more than once, or as often as they may.</summary>
+    /// <summary>Unacknowledged messages that were delivered more than once, or were given up.</summary>
     public int RedeliveredCount => _repeatedCount + Failed.GivenUp.Count;
 
-    /// <summary>Whether a message that was not given out yet may be.</summary>
+    /// <summary>Whether the limit on pending messages allows another new message.</summary>
     public bool HasRoom => _settings.MaxPending <= 0 || _pending.Count < _settings.MaxPending;
 
     /// <summary>When <see cref="Expire"/> has something to do next; null for never.</summary>
     public long? NextDeadline => _pending.NextDue is < long.MaxValue and var deadline ? deadline : null;
 
     /// <summary>
-    /// All deliveries up to the first of these, and all messages up to the second, are acknowledged. The numbers of an earlier leader's deliveries are not
-    /// known: its pending messages count as its last ones.
+    /// The delivery number and the sequence up to which everything is acknowledged. An earlier leader's delivery numbers are not known, so its pending messages
+    /// count as its last deliveries.
     /// </summary>
     public (ulong Deliveries, ulong Sequence) AckFloor => _numbers.TryPeek(out var number, out _) && _sequences.TryPeek(out _, out var sequence)
         ? (number > 0 ? (ulong)number - 1 : _inheritedFloor, sequence - 1)
@@ -100,8 +100,8 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public bool IsBeforeFirstAck => Deliveries == 0 || Deliveries == (ulong)_pending.Count || (_numbers.TryPeek(out var number, out _) && number == 1);
 
     /// <summary>
-    /// Goes on with other settings. Messages that were given up, and may go out more often now, do so. Another wait holds for those that are out, too, from
-    /// when their wait began.
+    /// Applies new settings. Given-up messages are redelivered if the new delivery limit allows it. A changed ack wait or backoff also applies to pending
+    /// messages, counted from the start of their wait.
     /// </summary>
     public void Change(ConsumerSettings settings)
     {
@@ -129,14 +129,14 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
     public ulong Ahead(ulong count) => Selection?.Ahead(LastSent, count) ?? LastSent + count;
 
-    /// <summary>The next message that is to go out again.</summary>
+    /// <summary>The next message that is due for redelivery.</summary>
     public bool TryPeekAgain(out ulong sequence)
     {
         sequence = _again.Min.Sequence;
         return _again.Count > 0;
     }
 
-    /// <summary>How often a message will have been given out with the next time.</summary>
+    /// <summary>The delivery count that a message will have at its next delivery.</summary>
     public uint DeliveriesOf(ulong sequence) => _pending.TryGet(sequence, out var sent) ? sent.Deliveries + 1 : sequence <= MaybeSent ? 2U : 1U;
 
     /// <summary>Notes that a message is being sent. True if that finishes it, because the consumer takes no acks.</summary>
@@ -156,7 +156,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         return false;
     }
 
-    /// <summary>An earlier leader has sent a message behind <see cref="LastSent"/>; it goes out again.</summary>
+    /// <summary>Marks a message after <see cref="LastSent"/> as sent by an earlier leader, and queues it for redelivery.</summary>
     public void Inherit(ulong sequence)
     {
         LastSent = sequence;
@@ -164,10 +164,10 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         _again.Add((0, sequence));
     }
 
-    /// <summary>Nothing up to here is wanted that was not given out.</summary>
+    /// <summary>Skips the undelivered messages up to this sequence, which the consumer does not want.</summary>
     public void PassTo(ulong sequence) => LastSent = Math.Max(LastSent, sequence);
 
-    /// <summary>Takes an ack; the messages that are done with by it, from the first one on that may be pending.</summary>
+    /// <summary>Applies an ack. Returns the range of messages that it settles, which for an ack of all begins at sequence 1; null for none.</summary>
     public SequenceRange? Take(in ConsumerAck ack, long now)
     {
         if (ack.Sequence > LastSent)
@@ -203,10 +203,10 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
     public bool IsUnacknowledged(ulong sequence) => _pending.Contains(sequence) || Failed.IsGivenUp(sequence);
 
-    /// <summary>The messages without an ack for which something holds.</summary>
+    /// <summary>The unacknowledged messages that satisfy a predicate.</summary>
     public List<ulong> FindUnacknowledged(Func<ulong, bool> isMeant) => [.. _pending.Sequences.Union(Failed.GivenUp).Where(isMeant)];
 
-    /// <summary>A message is done with; false if it was before.</summary>
+    /// <summary>Forgets a pending or given-up message; false if it was neither.</summary>
     public bool End(ulong sequence)
     {
         var isGivenUp = Failed.IsGivenUp(sequence);
@@ -216,7 +216,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     }
 
     /// <summary>
-    /// Has messages go out again whose wait is over. Those that were given out as often as they may be are returned, and are not pending any more.
+    /// Queues messages whose wait is over for redelivery. Messages that have reached the delivery limit are returned instead, and are no longer pending.
     /// </summary>
     public IReadOnlyList<ulong> Expire(long now)
     {
@@ -250,12 +250,12 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     private long WaitAfter(uint deliveries) =>
         _policy.WaitAfter(Math.Max(deliveries, 1) - 1, _settings.Backoff.Length > 0 ? TimeSpan.Zero : _settings.AckWait).Ticks;
 
-    /// <summary>Goes on with a message that another leader has sent, or gave up.</summary>
+    /// <summary>Makes a message pending again that an earlier leader sent, or that was given up.</summary>
     private void Resume(ulong sequence, long dueAt)
     {
         var failed = Failed.CountOf(sequence);
 
-        // Whether it went out again since the last time that was in vain is not known. Counted by each leader, it would be given up unsent.
+        // The message may not have been sent again since its last failed delivery. If every new leader counted a failure, it would be given up unsent.
         Keep(sequence, new Sent { Deliveries = 1 + failed, DueAt = dueAt, IsCounted = failed > 0 });
     }
 
@@ -293,7 +293,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         }
     }
 
-    /// <summary>Whatever was known of the message before, this holds now.</summary>
+    /// <summary>Stores a message's entry, replacing any earlier one, and updates the counts and rankings.</summary>
     private void Keep(ulong sequence, in Sent sent)
     {
         var wasPending = _pending.Set(sequence, sent, out var kept);
@@ -323,18 +323,18 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         /// <summary>Number of the message's first delivery among all deliveries of the consumer; 0 if an earlier leader made it.</summary>
         public ulong FirstNumber;
 
-        /// <summary>The same for the message's last delivery.</summary>
+        /// <summary>Number of the message's latest delivery; 0 if an earlier leader made it.</summary>
         public ulong Number;
 
         public long SentAt;
 
-        /// <summary>When its last wait was over.</summary>
+        /// <summary>When the message's last wait ended.</summary>
         public long Since;
 
-        /// <summary>Its last delivery counts as one in vain already: its client wants it again, and may say so twice.</summary>
+        /// <summary>The latest delivery is already counted as failed: the client asked for a redelivery, and may ask twice.</summary>
         public bool IsCounted;
 
-        /// <summary>That was the last one.</summary>
+        /// <summary>That failed delivery reached the delivery limit.</summary>
         public bool IsGivenUp;
 
         public long DueAt { get; set; }

@@ -11,7 +11,7 @@ internal sealed class ConsumerReceiver
     /// <summary>When nothing is due for a receiver.</summary>
     public const long Never = long.MaxValue;
 
-    /// <summary>Bytes that it still takes; null for any number.</summary>
+    /// <summary>Bytes that the receiver still accepts; null for no limit.</summary>
     private long? _restBytes;
 
     public ConsumerReceiver(IReceiverWriter writer, PullOrder? order, long now)
@@ -23,21 +23,21 @@ internal sealed class ConsumerReceiver
         ExpiresAt = order is { Expires: var expires } && expires > TimeSpan.Zero ? now + expires.Ticks : Never;
     }
 
-    /// <summary>Its place among those that are in the same state.</summary>
+    /// <summary>The receiver's node in the list of free, busy or absent receivers.</summary>
     public LinkedListNode<ConsumerReceiver> Place { get; }
 
     public IReceiverWriter Writer { get; }
 
-    /// <summary>Null for an address.</summary>
+    /// <summary>The pull request; null for a push address.</summary>
     public PullOrder? Order { get; }
 
-    /// <summary>Messages that it still takes.</summary>
+    /// <summary>Messages that the receiver still accepts.</summary>
     public int Rest { get; private set; }
 
-    /// <summary>When it was told something last.</summary>
+    /// <summary>When the receiver was last sent a message or a heartbeat.</summary>
     public long HeardAt { get; private set; }
 
-    /// <summary>When it waits no longer; the largest number of all for never.</summary>
+    /// <summary>When the request expires; <c>Never</c> if it has no deadline.</summary>
     public long ExpiresAt { get; }
 
     public bool HasDeadline => ExpiresAt < Never;
@@ -48,10 +48,10 @@ internal sealed class ConsumerReceiver
     /// <summary>When to check again whether the inbox has a subscriber.</summary>
     public long LooksAt { get; set; }
 
-    /// <summary>When there is something to see to, at the earliest.</summary>
+    /// <summary>The earliest time at which a heartbeat, an inbox check or the expiry is due.</summary>
     public long DueAt { get; set; } = Never;
 
-    /// <summary>Something was written to it since it was flushed last.</summary>
+    /// <summary>Whether something was written to the receiver since the last flush.</summary>
     public bool IsTouched { get; private set; }
 
     /// <summary>Whether the receiver has no room now.</summary>
@@ -59,10 +59,10 @@ internal sealed class ConsumerReceiver
 
     public bool HasSome => Rest < Order?.Batch;
 
-    /// <summary>Whether the receiver leaves when there is nothing more for it now. With a deadline it waits for a first message until then.</summary>
+    /// <summary>Whether this is a no-wait pull that ends when no message is left. One with a deadline waits for its first message until then.</summary>
     public bool IsHasty => Order is { HasToWait: false } && !IsBusy && (HasSome || !HasDeadline);
 
-    /// <summary>Whether it got all the messages that it wanted, and has room for more bytes.</summary>
+    /// <summary>Whether the request got its full batch of messages without using up its byte limit.</summary>
     public bool HasBytesLeft => Rest == 0 && _restBytes > 0;
 
     public bool HasRoomFor(in Record message, in DeliveryNumbers numbers) => _restBytes is not { } rest || Writer.SizeOf(message, numbers) <= rest;

@@ -4,13 +4,13 @@ using Bayou.Records;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Those whom a consumer gives messages, one after the other: requests of clients, or the address that messages are pushed to. A receiver that leaves, for
-/// whatever reason, is sent first what was written for it. In the turns of the delivery.
+/// The receivers that a consumer serves in turn: pull requests of clients, or its push address. A receiver that leaves, for whatever reason, is flushed first.
+/// Used in the turns of the delivery.
 /// </summary>
-/// <param name="settings">What the consumer is.</param>
-/// <param name="open">Opens the way to a receiver.</param>
-/// <param name="onRoom">A receiver that had no room has some.</param>
-/// <param name="onFailed">Is told of what went wrong.</param>
+/// <param name="settings">The consumer's settings.</param>
+/// <param name="open">Opens a writer to a receiver.</param>
+/// <param name="onRoom">Called when a busy receiver has room again.</param>
+/// <param name="onFailed">Called with failures that no caller waits for.</param>
 internal sealed class ConsumerReceivers(
     ConsumerSettings settings, Func<ConsumerSettings, string, IReceiverWriter> open, Action onRoom, Action<Exception> onFailed)
 {
@@ -22,10 +22,10 @@ internal sealed class ConsumerReceivers(
     /// <summary>How long a request without a deadline is kept while its inbox has no subscriber.</summary>
     private static readonly long LongestAbsence = TimeSpan.FromSeconds(10).Ticks;
 
-    /// <summary>Those that can be given a message, in the order of their turns.</summary>
+    /// <summary>Receivers that can take a message, in the order of their turns.</summary>
     private readonly LinkedList<ConsumerReceiver> _free = new();
 
-    /// <summary>Those that have no room now.</summary>
+    /// <summary>Receivers that have no room now.</summary>
     private readonly LinkedList<ConsumerReceiver> _busy = new();
 
     /// <summary>
@@ -34,22 +34,22 @@ internal sealed class ConsumerReceivers(
     /// </summary>
     private readonly LinkedList<ConsumerReceiver> _absent = new();
 
-    /// <summary>All by the time at which there is something to see to: with many, a message is not to cost a look at each.</summary>
+    /// <summary>All receivers by due time, so that a message does not cost a check of every receiver.</summary>
     private readonly Ranking<ConsumerReceiver> _due = new(static (receiver, dueAt) => receiver.DueAt == dueAt);
 
-    /// <summary>Something was written to them since the last flush.</summary>
+    /// <summary>Receivers that were written to since the last flush.</summary>
     private readonly List<ConsumerReceiver> _touched = [];
 
-    /// <summary>Those that may leave when there is nothing more.</summary>
+    /// <summary>No-wait pulls that end when no message is left.</summary>
     private readonly HashSet<ConsumerReceiver> _hasty = [];
 
     private ConsumerSettings _settings = settings;
     private ConsumerReceiver? _address;
 
-    /// <summary>How many are there to be given messages.</summary>
+    /// <summary>Number of free and busy receivers; absent ones do not count.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Requests among them.</summary>
+    /// <summary>Number of waiting pull requests.</summary>
     public int RequestCount => _address is null ? Count : 0;
 
     /// <summary>Whether a client subscribes to the consumer's address.</summary>
@@ -61,7 +61,7 @@ internal sealed class ConsumerReceivers(
     private long LookPause =>
         _settings.InactiveThreshold > TimeSpan.Zero ? Math.Clamp(_settings.InactiveThreshold.Ticks / 4, FirstLook, LongestLook) : 10 * LongestLook;
 
-    /// <summary>The consumer has other settings, and perhaps another address.</summary>
+    /// <summary>Applies new settings, and drops the push receiver, since the address may have changed.</summary>
     public void Change(ConsumerSettings settings)
     {
         _settings = settings;
@@ -83,12 +83,11 @@ internal sealed class ConsumerReceivers(
         }
     }
 
-    /// <summary>A client asks for messages. Whatever becomes of that it is told at its inbox.</summary>
+    /// <summary>Adds a client's pull request. Messages and status replies go to the request's inbox.</summary>
     public void Add(PullOrder order, long now) => Admit(new ConsumerReceiver(open(_settings, order.Inbox), order, now), now);
 
     /// <summary>
-    /// Sends away requests that have waited long enough, looks who listens, and says to those that hear nothing how far the consumer is: the number of its
-    /// deliveries, and its sequence.
+    /// Ends expired requests, checks that inboxes have subscribers, and sends idle receivers a heartbeat with the consumer's delivery count and sequence.
     /// </summary>
     public void Attend(long now, ulong number, ulong sequence)
     {
@@ -125,7 +124,7 @@ internal sealed class ConsumerReceivers(
         }
     }
 
-    /// <summary>When <see cref="Attend"/> has something to do next, at the earliest; the largest number of all for never.</summary>
+    /// <summary>The earliest time at which <see cref="Attend"/> has work; <c>long.MaxValue</c> for never.</summary>
     public long NextDue() => _due.Bound;
 
     /// <summary>Finds out now which requests have lost their clients.</summary>
@@ -153,7 +152,7 @@ internal sealed class ConsumerReceivers(
                 continue;
             }
 
-            // It stays among the others while something is written, so that it is flushed whatever goes wrong.
+            // The receiver stays in the list during the write, so that it is flushed even if the write throws.
             _free.RemoveFirst();
             _free.AddLast(first);
             var wasTouched = receiver.IsTouched;
@@ -166,7 +165,7 @@ internal sealed class ConsumerReceivers(
 
             if (receiver.Rest == 0)
             {
-                // Clients that count bytes would wait for the others.
+                // Without the notice, a client that counts bytes would wait for the remaining bytes.
                 Leave(receiver);
                 Finish(receiver, receiver.HasBytesLeft ? ReceiverNotice.BatchCompleted : null);
                 return true;
@@ -191,7 +190,7 @@ internal sealed class ConsumerReceivers(
     /// <summary>Whether a request is waiting that ends as soon as there are no more messages.</summary>
     public bool HasHasty() => _hasty.Count > 0;
 
-    /// <summary>Ends those requests, and tells their clients that there are no more messages.</summary>
+    /// <summary>Ends the no-wait pulls, and tells their clients that there are no more messages.</summary>
     public void DismissHasty()
     {
         foreach (var receiver in _hasty.ToList())
@@ -201,10 +200,10 @@ internal sealed class ConsumerReceivers(
         }
     }
 
-    /// <summary>Sends what was written.</summary>
+    /// <summary>Flushes the receivers that were written to.</summary>
     public void Flush()
     {
-        // A receiver that has room at once may have more written, and flushed, in the meantime.
+        // By index: if a receiver has room again at once, more may be written and flushed during this loop.
         for (var i = 0; i < _touched.Count; i++)
         {
             if (_touched[i] is { IsTouched: true } receiver)
@@ -220,7 +219,7 @@ internal sealed class ConsumerReceivers(
         _touched.Clear();
     }
 
-    /// <summary>Sends all away. Requests are told why, if there is a reason for it.</summary>
+    /// <summary>Removes all receivers. Pull requests are told the reason, if one is given.</summary>
     public void Clear(ReceiverNotice? reason)
     {
         foreach (var receiver in _free.Concat(_busy).Concat(_absent).ToList())
@@ -230,7 +229,7 @@ internal sealed class ConsumerReceivers(
         }
     }
 
-    /// <summary>Takes a receiver in, once its inbox has a subscriber.</summary>
+    /// <summary>Adds a receiver as free if its inbox has a subscriber, else as absent. Refuses a request when too many are waiting.</summary>
     private void Admit(ConsumerReceiver receiver, long now)
     {
         if (!IsThere(receiver, now))
@@ -265,7 +264,7 @@ internal sealed class ConsumerReceivers(
         }
     }
 
-    /// <summary>Takes a receiver away from the others, wherever it is.</summary>
+    /// <summary>Removes a receiver from whichever list holds it.</summary>
     private void Leave(ConsumerReceiver receiver)
     {
         if (receiver.Place.List is { } others)
@@ -278,7 +277,7 @@ internal sealed class ConsumerReceivers(
         _hasty.Remove(receiver);
     }
 
-    /// <summary>Sees to a receiver again when the next thing is due, however late that may be by then.</summary>
+    /// <summary>Schedules a receiver for its next heartbeat, inbox check or expiry. That time may have moved later when the receiver is attended to.</summary>
     private void Schedule(ConsumerReceiver receiver)
     {
         var heartbeatAt = receiver.Place.List == _absent ? ConsumerReceiver.Never : HeartbeatAt(receiver);
@@ -319,7 +318,7 @@ internal sealed class ConsumerReceivers(
     private long HeartbeatAt(ConsumerReceiver receiver) =>
         (receiver.Order?.Heartbeat ?? _settings.Heartbeat) is var heartbeat && heartbeat > TimeSpan.Zero ? receiver.HeardAt + heartbeat.Ticks : long.MaxValue;
 
-    /// <summary>Sends what was written, and the reason why there will be no more, if there is something to say.</summary>
+    /// <summary>Flushes a leaving receiver, after writing the reason if one is given.</summary>
     private void Finish(ConsumerReceiver receiver, ReceiverNotice? reason = null)
     {
         if (reason is { } notice)

@@ -9,9 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Sees to the end of what a subscription gave up. Where the channel's policy names a dead-letter channel, that gets a copy first, as it is stored, and
-/// nothing has ended before the copy is durable. At least once: a new leader copies again what it does not know to have ended, under the same message id.
-/// Runs in the subscription's turns, one call at a time.
+/// Ends the messages that a subscription gave up. If the channel's policy names a dead-letter channel, each message is first copied there as stored, and ends
+/// only when the copy is durable. At least once: a new leader copies again, under the same message id, every message not known to have ended. Runs in the
+/// subscription's turns, one call at a time.
 /// </summary>
 internal sealed partial class DeadLetters(
     SubscriptionId id, SubscriptionSnapshot subscription, ChannelReplica channel, IPublishPort port, ReplicaServices services, ILogger logger)
@@ -25,7 +25,7 @@ internal sealed partial class DeadLetters(
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
 
-    /// <summary>Between two lines of the log about what was given up.</summary>
+    /// <summary>Shortest time between two log lines about given-up messages.</summary>
     private static readonly TimeSpan ReportPause = TimeSpan.FromMinutes(1);
 
     private readonly string _name = NameOf(subscription);
@@ -37,7 +37,8 @@ internal sealed partial class DeadLetters(
     private long _nextReport;
 
     /// <summary>
-    /// Ends some of what was given up, and returns it. Nothing, after a pause that grows, if the dead-letter channel did not take it: the caller tries again.
+    /// Ends some of the given-up messages, and returns their sequences. If the dead-letter channel did not take the copies, returns none after a growing pause,
+    /// and the caller tries again.
     /// </summary>
     public async Task<IReadOnlyCollection<ulong>> EndAsync(FailedDeliveries failed)
     {
@@ -59,7 +60,7 @@ internal sealed partial class DeadLetters(
 
             if (result.Retry == PublishRetry.No)
             {
-                // It is not there, and its number is used up. Otherwise it may be there, which the same number would tell.
+                // The batch is not stored, and its number is used up. After other errors it may be stored, so the retry keeps the number.
                 _copies = null;
             }
 
@@ -70,7 +71,7 @@ internal sealed partial class DeadLetters(
         }
         catch (Exception exception)
         {
-            // A segment that cannot be read may be mended.
+            // Retried, since an unreadable segment may be repaired.
             if (_pause == FirstPause)
             {
                 LogFailed(exception, target, _name, channel.Name);
@@ -103,7 +104,9 @@ internal sealed partial class DeadLetters(
         return string.Join('&', parts);
     }
 
-    /// <summary>Copies the oldest messages, as many as a batch takes. What is gone from the channel meanwhile has no copy, and ends with the others.</summary>
+    /// <summary>
+    /// Copies the oldest given-up messages, as many as fit in a batch. A message that is already removed gets no copy, but ends with the others.
+    /// </summary>
     private Copies Copy(FailedDeliveries failed)
     {
         var builder = new RecordBatchBuilder();
@@ -147,7 +150,9 @@ internal sealed partial class DeadLetters(
         }
     }
 
-    /// <summary>Under which the dead-letter channel knows these batches. Drawn when it is needed, which is never for most subscriptions.</summary>
+    /// <summary>
+    /// Random id of this publisher, by which the dead-letter channel recognises repeated batches. Drawn on first use: most subscriptions need none.
+    /// </summary>
     private ulong Origin() => _origin = _origin != 0 ? _origin : (ulong)services.Random.NextInt64(1, long.MaxValue);
 
     private IReadOnlyCollection<ulong> Report(IReadOnlyCollection<ulong> ended)

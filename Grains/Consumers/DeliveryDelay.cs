@@ -4,8 +4,8 @@ using Bayou.Storage;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Says how far the messages of a channel are old enough for one subscription (<c>delivery_delay</c>). It walks ahead of the deliveries, batch by
-/// batch, as each has one time, and no further than it is asked. Time is an argument, in Unix nanoseconds as in the batches.
+/// Finds the sequence up to which a channel's messages are old enough for one subscription (<c>delivery_delay</c>). Reads ahead of the deliveries batch by
+/// batch, since a batch has one timestamp, and no further than asked. Time is an argument, in Unix nanoseconds as in the batches.
 /// </summary>
 internal sealed class DeliveryDelay : IDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class DeliveryDelay : IDisposable
     private RecordBatch? _next;
     private ulong _last;
 
-    /// <summary>Begins behind the message <paramref name="after"/>.</summary>
+    /// <summary>Begins after the message <paramref name="after"/>.</summary>
     public DeliveryDelay(IBatchReader reader, TimeSpan delay, ulong after)
     {
         _reader = reader;
@@ -26,7 +26,7 @@ internal sealed class DeliveryDelay : IDisposable
         _reader.Seek(after + 1);
     }
 
-    /// <summary>How long from the last call on until the next message may be delivered; null where there was none in reach.</summary>
+    /// <summary>Time from the last call until the next message may be delivered; null if no message up to the limit was held back.</summary>
     public TimeSpan? UntilNext { get; private set; }
 
     /// <summary>The newest message that may be delivered now, up to <paramref name="limit"/>, which must be in the channel.</summary>
@@ -75,7 +75,7 @@ internal sealed class DeliveryDelay : IDisposable
         }
         catch (UnreadableException)
         {
-            // The log has taken note of damage, and it is being mended.
+            // The log has recorded the damage, and is being repaired.
             _reader.Seek(_last + 1);
         }
 

@@ -1,20 +1,20 @@
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// When a consumer may be sent its next message: as far behind the last one as it was published, or no faster than so many bytes a second, and after a pause a
-/// burst at once. Pure: times are arguments, in ticks of 100 ns, but for those of messages, in Unix nanoseconds.
+/// Decides when a consumer may get its next message: with the gaps at which messages were published, or at a limited byte rate that allows a burst after a
+/// pause. Pure: times are arguments, in ticks of 100 ns; message timestamps are in Unix nanoseconds.
 /// </summary>
-/// <param name="isOriginal">Whether the pauses of the publishers are kept.</param>
+/// <param name="isOriginal">Whether to replay the gaps between the publishes.</param>
 /// <param name="bytesPerSecond">0 for no limit.</param>
-/// <param name="burstBytes">A larger message waits for all of it.</param>
-/// <param name="now">When it begins.</param>
+/// <param name="burstBytes">Size of a burst. A larger message waits for a full burst.</param>
+/// <param name="now">The start time.</param>
 internal sealed class DeliveryPace(bool isOriginal, long bytesPerSecond, long burstBytes, long now)
 {
     private (long Stored, long Sent)? _last;
     private double _room = burstBytes;
     private long _at = now;
 
-    /// <summary>When a message may go. One that goes out again is <paramref name="stored"/> at no time.</summary>
+    /// <summary>When a message may be sent. <paramref name="stored"/> is its timestamp, or null for a redelivery.</summary>
     public long DueAt(long? stored, int size) => Math.Max(
         isOriginal && stored is { } time && _last is { } last ? last.Sent + ((time - last.Stored) / 100) : 0,
         bytesPerSecond > 0 ? _at + (long)Math.Ceiling(Math.Max(0, Math.Min(size, burstBytes) - _room) * TimeSpan.TicksPerSecond / bytesPerSecond) : 0);

@@ -12,8 +12,8 @@ namespace Bayou.Grains.Consumers;
 /// <para>
 /// A sequence is <em>planned</em> for a member (it counts against the member's MaxInFlight and waits in its outgoing queue),
 /// then <em>pushed</em> (its ack wait runs), then acknowledged and forgotten. An ack wait that runs out plans it again, past
-/// MaxInFlight if need be, with a higher redelivery count; in a queue group the member that fits best then gets it, and so it does with what
-/// waits for a member that could not be reached for an ack wait. Where the policy wants a single active member, nothing is planned for the others.
+/// MaxInFlight if need be, with a higher redelivery count. In a queue group it then goes to the member that fits best, as do the messages queued
+/// for a member that was unreachable for an ack wait. Where the policy wants a single active member, nothing is planned for the others.
 /// Where the policy limits deliveries, a message that reaches the limit is given up: no member owns it, and it is pending until it is acknowledged.
 /// </para>
 /// Invariants: every planned sequence has one owner among the members, is an orphan or was given up; a member's PendingCount is the number of
@@ -31,7 +31,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
     private readonly SortedSet<ulong> _orphans = [];
     private readonly List<(long DueAt, ulong Sequence)> _expired = [];
 
-    /// <summary>A plan without members, for a subscription or a queue group, with what the log knows of deliveries in vain.</summary>
+    /// <summary>A plan without members, for a subscription or a queue group, with the counts of failed deliveries from the log.</summary>
     public DeliveryPlan(bool isQueueGroup, ChannelPolicy? policy = null, IReadOnlyDictionary<ulong, uint>? failed = null)
     {
         _isQueueGroup = isQueueGroup;
@@ -40,10 +40,10 @@ public sealed class DeliveryPlan : IDeliveryProgress
         _roster = new Roster(isQueueGroup && _policy.IsSingleActive);
     }
 
-    /// <summary>Highest sequence that was planned for anybody.</summary>
+    /// <summary>Highest sequence that was planned for any member.</summary>
     public ulong LastSent { get; private set; }
 
-    /// <summary>How far an earlier leader may have got.</summary>
+    /// <summary>Highest sequence that an earlier leader may have sent.</summary>
     public ulong MaybeSent { get; private set; }
 
     public IReadOnlyList<PlannedMember> Members => _roster.Members;
@@ -59,8 +59,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
     public int PendingCount => _pending.Count;
 
     /// <summary>
-    /// How much further than <see cref="LastSent"/> the members may get before long: what they can take now, or half of what they
-    /// could take at most, if that is more.
+    /// How many messages beyond <see cref="LastSent"/> the members may need soon: their free room now, or half of their total room, if that is more.
     /// </summary>
     public ulong Reach => (ulong)Math.Max(_roster.Tally.Room, _roster.Tally.Total / 2);
 
@@ -73,16 +72,15 @@ public sealed class DeliveryPlan : IDeliveryProgress
     /// <summary>When <see cref="Expire"/> or <see cref="WakeMembers"/> has something to do next; null for never.</summary>
     public long? NextDeadline => Math.Min(IsMute ? long.MaxValue : _pending.NextDue, _roster.NextWaking) is < long.MaxValue and var deadline ? deadline : null;
 
-    /// <summary>Steps that it took to find members, for tests.</summary>
+    /// <summary>Steps spent on finding members, for tests.</summary>
     internal long Steps => _roster.Steps;
 
     /// <summary>The client of a subscription's only member does not answer: nothing is redelivered to it until it does.</summary>
     private bool IsMute => !_isQueueGroup && Members is [{ Answers: false }];
 
     /// <summary>
-    /// Takes over what the log knows: the position and what is not acknowledged. The pending ones go out again once a member is
-    /// there to take them, flagged as redelivered, but for those that were given up. What follows up to <paramref name="maybeSent"/> goes out as if it
-    /// were new, and flagged all the same.
+    /// Restores the position and the pending messages from the log. Pending messages, except given-up ones, are redelivered once a member can take them. Later
+    /// messages up to <paramref name="maybeSent"/> are planned like new ones, but also flagged as redelivered.
     /// </summary>
     public void Restore(ulong lastSent, IReadOnlyList<SequenceRange> pending, ulong maybeSent = 0)
     {
@@ -107,7 +105,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         ReviseActive();
     }
 
-    /// <summary>Removes a member; what it had in flight goes to the others, or waits for the next one.</summary>
+    /// <summary>Removes a member; its pending messages go to the other members, or wait for the next one.</summary>
     public void RemoveMember(PlannedMember member)
     {
         _roster.Remove(member);
@@ -115,7 +113,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         ReviseActive();
     }
 
-    /// <summary>The member's client was told that it is subscribed.</summary>
+    /// <summary>Starts a member, whose client was told that it is subscribed.</summary>
     public void Start(PlannedMember member)
     {
         member.IsStarted = true;
@@ -133,19 +131,19 @@ public sealed class DeliveryPlan : IDeliveryProgress
         }
     }
 
-    /// <summary>A member to which something can be pushed. It comes again when there is more for it.</summary>
+    /// <summary>Takes a member that has messages ready to push. The member is queued again when it has more.</summary>
     public bool TryTakeReady([NotNullWhen(true)] out PlannedMember? member) => _roster.TryTakeReady(out member);
 
-    /// <summary>A push came to an end, maybe with something left.</summary>
+    /// <summary>Notes the end of a push, so that the member is queued again if messages are left.</summary>
     public void EndPush(PlannedMember member) => _roster.Revise(member);
 
-    /// <summary>Removes what was acknowledged; the number of messages that this freed.</summary>
+    /// <summary>Removes the acknowledged messages; returns how many of them were pending.</summary>
     public int Acknowledge(SequenceRange range)
     {
         var freed = 0;
         if (range.Last - range.First >= (ulong)_pending.Count)
         {
-            // A range wider than everything in flight, from a confused or hostile client: walk what is there instead.
+            // A range wider than everything in flight, from a confused or hostile client: walk the pending messages instead.
             foreach (var sequence in _pending.Sequences.Where(sequence => sequence >= range.First && sequence <= range.Last).ToList())
             {
                 freed += Forget(sequence) ? 1 : 0;
@@ -154,7 +152,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
             return freed;
         }
 
-        // Most ranges are one member's, and the roster hears of that once.
+        // Most ranges belong to one member, so the roster is updated only when the owner changes.
         PlannedMember? last = null;
         for (var sequence = range.First; sequence <= range.Last; sequence++)
         {
@@ -181,7 +179,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
 
         while (LastSent < last && !Failed.HoldsBack && SelectForNew() is { } member)
         {
-            // The only member gets all that it has room for before the roster hears of it.
+            // A single member is filled up before the roster is updated.
             do
             {
                 member.LastSent = ++LastSent;
@@ -196,8 +194,8 @@ public sealed class DeliveryPlan : IDeliveryProgress
     }
 
     /// <summary>
-    /// Plans again whatever was pushed an ack wait ago, or has waited for so long for a member that cannot be reached. What retention has taken
-    /// meanwhile, everything below <paramref name="firstSequence"/>, counts as acknowledged then, and not before: the client may still be at work on it.
+    /// Plans again the messages whose ack wait ran out, or that waited as long for an unreachable member. Messages that retention has removed, those below
+    /// <paramref name="firstSequence"/>, count as acknowledged only at this point: until then the client may still be working on them.
     /// </summary>
     public void Expire(long now, ulong firstSequence)
     {
@@ -227,7 +225,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         }
     }
 
-    /// <summary>The client of some members began or ceased to answer its heartbeats.</summary>
+    /// <summary>Records whether a client answers its heartbeats, for all its members.</summary>
     public void SetHealth(ClientId client, bool answers)
     {
         foreach (var member in Members.Where(member => member.State.Client == client))
@@ -259,7 +257,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         return false;
     }
 
-    /// <summary>The sequence that <see cref="TryPeek"/> named, and that is returned, is pushed now.</summary>
+    /// <summary>Marks the sequence that <see cref="TryPeek"/> named as pushed, starts its ack wait, and returns it.</summary>
     public ulong Take(PlannedMember member, long now)
     {
         var sequence = Dequeue(member);
@@ -268,7 +266,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         return sequence;
     }
 
-    /// <summary>The sequence that <see cref="TryPeek"/> named, and that is returned, has no message.</summary>
+    /// <summary>Forgets the sequence that <see cref="TryPeek"/> named, which has no message, and returns it.</summary>
     public ulong Drop(PlannedMember member)
     {
         var sequence = Dequeue(member);
@@ -276,7 +274,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         return sequence;
     }
 
-    /// <summary>A push reached its connection.</summary>
+    /// <summary>Notes that a push reached the member's connection.</summary>
     public void Delivered(PlannedMember member)
     {
         member.ParkCount = 0;
@@ -288,8 +286,8 @@ public sealed class DeliveryPlan : IDeliveryProgress
     }
 
     /// <summary>
-    /// A push found no subscriber on the inbox: its sequences wait, as if they had not been pushed, and the member is left alone for a while.
-    /// <paramref name="mayHaveArrived"/>: the client may have got them after all, so they go out as redelivered.
+    /// Takes back a push that found no subscriber on the inbox: its sequences are queued again, and the member is parked for a while.
+    /// <paramref name="mayHaveArrived"/>: the client may have got them after all, so they are flagged as redelivered.
     /// </summary>
     public void Return(PlannedMember member, IReadOnlyCollection<ulong> sequences, long now, bool mayHaveArrived = false)
     {
@@ -300,7 +298,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         _roster.Revise(member);
     }
 
-    /// <summary>Takes back sequences that were not pushed after all, or whose arrival is uncertain; another way to the member is tried at once.</summary>
+    /// <summary>Takes back sequences that were not pushed after all, or whose arrival is uncertain; another route to the member is tried at once.</summary>
     public void Return(PlannedMember member, IReadOnlyCollection<ulong> sequences, bool mayHaveArrived)
     {
         var outgoing = new Queue<ulong>(sequences.Count + member.Outgoing.Count);
@@ -325,8 +323,8 @@ public sealed class DeliveryPlan : IDeliveryProgress
     }
 
     /// <summary>
-    /// In a queue group, gives others what waits for members that could not be reached for an ack wait. What such a member was sent before stays its own until
-    /// its ack wait is over, as it may be at work on it; but the only one that is served gives up its place with all it has.
+    /// In a queue group, reassigns the messages queued for members that were unreachable for an ack wait. Such a member keeps the messages already pushed until
+    /// their ack wait ends, as it may be working on them. A single active member, however, loses its role and all its messages.
     /// </summary>
     private void HandOver(long now)
     {
@@ -346,20 +344,20 @@ public sealed class DeliveryPlan : IDeliveryProgress
         }
     }
 
-    /// <summary>Takes the next sequence of those that wait for a member.</summary>
+    /// <summary>Takes the next sequence from a member's outgoing queue.</summary>
     private ulong Dequeue(PlannedMember member)
     {
         var sequence = member.Outgoing.Dequeue();
         if (member.GoneAt is not null)
         {
-            // Such a member gets another message when none is left.
+            // An unreachable member gets another message only when its queue is empty.
             _roster.Revise(member);
         }
 
         return sequence;
     }
 
-    /// <summary>Gives the messages that a member had in flight to others. What they get before anything new keeps its order.</summary>
+    /// <summary>Releases all of a member's pending messages for other members, which get them in order and before any new message.</summary>
     private void TakeFrom(PlannedMember member)
     {
         TakeWaiting(member);
@@ -386,7 +384,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         _roster.Revise(member);
     }
 
-    /// <summary>Gives others the messages that were not pushed to a member.</summary>
+    /// <summary>Releases for other members the messages that were queued for a member but not pushed.</summary>
     private void TakeWaiting(PlannedMember member)
     {
         foreach (var sequence in member.Outgoing)
@@ -404,7 +402,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         _roster.Revise(member);
     }
 
-    /// <summary>Where only one member is served and another one takes its place, that one begins with what the former has not acknowledged.</summary>
+    /// <summary>When the single active member is replaced, its successor begins with the former member's unacknowledged messages.</summary>
     private void ReviseActive()
     {
         if (_roster.TryReplaceActive(out var former))
@@ -434,7 +432,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         ref var entry = ref _pending[sequence];
         if (sequence < member.LastSent && entry.RedeliveryCount == 0)
         {
-            // It was another member's, who never got it. To this one it comes after later messages, and a new message never does.
+            // The former owner never got this message, but this member gets it after later ones. Only a redelivery may arrive out of order.
             entry.RedeliveryCount = 1;
         }
 
@@ -472,7 +470,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         return wasPending;
     }
 
-    /// <summary>Removes a pending message. The caller tells the roster of its owner.</summary>
+    /// <summary>Removes a pending message. The caller must update the owner in the roster.</summary>
     private bool TryRemove(ulong sequence, out PlannedMember? owner)
     {
         var wasPending = _pending.Remove(sequence, out var entry);
@@ -502,7 +500,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
         }
     }
 
-    /// <summary>A subscription of its own gets new messages although its client does not answer heartbeats.</summary>
+    /// <summary>Selects the member for a new message. Outside a queue group, the member gets messages even if its client does not answer heartbeats.</summary>
     private PlannedMember? SelectForNew() =>
         Members is not [var only] ? _roster.SelectForNew() : only.CanTakeNew && (!_isQueueGroup || only.Answers) ? only : null;
 

@@ -16,7 +16,7 @@ internal abstract class DeliveryPump
     /// <summary>How often to ask the other replicas while they do not confirm that this silo leads.</summary>
     private const long LeasePause = 50 * TimeSpan.TicksPerMillisecond;
 
-    /// <summary>Timers wait for less than fifty days. To look too early does no harm.</summary>
+    /// <summary>Timers cannot wait fifty days or more. Waking too early does no harm.</summary>
     private const long LongestPause = TimeSpan.TicksPerDay;
 
     private readonly ITimer _timer;
@@ -44,7 +44,7 @@ internal abstract class DeliveryPump
     /// <summary>Reports a failure that no caller waits for.</summary>
     protected Action<Exception> OnFailed { get; }
 
-    /// <summary>Null for a consumer that the log does not know.</summary>
+    /// <summary>Reports progress to the log; null for a volatile consumer.</summary>
     protected ProgressReporter? Progress { get; private set; }
 
     protected bool IsStopped { get; private set; }
@@ -52,7 +52,7 @@ internal abstract class DeliveryPump
     /// <summary>The clock of the plans, in ticks; always above zero.</summary>
     protected long Now => Age.Ticks + 1;
 
-    /// <summary>When <see cref="Give"/> has something to do although nothing happens, or <see cref="Never"/>.</summary>
+    /// <summary>The next deadline at which <see cref="Give"/> has work without any event, or <see cref="Never"/>.</summary>
     protected abstract long NextDue { get; }
 
     /// <summary>Handles the deadlines that have passed, and sends what can be sent.</summary>
@@ -61,7 +61,7 @@ internal abstract class DeliveryPump
     /// <summary>Lets go of receivers, readers and listeners. Called when the delivery stops.</summary>
     protected abstract void Release();
 
-    /// <summary>Brings the progress of a plan into the log from now on, under the number of its subscription.</summary>
+    /// <summary>Starts reporting a plan's progress to the log, under the number of its subscription.</summary>
     protected ProgressReporter Report(ulong number, IDeliveryProgress plan, ulong lastSent) =>
         Progress = new ProgressReporter(number, Channel, plan, lastSent, Turns, Time, Pump, OnFailed);
 
@@ -127,7 +127,7 @@ internal abstract class DeliveryPump
         }
     }
 
-    /// <summary>Sends nothing more; completed when the log has all acks that were taken.</summary>
+    /// <summary>Stops sending; completes when all accepted acks are in the log.</summary>
     protected async Task<bool> EndInOrderAsync()
     {
         if (!IsStopped)

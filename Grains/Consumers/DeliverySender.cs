@@ -11,17 +11,17 @@ namespace Bayou.Grains.Consumers;
 /// </summary>
 internal sealed class DeliverySender(IBatchReader reader, Func<ulong, bool> isDeleted, IDeliveryWriter writer) : IDisposable
 {
-    /// <summary>So much goes out before the receiver is asked for room: enough to pay for the question, little enough to interleave with others.</summary>
+    /// <summary>Bytes written before each flush: enough to make the flush worthwhile, few enough to interleave with other receivers.</summary>
     private const int TargetBytes = 48 * 1024;
 
-    /// <summary>Bytes that a message counts beside its content.</summary>
+    /// <summary>Bytes counted for each message in addition to its content.</summary>
     private const int OverheadBytes = 28;
 
     private RecordBatch? _batch;
     private int _sentBytes;
     private bool _isRefused;
 
-    /// <summary>Sends what is next, and waits until there is room for more; null if there is nothing.</summary>
+    /// <summary>Sends the next messages, and waits until the receiver has room for more; null if there is nothing to send.</summary>
     public async ValueTask<DeliveryOutcome?> SendAsync(IOutgoing outgoing) => TryWrite(outgoing) ? await writer.FlushAsync() : null;
 
     public void Dispose() => reader.Dispose();
@@ -45,7 +45,7 @@ internal sealed class DeliverySender(IBatchReader reader, Func<ulong, bool> isDe
         }
         catch (UnreadableException) when (_sentBytes > 0)
         {
-            // What was written is on its way. The next call comes to the same place, with nothing under way, and says so.
+            // Flush the messages already written. The next call fails at the same message with nothing written, and throws.
         }
 
         return _sentBytes > 0 || _isRefused;
@@ -113,10 +113,10 @@ internal sealed class DeliverySender(IBatchReader reader, Func<ulong, bool> isDe
 /// <summary>Messages for a receiver, one sequence after the other.</summary>
 internal interface IOutgoing
 {
-    /// <summary>The next one; it stays next until it is taken or dropped.</summary>
+    /// <summary>The next sequence; it stays next until it is taken or dropped.</summary>
     bool TryPeek(out ulong sequence, out uint redeliveryCount);
 
-    /// <summary>Its message is on the way.</summary>
+    /// <summary>Marks the next message as sent.</summary>
     void Take();
 
     /// <summary>Drops the message, which does not exist.</summary>

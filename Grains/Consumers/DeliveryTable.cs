@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>The deliveries of one channel by a key. Each is opened once, by the first caller that needs it. Any thread.</summary>
-/// <param name="open">Begins a delivery from what the log knows; null if the log has no such subscription or consumer.</param>
+/// <param name="open">Starts a delivery from the state in the log; null if the log has no such subscription or consumer.</param>
 internal sealed class DeliveryTable<TKey, TDelivery>(Func<TKey, Task<TDelivery?>> open)
     where TKey : notnull
     where TDelivery : DeliveryPump
@@ -13,7 +13,7 @@ internal sealed class DeliveryTable<TKey, TDelivery>(Func<TKey, Task<TDelivery?>
     /// <summary>Deliveries that have begun. A caller of <see cref="OpenAsync"/> must itself stop one that begins after these were stopped.</summary>
     public IEnumerable<TDelivery> Running => _deliveries.Keys.Select(Find).OfType<TDelivery>();
 
-    /// <summary>A delivery, which begins if it had not; null if there is none.</summary>
+    /// <summary>Finds a delivery, and starts it if necessary; null if there is none.</summary>
     public async Task<TDelivery?> OpenAsync(TKey key)
     {
         var lazy = _deliveries.GetOrAdd(key, static (added, open) => new(() => open(added)), open);

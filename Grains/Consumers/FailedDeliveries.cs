@@ -3,15 +3,15 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// How often messages that are pending were delivered in vain: their ack wait ran out, or their receiver left. What was delivered in vain as often as the
-/// channel's policy allows is given up. Counts nothing where the policy does not ask for it.
+/// Counts the failed deliveries of pending messages: the ack wait ran out, or the receiver left. A message that reaches the delivery limit of the channel's
+/// policy is given up. Counts nothing unless the policy asks for it.
 /// </summary>
 public sealed class FailedDeliveries
 {
-    /// <summary>A subscription gets nothing new while so many that it gave up wait for their end, as they do when the dead-letter channel takes none.</summary>
+    /// <summary>A subscription gets no new messages while this many given-up ones wait to be ended, as when the dead-letter channel takes none.</summary>
     private const int MaxWaiting = 1024;
 
-    /// <summary>For all subscriptions whose policy does not count: most of them, so that it costs them nothing.</summary>
+    /// <summary>Shared by all subscriptions whose policy does not count deliveries, which is most of them, so that they allocate nothing.</summary>
     private static readonly FailedDeliveries Uncounted = new(ChannelPolicy.Default, new Dictionary<ulong, uint>());
 
     private ChannelPolicy _policy;
@@ -36,16 +36,16 @@ public sealed class FailedDeliveries
 
     internal bool HoldsBack => _givenUp.Count >= MaxWaiting;
 
-    /// <summary>Goes on from what the log knows; null for nothing.</summary>
+    /// <summary>Resumes from the counts in the log, which may be null.</summary>
     public static FailedDeliveries Of(ChannelPolicy policy, IReadOnlyDictionary<ulong, uint>? counts) =>
         policy.CountsDeliveries ? new FailedDeliveries(policy, counts ?? new Dictionary<ulong, uint>()) : Uncounted;
 
     public uint CountOf(ulong sequence) => _counts.GetValueOrDefault(sequence);
 
-    /// <summary>The log has the news, or is about to.</summary>
+    /// <summary>Forgets which counts changed, once they are in the log or on their way there.</summary>
     public void ClearNews() => _news.Clear();
 
-    /// <summary>The log did not take what it was told about a message.</summary>
+    /// <summary>Marks a message's count as changed again, after its report failed to reach the log.</summary>
     public void Renew(ulong sequence)
     {
         if (_counts.ContainsKey(sequence))
@@ -54,7 +54,7 @@ public sealed class FailedDeliveries
         }
     }
 
-    /// <summary>Another policy holds from now on; messages that it does not give up are returned.</summary>
+    /// <summary>Applies a new policy; returns the given-up messages that it allows to be delivered again.</summary>
     internal IReadOnlyList<ulong> Change(ChannelPolicy policy)
     {
         _policy = policy;
@@ -65,7 +65,7 @@ public sealed class FailedDeliveries
 
     internal bool IsGivenUp(ulong sequence) => _givenUp.Contains(sequence);
 
-    /// <summary>Counts one more; true if that was the last.</summary>
+    /// <summary>Counts a failed delivery; true if the message is given up as a result.</summary>
     internal bool Add(ulong sequence)
     {
         if (!_policy.CountsDeliveries)
@@ -79,7 +79,7 @@ public sealed class FailedDeliveries
         return IsTooOften(count) && _givenUp.Add(sequence);
     }
 
-    /// <summary>A message is not pending any more.</summary>
+    /// <summary>Forgets a message that is no longer pending.</summary>
     internal void Forget(ulong sequence)
     {
         if (_counts.Count > 0 && _counts.Remove(sequence))

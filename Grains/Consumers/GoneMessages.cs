@@ -5,15 +5,15 @@ using Bayou.Grains.Interfaces.Messages;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Ends the unacknowledged messages of a consumer that were taken out of its channel, so that they leave room for others. A few messages are looked at one by
-/// one. With many, the channel reports what it removes: a work queue removes a message with each ack. In the turns of the delivery.
+/// Ends the unacknowledged messages of a consumer that were removed from its channel, to make room for others. A few unacknowledged messages are checked one by
+/// one. With many, the channel reports its removals instead: a work queue removes a message with each ack. In the turns of the delivery.
 /// </summary>
 internal sealed class GoneMessages(IChannelView channel, ConsumerPlan plan, Action<ulong> end) : IDisposable
 {
     /// <summary>Unacknowledged messages up to which looking at each is cheaper than listening to every removal.</summary>
     private const int MaxWalked = 1024;
 
-    /// <summary>Reported runs that may wait. If there are more, all messages are looked at.</summary>
+    /// <summary>Most reported runs that are queued. Beyond that, all unacknowledged messages are checked.</summary>
     private const int MaxRuns = 64 * 1024;
 
     private Reports? _reports;

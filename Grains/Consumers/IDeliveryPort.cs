@@ -4,13 +4,13 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Grains.Consumers;
 
-/// <summary>The way from a subscription to its members' connections.</summary>
+/// <summary>Connects a subscription to the connections of its members.</summary>
 public interface IDeliveryPort
 {
-    /// <summary>The way to one member; it holds nothing that would have to be given back.</summary>
+    /// <summary>Opens a writer to one member. The writer needs no disposal.</summary>
     IDeliveryWriter Open(ChannelName channel, string inbox);
 
-    /// <summary>The same for a consumer that is none of NATS Streaming's.</summary>
+    /// <summary>Opens a writer to a receiver of a JetStream consumer. The writer needs no disposal.</summary>
     IReceiverWriter Open(ChannelName channel, ConsumerSettings consumer, string inbox);
 
     /// <inheritdoc cref="IReceiverProtocol.GiveUp"/>

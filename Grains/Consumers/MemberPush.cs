@@ -13,10 +13,10 @@ namespace Bayou.Grains.Consumers;
 internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func<ulong, bool> isDeleted, IDeliveryWriter writer, Action<ulong> onPassed)
     : IOutgoing, IDisposable
 {
-    /// <summary>Messages that another silo is told to send at a time.</summary>
+    /// <summary>Most messages in one relay order to another silo.</summary>
     private const int MaxRelayed = 512;
 
-    /// <summary>How long messages go out from here after another silo could not send them; longer each time.</summary>
+    /// <summary>How long this silo sends the messages itself after a relay failed; doubles with each failure.</summary>
     private static readonly TimeSpan FirstStay = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan LongestStay = TimeSpan.FromMinutes(1);
@@ -31,21 +31,21 @@ internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func
 
     public PlannedMember Member { get; } = member;
 
-    /// <summary>The silo from which messages go out to the member; none if it is this one.</summary>
+    /// <summary>The silo that sends the messages to the member; none if it is this one.</summary>
     public SiloNumber Home { get; private set; }
 
     public bool IsUnderWay { get; set; }
 
     public IReadOnlyList<ulong> Sequences => _sequences;
 
-    /// <summary>Sends what is planned for the member from here; null if there is nothing.</summary>
+    /// <summary>Sends the member's planned messages from this silo; null if there are none.</summary>
     public ValueTask<DeliveryOutcome?> SendAsync(DeliveryPlan plan, long now)
     {
         Begin(plan, now);
         return _sender.SendAsync(this);
     }
 
-    /// <summary>Takes what is planned for the member into an order for its home; false if there is nothing.</summary>
+    /// <summary>Moves the member's planned messages into a relay order for its home silo; false if there are none.</summary>
     public bool TryFill(DeliveryPlan plan, long now, Relay order)
     {
         Begin(plan, now);
@@ -66,8 +66,8 @@ internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func
     }
 
     /// <summary>
-    /// Acks of the member came from another silo that has the messages, too, or from none. Messages go out from there once what was sent last has arrived: two
-    /// ways to a client keep no order between them.
+    /// Makes the silo that the member's acks came from its home: another silo with a replica, or none for this one. The switch waits for the ack of the last
+    /// message sent, because two routes to a client keep no order between them.
     /// </summary>
     public void Follow(SiloNumber from, IReadOnlyList<SequenceRange> acks, long now)
     {
@@ -77,10 +77,10 @@ internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func
         }
     }
 
-    /// <summary>Home could send what it was told to.</summary>
+    /// <summary>Resets the backoff after the home silo has sent a whole order.</summary>
     public void OnRelayed() => _stay = FirstStay.Ticks;
 
-    /// <summary>Takes the messages back from a member that could not be sent them: messages go out from here again, for a while at least.</summary>
+    /// <summary>Sends from this silo again after a relay failed, at least until the backoff ends.</summary>
     public void ComeBack(long now)
     {
         Home = SiloNumber.None;

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Sends messages from the replicas of this silo to subscribers, on the orders of the channels' leaders. An order is valid only while no other silo can have
-/// become the leader: what a successor sends again is flagged, and an old order must not come after it.
+/// Sends messages from this silo's replicas to subscribers, on the orders of the channels' leaders. An order is valid only while no other silo can have become
+/// the leader: a new leader flags its redeliveries, and an old order must not arrive after them.
 /// </summary>
 internal sealed partial class MessageRelay(ReplicaServices services, IDeliveryPort port, ILogger logger)
 {
@@ -26,7 +26,7 @@ internal sealed partial class MessageRelay(ReplicaServices services, IDeliveryPo
         }
         catch (Exception exception)
         {
-            // The leader has the messages, too, and sends what is not dealt with.
+            // The leader has the messages too, and sends the rest itself.
             LogFailed(exception, channel.Name.Value);
         }
 
@@ -48,11 +48,11 @@ internal sealed partial class MessageRelay(ReplicaServices services, IDeliveryPo
             relayed.Count = messages.Count;
         }
 
-        // What was dropped last was followed by nothing to send.
+        // Also counts messages that were dropped after the last send.
         relayed.Count = messages.Count;
     }
 
-    /// <summary>How long an order is good for. Its sender was sure to lead after the heartbeat was sent that the order echoes.</summary>
+    /// <summary>How much longer an order is valid. Its sender was sure to lead after this silo sent the heartbeat that the order echoes.</summary>
     private TimeSpan Rest(ChannelReplica channel, SiloNumber from, Relay order) =>
         order.Echo != 0 && order.Echo <= services.Now && channel.RemoteLeader == from
             ? services.Liveness.Grace - TimeSpan.FromTicks(services.Now - order.Echo)
@@ -70,7 +70,7 @@ internal sealed class RelayedMessages(Relay order, ICollection<ulong> missing) :
     private int _run;
     private ulong _place;
 
-    /// <summary>How many were taken or dropped.</summary>
+    /// <summary>How many messages were taken or dropped.</summary>
     public uint Count { get; private set; }
 
     /// <summary>The highest sequence that an order names.</summary>
@@ -112,8 +112,8 @@ internal sealed class RelayedMessages(Relay order, ICollection<ulong> missing) :
 }
 
 /// <summary>
-/// Orders of other silos that are carried out, or were within a <paramref name="span"/>, with what became of them. A frame may come twice, or its answer get
-/// lost, and messages must go out once. Any thread.
+/// Remembers other silos' relay orders that are running, or ran within the last <paramref name="span"/>, with their results. A frame may arrive twice, or its
+/// answer get lost, and messages must be sent only once. Any thread.
 /// </summary>
 internal sealed class RecentOrders(TimeSpan span)
 {
@@ -146,7 +146,7 @@ internal sealed class RecentOrders(TimeSpan span)
         }
     }
 
-    /// <summary>Whether an order is known, and what became of it; null while it is carried out.</summary>
+    /// <summary>Whether an order is known, and its result, which is null while the order is running.</summary>
     public bool TryFind(SiloNumber from, ulong request, out Relayed? answer)
     {
         lock (_gate)

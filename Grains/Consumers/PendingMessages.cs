@@ -16,7 +16,7 @@ internal sealed class PendingMessages<TEntry>
 
     public int Count => _entries.Count;
 
-    /// <summary>In no order. Entries may be changed during a walk, but not added.</summary>
+    /// <summary>The pending sequences, in no order. Entries may be changed during an enumeration, but not added.</summary>
     public Dictionary<ulong, TEntry>.KeyCollection Sequences => _entries.Keys;
 
     /// <summary>No message is due before this; <see cref="IPendingEntry.Never"/> if no wait runs.</summary>
@@ -54,7 +54,7 @@ internal sealed class PendingMessages<TEntry>
         }
     }
 
-    /// <summary>Ends the wait that was over first, if one is. The message stays pending.</summary>
+    /// <summary>Takes the message that is due first, if any is due, and stops its wait. The message stays pending.</summary>
     public bool TryTakeDue(long now, out ulong sequence, out long dueAt)
     {
         dueAt = IPendingEntry.Never;

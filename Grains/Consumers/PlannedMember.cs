@@ -13,16 +13,18 @@ public sealed class PlannedMember(MemberState state)
 
     public MemberId Id => State.Id;
 
-    /// <summary>Messages it was given and has not acknowledged, those still waiting to be pushed included.</summary>
+    /// <summary>Unacknowledged messages assigned to the member, including those not pushed yet.</summary>
     public int PendingCount { get; internal set; }
 
-    /// <summary>Highest sequence it was given.</summary>
+    /// <summary>Highest sequence assigned to the member.</summary>
     public ulong LastSent { get; internal set; }
 
     /// <summary>Its client was told that it is subscribed; nothing is sent before.</summary>
     public bool IsStarted { get; internal set; }
 
-    /// <summary>When the member is started at the latest, since the call that says that its client has got the answer may be lost. Null for never.</summary>
+    /// <summary>
+    /// When the member is started at the latest, since the call that confirms its client got the subscribe response may be lost. Null for never.
+    /// </summary>
     public long? StartsBy { get; internal set; }
 
     /// <summary>Its client answers heartbeats.</summary>
@@ -34,13 +36,13 @@ public sealed class PlannedMember(MemberState state)
     /// <summary>Gets no new messages until it acknowledges one.</summary>
     public bool IsStalled => PendingCount >= State.MaxInFlight;
 
-    /// <summary>When it is started, or looked for again, if nothing else happens; null for never.</summary>
+    /// <summary>When the member is started, or its inbox is tried again, if nothing else happens; null for never.</summary>
     internal long? WakesAt => ParkedUntil ?? (IsStarted ? null : StartsBy);
 
-    /// <summary>When others get what waits for it, unless a push reaches it before; null while pushes reach it.</summary>
+    /// <summary>When the member's queued messages go to other members, unless a push reaches it first; null while pushes reach it.</summary>
     internal long? GoneAt { get; set; }
 
-    /// <summary>Nothing says that it could not be reached.</summary>
+    /// <summary>Whether the member is started and, as far as is known, reachable.</summary>
     internal bool IsThere => IsStarted && Answers && GoneAt is null;
 
     /// <summary>A member that could not be reached gets one message, which shows whether it is back.</summary>
@@ -50,16 +52,16 @@ public sealed class PlannedMember(MemberState state)
 
     internal int ParkCount { get; set; }
 
-    /// <summary>Something waits for it that can be sent.</summary>
+    /// <summary>Whether the member has queued messages that can be pushed now.</summary>
     internal bool IsReady => IsStarted && ParkedUntil is null && Outgoing.Count > 0;
 
-    /// <summary>Its place among the members; <see cref="Nowhere"/> when it has left.</summary>
+    /// <summary>The member's index in the roster; <see cref="Nowhere"/> when it has left.</summary>
     internal int Place { get; set; } = Nowhere;
 
-    /// <summary>Its part of the sums of the <see cref="Roster"/>.</summary>
+    /// <summary>The member's share of the totals in the <see cref="Roster"/>.</summary>
     internal MemberTally Tally { get; set; }
 
-    /// <summary>The <see cref="Roster"/> has noted that it is ready.</summary>
+    /// <summary>Whether the member is in the ready queue of the <see cref="Roster"/>.</summary>
     internal bool IsQueued { get; set; }
 }
 
@@ -72,13 +74,13 @@ internal sealed class ActiveMember(bool isSingle)
     /// <summary>Null where every member is served, or there is none.</summary>
     public PlannedMember? Current { get; private set; }
 
-    /// <summary>Another one takes the place of a member that cannot be reached.</summary>
+    /// <summary>Replaces an active member that cannot be reached.</summary>
     public void Pass(PlannedMember next) => Current = next;
 
-    /// <summary>Whether a member may be given anything.</summary>
+    /// <summary>Whether a member may be given messages.</summary>
     public bool Allows(PlannedMember member) => !isSingle || member == Current;
 
-    /// <summary>Members came, left, or changed. True if another one takes the place of <paramref name="former"/>, which is still there.</summary>
+    /// <summary>Chooses the active member after members came, left or changed. True if <paramref name="former"/> was replaced but is still a member.</summary>
     public bool TryReplace(List<PlannedMember> members, [NotNullWhen(true)] out PlannedMember? former)
     {
         former = Current;

@@ -7,22 +7,21 @@ using Bayou.Replication;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Brings a subscription's progress into the channel's log: what was sent and acknowledged, and how much further it may go. One
-/// report is under way at a time. Runs in the subscription's turns.
-/// Invariant: nothing is sent beyond <see cref="Reserved"/>, which the log has, so that the next leader knows what may have
+/// Reports a subscription's progress to the channel's log: the messages sent and acknowledged, and how far it may send. One report is under way at a time. Runs
+/// in the subscription's turns. Invariant: nothing is sent beyond <see cref="Reserved"/>, which is in the log, so the next leader knows which messages may have
 /// been sent.
 /// </summary>
 internal sealed class ProgressReporter
 {
-    /// <summary>Acks reach the log this long after they arrive at the latest, unless something else takes them along.</summary>
+    /// <summary>Longest delay before acks are reported to the log; an earlier report takes them along.</summary>
     private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The same where acks remove messages from a stream: clients look at the stream right afterwards, or publish into the room.</summary>
+    /// <summary>The delay where acks remove messages from a stream: clients inspect the stream right afterwards, or publish into the freed room.</summary>
     private static readonly TimeSpan RemovalDelay = TimeSpan.FromMilliseconds(2);
 
     /// <summary>
-    /// Messages that a subscription far behind may be ahead of the log. After a change of the leader at most so many messages are flagged as redelivered
-    /// although they were never sent.
+    /// Limit of the stride: how many messages a subscription with a large backlog reserves ahead. After a change of leader, at most this many are flagged as
+    /// redelivered although they were never sent.
     /// </summary>
     private const ulong MaxStride = 16 * 1024;
 
@@ -38,14 +37,14 @@ internal sealed class ProgressReporter
     private bool _isStopped;
     private ulong _reportedLastSent;
 
-    /// <summary>Beyond what the members may get: as far as it takes not to wait for the log, which members with little in flight would at every step.</summary>
+    /// <summary>Messages reserved ahead so that sending need not wait for the log, as it would at every step for members with a small MaxInFlight.</summary>
     private ulong _stride;
     private bool _isShort;
     private bool _isReserving;
 
     /// <summary>
-    /// Begins where the log says; <paramref name="onReserved"/> is called when the subscription may go further, <paramref name="onFailed"/>
-    /// when something went wrong that should not.
+    /// Starts at the position in the log. <paramref name="onReserved"/> is called when the subscription may send further, <paramref name="onFailed"/> on an
+    /// unexpected failure.
     /// </summary>
     public ProgressReporter(
         ulong subscription, IChannelView channel, IDeliveryProgress plan, ulong lastSent, ITurns turns, TimeProvider time, Action onReserved,
@@ -61,13 +60,13 @@ internal sealed class ProgressReporter
         _timer = time.CreateTimer(_ => turns.Post(OnDue), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>How far the log says that the subscription may go.</summary>
+    /// <summary>The sequence up to which the log allows the subscription to send.</summary>
     public ulong Reserved { get; private set; }
 
     /// <summary>Ends when the last reservation that was asked for is in the log, or has failed.</summary>
     public Task Reserving { get; private set; } = Task.CompletedTask;
 
-    /// <summary>How far beyond what was sent the next reservation goes.</summary>
+    /// <summary>How many messages beyond the last sent one the next reservation covers.</summary>
     private ulong Reach => !_plan.HasReceivers ? 0 : Math.Max(_plan.Reach, _stride);
 
     public void Acknowledge(SequenceRange range)
@@ -76,7 +75,7 @@ internal sealed class ProgressReporter
         Schedule(_channel.Stream is { Retention: not StreamRetention.Limits } ? RemovalDelay : Delay);
     }
 
-    /// <summary>Something may have been sent, or sent in vain, since the last report.</summary>
+    /// <summary>Schedules a report if messages were sent, or deliveries failed, since the last one.</summary>
     public void NoteSent()
     {
         if (_plan.LastSent > _reportedLastSent || _plan.Failed.News.Count > 0)
@@ -85,7 +84,7 @@ internal sealed class ProgressReporter
         }
     }
 
-    /// <summary>Sees to the next reservation before this one is used up.</summary>
+    /// <summary>Requests the next reservation before the current one is used up.</summary>
     public void ReserveIfDue()
     {
         if (_plan.CountTo(_channel.LastSequence) == 0)
@@ -106,17 +105,17 @@ internal sealed class ProgressReporter
         }
     }
 
-    /// <summary>Brings everything into the log and reserves nothing more, for when the last member may be leaving.</summary>
+    /// <summary>Reports all progress and reserves nothing further, for when the last member may be leaving.</summary>
     public Task FlushAsync() => _underWay = ReportAfterAsync(_underWay, mustReserve: false, isLast: true);
 
-    /// <summary>The same, once and for all.</summary>
+    /// <summary>Flushes, and then stops reporting for good.</summary>
     public async Task EndAsync()
     {
         await FlushAsync();
         Stop();
     }
 
-    /// <summary>Brings everything into the log now; false if it did not get there.</summary>
+    /// <summary>Reports all progress now; false if the report did not reach the log.</summary>
     public Task<bool> ReportAsync()
     {
         var report = ReportAfterAsync(_underWay, mustReserve: false);
@@ -150,7 +149,7 @@ internal sealed class ProgressReporter
         _underWay = ReportAfterAsync(_underWay, mustReserve: false);
     }
 
-    /// <summary>Never fails, as the next one waits for it.</summary>
+    /// <summary>Reports once the previous report has ended. Never throws, since the next report awaits this task.</summary>
     private async Task<bool> ReportAfterAsync(Task previous, bool mustReserve, bool isLast = false)
     {
         await previous;
@@ -179,7 +178,7 @@ internal sealed class ProgressReporter
     /// <summary>A report that fails is made again a little later; if leadership is gone for good, the next leader redelivers.</summary>
     private async Task<bool> TryReportAsync(bool mustReserve, ulong reach)
     {
-        // What an earlier leader may have sent is never forgotten before it is sent again.
+        // The reservation keeps covering the messages that an earlier leader may have sent, until they are sent again.
         var reserved = Math.Max(_plan.Ahead(reach), _plan.MaybeSent);
         var hasNews = mustReserve || !_acknowledged.IsEmpty || _plan.Failed.News.Count > 0 || _plan.LastSent != _reportedLastSent || Reserved != reserved;
         if (_isStopped || !hasNews)
@@ -187,7 +186,7 @@ internal sealed class ProgressReporter
             return !_isStopped;
         }
 
-        // Between the proposal and its commit nothing goes further than both the old reservation and the new one allow.
+        // Until the proposal is committed, the lower of the old and the new reservation applies.
         var reported = _reportedLastSent;
         Reserved = Math.Min(Reserved, reserved);
         var progress = new Progress { Subscription = _subscription, LastSent = _plan.LastSent, ReservedTo = reserved, Deliveries = _plan.Deliveries };
@@ -229,30 +228,28 @@ internal sealed class ProgressReporter
     }
 }
 
-/// <summary>How far a reader of the channel is, as its log has to know it.</summary>
+/// <summary>The progress of a subscription or consumer, as it is reported to the channel's log.</summary>
 internal interface IDeliveryProgress
 {
-    /// <summary>Highest sequence that was given out, or passed over.</summary>
+    /// <summary>Highest sequence that was delivered or skipped.</summary>
     ulong LastSent { get; }
 
-    /// <summary>How far an earlier leader may have got.</summary>
+    /// <summary>Highest sequence that an earlier leader may have sent.</summary>
     ulong MaybeSent { get; }
 
-    /// <summary>How many messages behind <see cref="LastSent"/> it may get before long.</summary>
+    /// <summary>How many messages after <see cref="LastSent"/> the receivers may need soon.</summary>
     ulong Reach { get; }
 
-    /// <summary>Whether a receiver is there.</summary>
     bool HasReceivers { get; }
 
-    /// <summary>Failed deliveries.</summary>
     FailedDeliveries Failed { get; }
 
     /// <summary>Deliveries so far, where they are counted.</summary>
     ulong Deliveries { get; }
 
-    /// <summary>How many messages behind <see cref="LastSent"/> it gets up to this one.</summary>
+    /// <summary>Counts the messages to deliver after <see cref="LastSent"/>, up to a sequence.</summary>
     ulong CountTo(ulong sequence) => sequence > LastSent ? sequence - LastSent : 0;
 
-    /// <summary>The sequence of the last one where it gets so many more.</summary>
+    /// <summary>The sequence reached after delivering <c>count</c> more messages.</summary>
     ulong Ahead(ulong count) => LastSent + count;
 }

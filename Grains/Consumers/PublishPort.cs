@@ -4,7 +4,7 @@ using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Consumers;
 
-/// <summary>The way from a subscription to a channel that is not its own.</summary>
+/// <summary>Lets a subscription publish to a channel other than its own.</summary>
 public interface IPublishPort
 {
     /// <summary>Publishes a batch, under the rules of <see cref="Interfaces.IChannelGrain.PublishAsync"/>; a channel that does not exist is created.</summary>

@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Items by a number that each has, such as the time when it is due, and the lowest first. An item whose number changes is added again: <c>isCurrent</c> says
-/// whether a number still holds. What is outdated goes when its turn comes, or when there is as much of it as of the rest.
+/// A priority queue of items by a number, such as a due time, lowest first. An item whose number changes is added again: <c>isCurrent</c> says whether an entry
+/// is still valid. Outdated entries are dropped when they come first, or when the heap has doubled since it was last tidied.
 /// </summary>
 internal sealed class Ranking<T>(Func<T, long, bool> isCurrent)
 {
@@ -14,7 +14,7 @@ internal sealed class Ranking<T>(Func<T, long, bool> isCurrent)
     private readonly List<(long Number, T Item)> _heap = [];
     private int _limit = LeastLimit;
 
-    /// <summary>No item has a lower number than this; the largest of all if there is none.</summary>
+    /// <summary>A lower bound for the numbers of all items; <c>long.MaxValue</c> if the heap is empty.</summary>
     public long Bound => _heap.Count > 0 ? _heap[0].Number : long.MaxValue;
 
     public void Add(T item, long number)
@@ -76,7 +76,7 @@ internal sealed class Ranking<T>(Func<T, long, bool> isCurrent)
         }
     }
 
-    /// <summary>Puts an entry at a place, or below it.</summary>
+    /// <summary>Puts an entry at a place in the heap, and sifts it down.</summary>
     private void Sink(int place, (long Number, T Item) entry)
     {
         for (var below = (2 * place) + 1; below < _heap.Count; below = (2 * place) + 1)

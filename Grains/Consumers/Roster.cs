@@ -3,13 +3,13 @@ using System.Diagnostics.CodeAnalysis;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// The members of a subscription, and who of them is next. A queue group may have a thousand, and every message and every ack asks: nothing here looks at all
-/// of them unless some come or go. Whatever changes a member has to call <see cref="Revise(PlannedMember)"/>.
+/// The members of a subscription, and the choice of the next one to serve. A queue group may have a thousand members, and every message and ack needs a choice,
+/// so all members are scanned only when some join or leave. Every change to a member must be followed by <see cref="Revise(PlannedMember)"/>.
 /// </summary>
-/// <param name="isSingleActive">Whether only one of them is served.</param>
+/// <param name="isSingleActive">Whether only one member is served.</param>
 internal sealed class Roster(bool isSingleActive)
 {
-    /// <summary>In <see cref="_forAgain"/>, members without room come behind those that have some, and members that are away behind all others.</summary>
+    /// <summary>Offsets in <see cref="_forAgain"/>: members without room rank after those with room, and unreachable members rank last.</summary>
     private const long Stalled = 1L << 32;
 
     private const long Away = 2L << 32;
@@ -18,16 +18,16 @@ internal sealed class Roster(bool isSingleActive)
     private readonly ActiveMember _active = new(isSingleActive);
     private readonly Queue<PlannedMember> _ready = new();
 
-    /// <summary>Pending messages of each member that can take a new one.</summary>
+    /// <summary>Pending count of each member that can take a new message.</summary>
     private readonly WinnerTree _forNew = new();
 
-    /// <summary>The same of each member that can take a message again.</summary>
+    /// <summary>Pending count, plus its offset, of each member that can take a redelivery.</summary>
     private readonly WinnerTree _forAgain = new();
 
-    /// <summary>When each member is started, or looked for again.</summary>
+    /// <summary>When each member is started, or its inbox is tried again.</summary>
     private readonly WinnerTree _waking = new();
 
-    /// <summary>When others get what waits for a member that cannot be reached.</summary>
+    /// <summary>When the queued messages of each unreachable member go to other members.</summary>
     private readonly WinnerTree _leaving = new();
 
     private int _rotation;
@@ -39,10 +39,10 @@ internal sealed class Roster(bool isSingleActive)
 
     public MemberTally Tally { get; private set; }
 
-    /// <summary>When <see cref="TryFindWaking"/> next finds a member; the largest number of all for never.</summary>
+    /// <summary>When <see cref="TryFindWaking"/> next finds a member; <c>long.MaxValue</c> for never.</summary>
     public long NextWaking => _waking.Lowest;
 
-    /// <summary>Steps that it took to find members, for tests.</summary>
+    /// <summary>Steps spent on finding members, for tests.</summary>
     internal long Steps => _forNew.Steps + _forAgain.Steps + _waking.Steps + _leaving.Steps;
 
     public void Add(PlannedMember member)
@@ -74,7 +74,7 @@ internal sealed class Roster(bool isSingleActive)
         }
     }
 
-    /// <summary>Takes note of what has changed about a member, which may have left.</summary>
+    /// <summary>Updates the roster after a change to a member. Ignores a member that has left.</summary>
     public void Revise(PlannedMember member)
     {
         if (member.Place == PlannedMember.Nowhere)
@@ -98,7 +98,7 @@ internal sealed class Roster(bool isSingleActive)
         }
     }
 
-    /// <summary>Takes a member that something can be sent to. It comes again when there is more for it.</summary>
+    /// <summary>Takes a member that has messages ready to push. The member is queued again when it has more.</summary>
     public bool TryTakeReady([NotNullWhen(true)] out PlannedMember? member)
     {
         while (_ready.TryDequeue(out member))
@@ -113,12 +113,10 @@ internal sealed class Roster(bool isSingleActive)
         return false;
     }
 
-    /// <summary>The member that gets a new message: of those that have room, the one with the fewest pending; of several the next in turn.</summary>
+    /// <summary>Selects the member for a new message: the one with room and the fewest pending messages. Ties are served in turn.</summary>
     public PlannedMember? SelectForNew() => _forNew.Lowest < WinnerTree.None ? TakeTurn(_forNew) : null;
 
-    /// <summary>
-    /// The member that gets a message that goes out again. Others than its owner are preferred, who has not acknowledged it for an ack wait, and may be gone.
-    /// </summary>
+    /// <summary>Selects the member for a redelivery. Members other than the owner are preferred: the owner let the ack wait run out, and may be gone.</summary>
     public PlannedMember? SelectForAgain(PlannedMember? owner)
     {
         if (owner is not null)
@@ -135,24 +133,24 @@ internal sealed class Roster(bool isSingleActive)
         return _forAgain.Lowest < (owner is null ? WinnerTree.None : Away) ? TakeTurn(_forAgain) : owner;
     }
 
-    /// <summary>A member that is to be started, or looked for again.</summary>
+    /// <summary>Finds a member that is due to be started, or to have its inbox tried again.</summary>
     public bool TryFindWaking(long now, [NotNullWhen(true)] out PlannedMember? member) => TryFind(_waking, now, out member);
 
-    /// <summary>A member that could not be reached for so long that others get what waits for it, if anybody is there.</summary>
+    /// <summary>Finds a member that was unreachable for so long that its queued messages go to others, provided that some member is reachable.</summary>
     public bool TryFindLeaving(long now, [NotNullWhen(true)] out PlannedMember? member)
     {
         member = null;
         return Tally.There > 0 && TryFind(_leaving, now, out member);
     }
 
-    /// <summary>The first one that is there takes the place of the only member that is served.</summary>
+    /// <summary>Makes the first reachable member the single active member.</summary>
     public void PassOn()
     {
         _active.Pass(_members.Find(static member => member.IsThere)!);
         _members.ForEach(Revise);
     }
 
-    /// <summary>Sees who is the only one that is served. True if he takes the place of <paramref name="former"/>, who is still there.</summary>
+    /// <summary>Chooses the single active member. True if <paramref name="former"/> was replaced but is still a member.</summary>
     public bool TryReplaceActive([NotNullWhen(true)] out PlannedMember? former)
     {
         var before = Active;
@@ -186,8 +184,8 @@ internal sealed class Roster(bool isSingleActive)
 /// <param name="Free">How many can take a new message.</param>
 /// <param name="Unstarted">How many are not started.</param>
 /// <param name="There">How many can be reached, as far as is known.</param>
-/// <param name="Room">New messages that those take now that are served.</param>
-/// <param name="Total">New messages that they took if nothing were pending.</param>
+/// <param name="Room">New messages that the served members can take now.</param>
+/// <param name="Total">New messages that the same members could take if nothing were pending.</param>
 internal readonly record struct MemberTally(int Free, int Unstarted, int There, long Room, long Total)
 {
     public static MemberTally Of(PlannedMember member, bool isServed)

@@ -2,22 +2,20 @@ using Bayou.Replication;
 
 namespace Bayou.Grains.Consumers;
 
-/// <summary>Runs what belongs to one subscription, one thing at a time and never two at once.</summary>
+/// <summary>Runs the work of one subscription in turns, never two at once.</summary>
 internal interface ITurns
 {
     /// <summary>Queues a turn. Any thread.</summary>
     void Post(Action turn);
 
-    /// <summary>Queues a turn; completed, or failed, when it has ended together with what it awaited. Any thread.</summary>
+    /// <summary>Queues an asynchronous turn; completes or fails when the turn has ended, including its awaits. Any thread.</summary>
     Task<T> RunAsync<T>(Func<Task<T>> turn);
 }
 
-/// <summary>
-/// Turns where a scheduler runs work. What continues after an await in a turn is a turn again, which is what a scheduler of tasks is for.
-/// </summary>
+/// <summary>Runs turns on the replica scheduler. As a task scheduler, it also runs each continuation after an await as a turn.</summary>
 internal sealed class SerialTurns(IReplicaScheduler scheduler, Action<Exception> onFailed) : TaskScheduler, ITurns, IThreadPoolWorkItem
 {
-    /// <summary>Turns in a row, before others get the thread.</summary>
+    /// <summary>Most turns run in a row, before other work gets the thread.</summary>
     private const int MaxRow = 64;
 
     private readonly Queue<Task> _tasks = new();

@@ -14,14 +14,14 @@ namespace Bayou.Grains.Consumers;
 /// </summary>
 internal sealed class SubscriptionDelivery : DeliveryPump
 {
-    /// <summary>Its gateway says sooner than this that a new member's client was told, or is lost.</summary>
+    /// <summary>Within this time a gateway confirms that a new member's client was told of its subscription, unless the gateway is lost.</summary>
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(10);
 
     private readonly SubscriptionId _id;
     private readonly DeliveryWays _ways;
     private readonly Dictionary<MemberId, MemberPush> _pushes = [];
 
-    /// <summary>The same by the secrets that the acks of their members bear.</summary>
+    /// <summary>The pushes by the ack secrets of their members.</summary>
     private readonly Dictionary<ulong, MemberPush> _acknowledging = [];
     private readonly ProgressReporter _progress;
     private readonly DeadLetters? _deadLetters;
@@ -31,22 +31,23 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     /// <summary>Null where messages are delivered at once.</summary>
     private readonly DeliveryDelay? _delay;
 
-    /// <summary>Acknowledged before their turn came, as an earlier leader had sent them.</summary>
+    /// <summary>Messages that were acknowledged before this leader planned them, because an earlier leader had sent them.</summary>
     private readonly RangeSet _early = new();
 
     /// <summary>Callbacks that wait until messages have been sent.</summary>
     private readonly Queue<(ulong Sequence, Action Next)> _followers = new();
 
-    /// <summary>Null without members: a closed durable costs a publish nothing.</summary>
+    /// <summary>The subscription to the channel's wake-ups; null without members, so that a closed durable adds no cost to a publish.</summary>
     private IDisposable? _listening;
     private long? _nextDue;
     private bool _isEndingGivenUp;
 
-    /// <summary>Acks are for the next leader.</summary>
+    /// <summary>Set when acks are refused, so that they go to the next leader.</summary>
     private bool _isOver;
 
     /// <summary>
-    /// Begins where the log says; <paramref name="onFailed"/> is told when messages cannot be read. Without <paramref name="deadLetters"/> nothing is given up.
+    /// Starts from the state in the log; <paramref name="onFailed"/> is called when messages cannot be read. Without <paramref name="deadLetters"/> no message
+    /// is given up.
     /// </summary>
     public SubscriptionDelivery(
         SubscriptionId id, IChannelView channel, SubscriptionSnapshot state, DeliveryWays ways, DeadLetters? deadLetters, ITurns turns, TimeProvider time,
@@ -58,8 +59,8 @@ internal sealed class SubscriptionDelivery : DeliveryPump
 
         _delay = channel.Policy.DeliveryDelay > TimeSpan.Zero ? new DeliveryDelay(channel.OpenReader(), channel.Policy.DeliveryDelay, state.LastSent) : null;
 
-        // What was reserved, and is there and due, may have been sent by an earlier leader: it goes out as redelivered. No more of it than the members take at
-        // a time is in their hands; the rest does not come all at once.
+        // Messages that are reserved, stored and due may have been sent by an earlier leader, so they are flagged as redelivered. The members can hold only as
+        // many as MaxInFlight allows: those become pending, and the rest follow as room frees up.
         var maybeSent = Math.Max(state.LastSent, DueUpTo(Math.Min(state.ReservedTo, channel.LastSequence)));
         var inHand = Math.Min(maybeSent, state.LastSent + state.InHand(channel.Policy.IsSingleActive));
         _plan.Restore(inHand, inHand > state.LastSent ? [.. state.Pending, new(state.LastSent + 1, inHand)] : state.Pending, maybeSent);
@@ -69,7 +70,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
 
     protected override long NextDue => Math.Min(_plan.NextDeadline ?? Never, _nextDue ?? Never);
 
-    /// <summary>Members came or went; null when the subscription is gone.</summary>
+    /// <summary>Applies a change of members; <c>state</c> is null when the subscription is gone.</summary>
     public Task RefreshAsync(SubscriptionSnapshot? state) => Turns.RunAsync(() =>
     {
         if (state is null)
@@ -90,7 +91,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         return Task.FromResult(true);
     });
 
-    /// <summary>The member's client has been told of its subscription.</summary>
+    /// <summary>Starts a member, whose client has been told of its subscription.</summary>
     public void Start(MemberId member) => Turns.Post(() =>
     {
         if (_pushes.TryGetValue(member, out var push))
@@ -100,7 +101,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         }
     });
 
-    /// <summary>Every member's client was told of its subscription long ago.</summary>
+    /// <summary>Starts all members after a change of leader or a move: their clients were told of their subscriptions long ago.</summary>
     public void Resume() => Turns.Post(() =>
     {
         foreach (var member in _plan.Members)
@@ -111,11 +112,11 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         Pump();
     });
 
-    /// <summary>Takes acks, which came from another silo that has a replica of the channel, or from none.</summary>
-    /// <exception cref="ReplicaUnavailableException">The reign is over, or about to be.</exception>
+    /// <summary>Accepts acks. <c>from</c> is the silo that forwarded them, if that silo has a replica of the channel; else none.</summary>
+    /// <exception cref="ReplicaUnavailableException">This silo no longer leads the channel, or is about to stop.</exception>
     public void Acknowledge(AckBatch acks, SiloNumber from = default)
     {
-        // What is taken gets its turn before the one that ends the delivery.
+        // The lock ensures that accepted acks are queued before the turn that ends the delivery.
         lock (_acks)
         {
             if (_isOver)
@@ -150,14 +151,14 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         return true;
     });
 
-    /// <summary>A client answers its heartbeats, or does not.</summary>
+    /// <summary>Records whether a client answers its heartbeats.</summary>
     public void SetClientHealth(ClientId client, bool answers) => Turns.Post(() =>
     {
         _plan.SetHealth(client, answers);
         Pump();
     });
 
-    /// <summary>How far it is.</summary>
+    /// <summary>The subscription's position and counts.</summary>
     public Task<SubscriptionFigures> InspectAsync() => Turns.RunAsync(() => Task.FromResult(new SubscriptionFigures(
         _plan.LastSent,
         _plan.PendingCount,
@@ -170,7 +171,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         return Task.FromResult(true);
     });
 
-    /// <summary>The reign is over: delivers nothing more. What is under way comes to its end by itself.</summary>
+    /// <summary>Stops delivering because this silo no longer leads. Pushes under way finish by themselves.</summary>
     public void Stop()
     {
         lock (_acks)
@@ -180,7 +181,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         }
     }
 
-    /// <summary>The same before another silo leads: completed when the log has all acks that were taken.</summary>
+    /// <summary>Stops delivering before another silo leads; completes when all accepted acks are in the log.</summary>
     public Task LeaveAsync()
     {
         lock (_acks)
@@ -213,14 +214,14 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         Pump();
     }
 
-    /// <summary>Messages that are not delivered any more, as they were acknowledged or given up.</summary>
+    /// <summary>Ends messages that were acknowledged, given up or found missing, in the plan and in the log.</summary>
     private void End(SequenceRange range)
     {
         _plan.Acknowledge(range);
         _progress.Acknowledge(range);
     }
 
-    /// <summary>Goes on for as long as there is something that was given up; deliveries go on beside it.</summary>
+    /// <summary>Ends given-up messages until none is left; deliveries continue meanwhile.</summary>
     private async Task EndGivenUpAsync(DeadLetters letters)
     {
         _isEndingGivenUp = true;
@@ -297,7 +298,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         }
     }
 
-    /// <summary>A message that was to be sent is gone: there is room for another one.</summary>
+    /// <summary>Skips a planned message that is gone, which makes room for another.</summary>
     private void OnMissing(ulong sequence)
     {
         _progress.Acknowledge(new SequenceRange(sequence, sequence));
@@ -326,8 +327,8 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     }
 
     /// <summary>
-    /// Calls those who waited for messages that have been sent. It is worth waiting for a reservation, and for the start of the only member that could take
-    /// them: they come soon, and the message goes out then. Members without room may need their acks to make some.
+    /// Runs the callbacks that wait for messages to be sent. They keep waiting for a reservation, and for the start of the only member that could take the
+    /// messages: both come soon. They do not wait for members without room, which may need the publish acks before they can make room.
     /// </summary>
     private void LetFollow()
     {
@@ -356,7 +357,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         LetFollow();
     }
 
-    /// <summary>Plans what is there, as far as it is reserved, and sees to the next reservation before this one is used up.</summary>
+    /// <summary>Plans the stored messages that are reserved, and requests the next reservation before the current one is used up.</summary>
     private void Assign()
     {
         if (IsStopped)
@@ -373,7 +374,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         _progress.ReserveIfDue();
     }
 
-    /// <summary>Ends what was acknowledged early and has had its turn now; false if there was nothing.</summary>
+    /// <summary>Ends messages that were acknowledged early and are planned by now; false if there were none.</summary>
     private bool EndEarly()
     {
         if (_early.Ranges is not [var range, ..] || range.First > _plan.LastSent)
@@ -387,7 +388,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         return true;
     }
 
-    /// <summary>The newest message up to <paramref name="limit"/> that may be delivered by now; it notes when there will be another.</summary>
+    /// <summary>The newest message up to <paramref name="limit"/> that may be delivered by now. Also notes when the next message is due.</summary>
     private ulong DueUpTo(ulong limit)
     {
         if (_delay is null)
@@ -413,7 +414,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         }
         catch (Exception exception)
         {
-            // A segment that cannot be read stops this subscription, loudly; the others go on. It is tried again, since it may be mended.
+            // An unreadable segment stops only this subscription, with a logged error. The push is retried, since the segment may be repaired.
             OnFailed(exception);
             _plan.Return(push.Member, push.Sequences, Now);
         }
@@ -430,7 +431,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         Schedule();
     }
 
-    /// <summary>Sends from here what is planned; false if there is nothing.</summary>
+    /// <summary>Sends the member's planned messages from this silo; false if there are none.</summary>
     private async Task<bool> TryDeliverAsync(MemberPush push)
     {
         if (await push.SendAsync(_plan, Now) is not { } outcome)
@@ -442,7 +443,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         return true;
     }
 
-    /// <summary>Has the member's home send what is planned; false if there is nothing.</summary>
+    /// <summary>Orders the member's home silo to send the planned messages; false if there are none.</summary>
     private async Task<bool> TryRelayAsync(MemberPush push)
     {
         if (!_ways.Link.Reaches(push.Home))
@@ -451,7 +452,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
             return await TryDeliverAsync(push);
         }
 
-        // First the other silo's clock and then whether this one leads, so that it did lead when that clock showed this.
+        // Read the other silo's clock first and check the lease second, so that this silo is known to have led at the echoed time.
         var order = new Relay { Group = Channel.Group.Value, Inbox = push.Member.State.Inbox, Echo = _ways.Link.EchoFor(push.Home) };
         if (!IsSureToLead() || !push.TryFill(_plan, Now, order))
         {
@@ -476,7 +477,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
             return;
         }
 
-        // The rest goes out from here. Where the member is now, its next ack tells.
+        // This silo sends the rest. The member's next ack shows which silo it is on now.
         push.ComeBack(Now);
         _plan.Return(push.Member, [.. push.Sequences.Skip((int)relayed.Count)], relayed.IsLost);
     }
@@ -494,5 +495,5 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     }
 }
 
-/// <summary>The ways from a subscription to its members: from here through a gateway, or from the replica beside the member's gateway.</summary>
+/// <summary>The routes from a subscription to its members: directly through a gateway, or relayed by the replica on the silo of the member's gateway.</summary>
 internal sealed record DeliveryWays(IDeliveryPort Port, SubscriptionLink Link);

@@ -12,18 +12,17 @@ using Bayou.Replication.Peers;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Frames between silos about subscriptions, over the links between the replicas. Acks go to the silo that leads their channel. From them that silo learns
-/// where a subscriber's gateway is, and if there is a replica beside it, has messages sent from there, so that many subscribers do not weigh on the leader
-/// alone.
+/// Exchanges frames about subscriptions between silos, over the replica links. Acks go to the channel's leader, which learns from them where a subscriber's
+/// gateway is. If that silo has a replica, the leader lets it send the messages, so that many subscribers do not load the leader alone.
 /// </summary>
 internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry channels, Func<GroupId, ReplicaWorker> workerOf)
 {
     private static readonly TimeSpan AckPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>An order is repeated several times within this while no answer comes.</summary>
+    /// <summary>How long relay orders are remembered. An unanswered order is repeated several times within this period.</summary>
     private static readonly TimeSpan OrderMemory = TimeSpan.FromSeconds(2);
 
-    /// <summary>More than a gateway waits for room in a connection.</summary>
+    /// <summary>How long to wait for the result of a relay order: longer than a gateway waits for room in a connection.</summary>
     private static readonly TimeSpan RelayPatience = TimeSpan.FromSeconds(15);
 
     private readonly OpenRequests<bool> _acks = new(services.Time, AckPatience, services.Peers.Current.FirstRequest, lost: false);
@@ -35,7 +34,7 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
     /// <summary>Handles the requests that reach this silo; null until the silo begins to deliver.</summary>
     public ISubscriptionServer? Server { get; set; }
 
-    /// <summary>Takes acks to where their subscription is served; false if that is not known here, or has changed. Any thread.</summary>
+    /// <summary>Passes acks to the channel's leader; false if the leader is not known here, or has changed. Any thread.</summary>
     public Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks)
     {
         if (channels.Find(subscription.Group) is not { } channel || Server is not { } server)
@@ -51,17 +50,17 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
         return AskLeader(channel, channel.RemoteLeader, new SubscriptionWord { Acks = Encode(subscription, acks) });
     }
 
-    /// <summary>The same where this silo has no replica of the channel.</summary>
+    /// <summary>Forwards acks to the channel's leader when this silo has no replica of the channel.</summary>
     public Task<bool> TryForwardAsync(SubscriptionId subscription, AckBatch acks) =>
         AskCandidatesAsync(subscription.Group, new SubscriptionWord { Acks = Encode(subscription, acks) }, level: 0);
 
-    /// <summary>Takes acks to a consumer; false if they may not have reached it. Any thread.</summary>
+    /// <summary>Passes acks to a consumer; false if they may not have reached it. Any thread.</summary>
     public Task<bool> TryAcknowledgeAsync(GroupId group, string consumer, ConsumerAck[] acks, bool isConfirmed) => AskConsumerAsync(group, new SubscriptionWord
     {
         StreamAcks = new StreamAcks { Group = group.Value, Consumer = consumer, IsConfirmed = isConfirmed, Acks = { acks.Select(ToWire) } },
     });
 
-    /// <summary>The same for a client's request for messages.</summary>
+    /// <summary>Passes a pull request to a consumer; false if it may not have reached it. Any thread.</summary>
     public Task<bool> TryPullAsync(GroupId group, string consumer, PullOrder order) => AskConsumerAsync(group, new SubscriptionWord
     {
         Pull = new Pull
@@ -77,7 +76,7 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
         },
     });
 
-    /// <summary>Acks for a subscription, as they are sent.</summary>
+    /// <summary>Encodes a subscription's acks for the wire.</summary>
     public static Acks Encode(SubscriptionId subscription, AckBatch acks)
     {
         var content = new Acks { Group = subscription.Group.Value, Subscription = subscription.Number, Secret = acks.Secret };
@@ -110,18 +109,18 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
             return false;
         }
 
-        // Publishers are answered before the subscriptions hear of the commit, both on the worker.
+        // The worker answers publishers before it tells subscriptions of the commit, so this call is queued there to come after both.
         channel.Replica.Post(new WorkerAction(_ => delivery.Follow(sequence, next)));
         return true;
     }
 
-    /// <summary>Whether a silo is there to be asked.</summary>
+    /// <summary>Whether a silo is alive.</summary>
     public bool Reaches(SiloNumber silo) => services.Liveness.IsAlive(silo);
 
-    /// <summary>When another silo said the latest that was heard of it, by its clock. What is known to hold after this is asked holds since then.</summary>
+    /// <summary>The time of the last frame heard from a silo, by that silo's clock. A fact checked after this call held at or after that time.</summary>
     public long EchoFor(SiloNumber silo) => services.Liveness.EchoFor(silo);
 
-    /// <summary>Has another silo send messages of a channel that is led here; what became of them.</summary>
+    /// <summary>Orders another silo to send messages of a channel that this silo leads, and returns the result.</summary>
     public Task<Relayed> RelayAsync(SiloNumber target, Relay order)
     {
         var (request, answer) = _relays.Add(
@@ -131,7 +130,7 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
         return answer;
     }
 
-    /// <summary>Another silo says something. Any thread.</summary>
+    /// <summary>Handles a frame from another silo. Any thread.</summary>
     public void OnWord(SiloNumber from, SubscriptionWord word)
     {
         services.Liveness.OnSent(from, word.Sent);
@@ -150,7 +149,7 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
                 AnswerAgain(from, word.Request, word.Relay);
                 break;
             case SubscriptionWord.WordOneofCase.Relay when _orders.TryBegin(from, word.Request, services.Now):
-                // It may have to read from the disk.
+                // Relaying may have to read from the disk.
                 services.Scheduler.RunLong(() => AnswerAsync(from, word.Request, word.Relay));
                 break;
             case SubscriptionWord.WordOneofCase.Relayed:
@@ -199,7 +198,7 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
         return answer;
     }
 
-    /// <summary>Offers acks to one silo after the other, of those that know a format level.</summary>
+    /// <summary>Offers acks or a pull to each candidate leader that knows the format level, until one accepts.</summary>
     private async Task<bool> AskCandidatesAsync(GroupId group, SubscriptionWord word, int level)
     {
         foreach (var silo in channels.RemoteCandidates(group).Where(silo => services.Level.KnownBy(silo) >= level))
@@ -263,7 +262,7 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
 /// <summary>Requests between silos about subscriptions. No call throws.</summary>
 internal interface ISubscriptionServer
 {
-    /// <summary>Takes acks for a subscription that is served here; false if it is not. They came from another silo's gateway, or from none.</summary>
+    /// <summary>Accepts acks for a subscription that is served here; false if it is not. <c>from</c> is the silo that forwarded them, or none.</summary>
     Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks, SiloNumber from);
 
     /// <summary>Gives acks or a pull to a consumer that is served here; false if it is not.</summary>
@@ -272,9 +271,9 @@ internal interface ISubscriptionServer
     /// <summary>A delivery that is under way here; null if there is none.</summary>
     SubscriptionDelivery? Find(SubscriptionId subscription);
 
-    /// <summary>Tells clients who wait for messages of a consumer that this silo stops, as far as no other has taken over from it.</summary>
+    /// <summary>Tells waiting pull requests that this silo is stopping, on the channels that no other silo has taken over.</summary>
     Task CloseAsync();
 
-    /// <summary>Sends messages to a subscriber because the silo that leads their channel says so.</summary>
+    /// <summary>Sends messages to a subscriber on the order of the channel's leader.</summary>
     Task<Relayed> RelayAsync(SiloNumber from, Relay order);
 }

@@ -14,7 +14,7 @@ internal sealed record SubscriptionSnapshot(
 
     public bool IsQueueGroup => QueueGroup.Length > 0;
 
-    /// <summary>How many messages beyond <see cref="LastSent"/> the members may have in their hands, one of them or all.</summary>
+    /// <summary>How many messages beyond <see cref="LastSent"/> the members can hold unacknowledged: all members together, or the single active one.</summary>
     public ulong InHand(bool isSingleActive)
     {
         var limits = Members.Select(static member => (long)member.MaxInFlight).DefaultIfEmpty();

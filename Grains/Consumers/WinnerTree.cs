@@ -1,17 +1,17 @@
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Numbers at places from 0 on, and the lowest of them without a look at all: each node of a binary tree has the lower number of the two below it.
+/// Holds numbers at places from 0 on, and finds the lowest without a scan: each node of a binary tree holds the lower number of its two children.
 /// </summary>
 internal sealed class WinnerTree
 {
-    /// <summary>The number of a place that does not count.</summary>
+    /// <summary>The number of an empty place.</summary>
     public const long None = long.MaxValue;
 
-    /// <summary>The root is at 1, and those below a node are at twice its index; the second half are the places.</summary>
+    /// <summary>The root is at index 1, and the children of node n are at 2n and 2n + 1. The second half of the array holds the places.</summary>
     private long[] _nodes = [None, None];
 
-    /// <summary>The lowest number; <see cref="None"/> if no place counts.</summary>
+    /// <summary>The lowest number; <see cref="None"/> if all places are empty.</summary>
     public long Lowest => _nodes[1];
 
     /// <summary>Nodes that were looked at, for tests.</summary>
@@ -41,7 +41,7 @@ internal sealed class WinnerTree
         }
     }
 
-    /// <summary>Where the lowest number is: of several places the first one from <paramref name="start"/> on, or else the first of all.</summary>
+    /// <summary>The place of the lowest number. Among ties, the first place from <paramref name="start"/> on, wrapping around.</summary>
     public int FirstFrom(int start)
     {
         var node = Width + start;
@@ -50,7 +50,7 @@ internal sealed class WinnerTree
             return start;
         }
 
-        // Up to where there is one to the right, and down to it.
+        // Climb until the right sibling holds the lowest number, then descend to its place.
         while (node > 1 && (node % 2 == 1 || _nodes[node + 1] != Lowest))
         {
             Steps++;

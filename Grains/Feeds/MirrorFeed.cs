@@ -3,7 +3,7 @@ using Bayou.Grains.Streams;
 
 namespace Bayou.Grains.Feeds;
 
-/// <summary>Keeps a stream like another one: the same messages under the same sequences, with the same time. Beside the leader of the copy.</summary>
+/// <summary>Mirrors another stream: the same messages with the same sequences and timestamps. Runs on the leader of the mirror.</summary>
 internal sealed class MirrorFeed(ChannelReplica channel, OriginReader reader)
 {
     public async Task RunAsync(CancellationToken end)

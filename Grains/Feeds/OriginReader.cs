@@ -5,7 +5,7 @@ using Bayou.Records;
 
 namespace Bayou.Grains.Feeds;
 
-/// <summary>Reads the messages of another stream, wherever it is led, and says which subjects they are to have here.</summary>
+/// <summary>Reads the messages of another stream from its leader, and maps their subjects for this stream.</summary>
 internal sealed class OriginReader(string stream, StreamOrigin origin, IGrainFactory grains, TimeProvider time, Action<OriginFigures> report)
 {
     private readonly string[] _filters = origin.Filters;

@@ -8,7 +8,7 @@ using Bayou.Replication;
 namespace Bayou.Grains.Feeds;
 
 /// <summary>
-/// Adds the messages of another stream to this one, as if they were published here, and goes on behind the last one that is stored. Beside the stream's leader.
+/// Appends the messages of a source stream as if they were published here, resuming after the last one that is stored. Runs on the stream's leader.
 /// </summary>
 internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, OriginReader reader, TimeProvider time)
 {
@@ -25,7 +25,7 @@ internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, 
         var (after, own) = await channel.QueryStreamAsync(tail => tail.Sources.GetValueOrDefault(origin.Key));
         if (!await channel.ReachesAsync(own, Patience))
         {
-            // The other stream may delete what it hears is here, so it hears only of what this one cannot lose any more.
+            // The source may delete messages that are reported as copied, so only committed messages are reported.
             throw new ReplicaUnavailableException("The last message of the other stream is not committed yet.") { Reason = ReplicaUnavailability.Unknown };
         }
 
@@ -48,7 +48,7 @@ internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, 
         }
     }
 
-    /// <summary>Appends messages; the first one that there is no room for, if there is one.</summary>
+    /// <summary>Appends messages. Returns the source sequence of the first one that was refused, as for lack of room; null if there is none.</summary>
     private async Task<ulong?> AppendAsync(StoredMessage[] messages)
     {
         var builder = new RecordBatchBuilder();
@@ -56,7 +56,7 @@ internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, 
         {
             var subject = reader.SubjectOf(message);
 
-            // Without its publisher's id: others may use the same ones, and each stream has compared its own.
+            // Without the publisher's id: other sources may use the same ids, and each source has already removed its own duplicates.
             builder.AddAsIs(
                 _transform?.TryApply(subject, out var transformed) == true ? transformed : subject, replyTo: [], messageId: [],
                 SourceHeader.Write(message.Headers, reader.Origin, message.Sequence), message.Payload, message.IsEncrypted);

@@ -20,7 +20,7 @@ public sealed partial class StreamFeeds(
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Many channels may come at once.</summary>
+    /// <summary>Shortest pause between two checks, since many channels may be created at once.</summary>
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(20);
 
     private readonly IReadOnlyList<IReceiverProtocol> _protocols = [.. protocols];
@@ -28,7 +28,7 @@ public sealed partial class StreamFeeds(
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        // Before the silo stops, which waits for calls that are under way.
+        // End the feeds before the silo stops, because the silo waits for calls that are under way.
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, application.ApplicationStopping);
         try
         {
@@ -93,7 +93,7 @@ public sealed partial class StreamFeeds(
         return new Running(channel, stream.Version, end, listening);
     }
 
-    /// <summary>Whatever goes wrong, it is tried again for as long as the reign lasts, and said once.</summary>
+    /// <summary>Runs a feed until it is cancelled, and retries after every failure. A repeated failure is logged once.</summary>
     private async Task RunAsync(string stream, Func<CancellationToken, Task> feed, CancellationToken end)
     {
         var trouble = "";

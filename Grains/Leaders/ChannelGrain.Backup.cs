@@ -8,7 +8,7 @@ namespace Bayou.Grains.Leaders;
 /// <summary>Reads of a channel for backups and operators. These requests run beside others, so each finds the channel for itself.</summary>
 public sealed partial class ChannelGrain
 {
-    /// <summary>With less, calls would take longer than what they bring; with more, one would hold up the others between two silos.</summary>
+    /// <summary>Bytes per read. Smaller reads would mostly be call overhead; larger ones would hold up other calls between two silos.</summary>
     private const int BackupReadBytes = 1 << 20;
 
     public Task<BatchBytes?> CaptureAsync(ulong group) => LeadAsync(async () =>
@@ -42,12 +42,12 @@ public sealed partial class ChannelGrain
             return channel.Group.Value == group ? channel : null;
         }
 
-        // Throws if it is elsewhere.
+        // Throws if the channel is on another silo.
         await host.LocateAsync(Name);
         return null;
     }
 
-    /// <summary>Away from the threads of grains, since the disk may take its time.</summary>
+    /// <summary>Runs a read off the grain threads, since the disk may be slow.</summary>
     private Task<T> ReadAsync<T>(Func<T> read)
     {
         var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -12,7 +12,7 @@ namespace Bayou.Grains.Leaders;
 /// </summary>
 public sealed partial class ChannelGrain
 {
-    /// <summary>They are in every checkpoint of the channel, 20 bytes each; neighbours count once.</summary>
+    /// <summary>Most ranges of deleted messages: each takes 20 bytes in every checkpoint of the channel. Adjacent messages form one range.</summary>
     private const int MaxDeletedRanges = 10_000;
 
     public Task<ChannelChange> PurgeAsync(ulong group, ulong before) => OperateAsync(group, async channel =>
@@ -98,7 +98,7 @@ public sealed partial class ChannelGrain
             return change with { Outcome = found.Count == 0 ? ChannelChangeOutcome.Gone : ChannelChangeOutcome.Ambiguous };
         }
 
-        // How far its clients are is in the log a little later.
+        // Flush first: the log lags a little behind the clients' acks.
         await deliveries.FlushAsync(new SubscriptionId(channel.Group, found[0].Number));
         var (again, skipped) = await channel.QueryAsync(machine => DurableMove.Count(machine, machine.Find(found[0].Number)!, next));
         if (!dryRun && (again > 0 || skipped > 0 || found.Count > 1))
@@ -137,7 +137,7 @@ public sealed partial class ChannelGrain
         },
     };
 
-    /// <summary>The subscriptions that would go, and what that would mean.</summary>
+    /// <summary>Finds the subscriptions that an action affects, and describes its outcome.</summary>
     private static Task<(List<Holding> Holdings, ChannelChange Change)> LookAsync(ChannelReplica channel, Func<Holding, bool> isMeant, bool withReceivers) =>
         channel.QueryAsync(machine =>
         {

@@ -15,18 +15,18 @@ namespace Bayou.Grains.Leaders;
 /// <summary>The channel as a stream. Reads, pulls and acks interleave with everything else, and so keep nothing in fields.</summary>
 public sealed partial class ChannelGrain : IStreamGrain
 {
-    /// <summary>Subjects, or runs of removed messages, in one answer.</summary>
+    /// <summary>Most subjects, or runs of removed messages, in one answer.</summary>
     private const int MaxListed = 100_000;
 
-    /// <summary>A purge behind the end moves the next sequence by so much at most. Clients that name a larger one only mean all messages.</summary>
+    /// <summary>A purge beyond the end moves the next sequence by this much at most. A client that names a larger sequence just means all messages.</summary>
     private const ulong MaxSkipped = 1UL << 36;
 
-    /// <summary>A copy waits so long for another message.</summary>
+    /// <summary>How long a copy request waits for a new message, and a purge for its gap to be committed.</summary>
     private static readonly TimeSpan StreamPatience = TimeSpan.FromSeconds(2);
 
     public Task<StreamFigures?> InspectAsync(StreamQuestion question) => AskStreamAsync(async channel =>
     {
-        // The answer to a change of settings comes from here. By then nothing is removed because of the former ones.
+        // A change of settings is answered with these figures. By then no message may still be removed under the former settings.
         await host.Metadata.PassBarrierAsync();
         await channel.WhenRemovedAsync();
         var figures = await channel.QueryAsync(machine => new StreamFigures
@@ -154,7 +154,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         return await channel.RemoveAsync(stream => stream.Delete(subject, sequence, isErasure) ? 1ul : 0) > 0;
     }
 
-    /// <summary>Messages of NATS Streaming's clients have the name of their channel, and are stored without a subject.</summary>
+    /// <summary>Opens a copy for a restore. Messages of a NATS Streaming channel are stored without a subject: it is the channel's name.</summary>
     private static StreamCopy CopyOf(ChannelReplica channel) =>
         new(channel, message => channel.Stream is null ? [] : Encoding.UTF8.GetBytes(message.Subject));
 
@@ -206,8 +206,8 @@ public sealed partial class ChannelGrain : IStreamGrain
     }
 
     /// <summary>
-    /// The other silos that have a replica or are to have one: whether they are there, and what they lack of the log. One that has no vote yet lacks something:
-    /// without the leader the stream could not go on there.
+    /// The other silos that have or are to have a replica: whether each is alive, and how many log entries it lags. A replica without a vote yet lags by at
+    /// least 1, since the stream could not continue there without the leader.
     /// </summary>
     private async Task<(Dictionary<string, bool> Followers, Dictionary<string, ulong> Lags)> FollowersOfAsync(ChannelReplica channel)
     {
@@ -232,12 +232,14 @@ public sealed partial class ChannelGrain : IStreamGrain
         return (followers, lags);
     }
 
-    /// <summary>Asks a consumer that delivers, which the leader does under its lease as well; false if there is none, null without the channel.</summary>
+    /// <summary>
+    /// Passes a request to a consumer's delivery; the leader's lease suffices. False if there is no such consumer, null if there is no channel.
+    /// </summary>
     private Task<bool?> AskConsumerAsync(string name, Func<ConsumerDelivery, Task<bool>> ask) => AskStreamAsync(
         async channel => (bool?)(await deliveries.ConsumersOf(channel.Group)!.FindAsync(name) is { } delivery && await ask(delivery)),
         underLease: true);
 
-    /// <summary>Asks the channel on the silo that leads it; null if there is none.</summary>
+    /// <summary>Runs a request on the channel's leader; null if there is no such channel.</summary>
     private Task<T?> AskStreamAsync<T>(Func<ChannelReplica, Task<T?>> ask, bool underLease = false) => LeadAsync(async () =>
     {
         if (host.FindChannel(Name) is not { } channel)

@@ -18,7 +18,7 @@ namespace Bayou.Grains.Leaders;
 public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, SiloDeliveries deliveries, StreamingOptions options, TimeProvider time)
     : Grain, IChannelGrain
 {
-    /// <summary>Kind of the running request, if it is not a publish: the channel may end, and another of its name come.</summary>
+    /// <summary>The channel of the running request, unless that is a publish. Found for each request: the channel may end, and another take its name.</summary>
     private ChannelReplica? _channel;
 
     private Task<OpenedChannel>? _opening;
@@ -118,7 +118,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         return applied;
     }
 
-    /// <summary>Does what only the silo that leads the channel may do, or goes there and has the caller come again.</summary>
+    /// <summary>Runs a request that only the channel's leader may serve. On any other silo, moves the grain to the leader and makes the caller retry.</summary>
     private async Task<T> LeadAsync<T>(Func<Task<T>> request)
     {
         try
@@ -145,7 +145,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         return await host.LocateAsync(Name);
     }
 
-    /// <summary>Moves this activation to the silo that leads. Who calls meanwhile is sent after it.</summary>
+    /// <summary>Moves this activation to the leader's silo. Calls that arrive meanwhile are forwarded there.</summary>
     private void Follow(string? leader)
     {
         if (leader is not null && leader != host.Name && silos.Find(leader) is { } silo)
@@ -160,7 +160,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         }
     }
 
-    /// <summary>Opens the channel, creating it if need be, or says why that is refused. Callers that come together share one try.</summary>
+    /// <summary>Opens the channel, creating it if need be, or says why that is refused. Concurrent callers share one attempt.</summary>
     private async Task<OpenedChannel> OpenAsync()
     {
         if (host.FindChannel(Name) is { } existing)

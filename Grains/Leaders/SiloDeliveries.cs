@@ -13,8 +13,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Leaders;
 
 /// <summary>
-/// Deliveries of this silo: the subscriptions of the channels that it leads. They begin when it begins to lead, since their clients may have noticed nothing of
-/// a change, and end with its reign. Neither waits for Orleans to find out who is alive.
+/// The deliveries of all channels that this silo leads. They start as soon as the silo leads, since their clients may not have noticed the change, and end when
+/// it stops leading. Neither step waits for Orleans to find out which silos are alive.
 /// </summary>
 public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublishPort channels, ILogger<SiloDeliveries> logger)
     : ISubscriptionServer, IDisposable
@@ -24,21 +24,21 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
     private readonly MessageRelay _relay = new(host.Services, port, logger);
     private readonly ConcurrentDictionary<GroupId, ChannelDeliveries> _channels = new();
 
-    /// <summary>Begins with the channels that are led already.</summary>
+    /// <summary>Starts the deliveries of the channels that this silo already leads, and of those that it leads later.</summary>
     public void Start()
     {
         host.Subscriptions.Server = this;
         host.ChannelLed += Begin;
         foreach (var channel in host.Channels)
         {
-            // On its worker, where reigns begin and end: one that ended and one that began meanwhile must not be taken for each other.
+            // Check on the channel's worker, where leadership begins and ends, so that an ended term is not mistaken for a new one.
             channel.Replica.Post(new WorkerAction(_ => BeginIfLed(channel)));
         }
     }
 
     /// <summary>
-    /// As this silo stops, ends the deliveries that no other silo has taken over. Returns when the logs have all acks that were taken, or a moment later if a
-    /// log takes nothing.
+    /// As this silo stops, ends the deliveries that no other silo has taken over. Completes when all accepted acks are in the logs, or after a short timeout if
+    /// a log accepts nothing.
     /// </summary>
     public Task EndAsync() => Task.WhenAll(_channels.Values.Select(static led => led.EndAsync())).EndsWithinAsync(EndPatience, host.Services.Time);
 
@@ -52,10 +52,10 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
     /// <exception cref="ReplicaUnavailableException">Another silo leads the channel, or none.</exception>
     internal ChannelConsumers? ConsumersOf(GroupId channel) => Led(channel)?.Consumers;
 
-    /// <summary>Consumers of a channel that its log does not know of.</summary>
+    /// <summary>Counts the volatile consumers of a channel; 0 if this silo does not lead it.</summary>
     internal int CountVolatileConsumers(GroupId channel) => _channels.TryGetValue(channel, out var led) ? led.Consumers.VolatileCount : 0;
 
-    /// <summary>Takes acks for the subscription of a channel that has a member of their secret, if there is one.</summary>
+    /// <summary>Passes acks to the channel's subscription whose member has their secret, if there is one.</summary>
     /// <exception cref="ReplicaUnavailableException">Another silo leads the channel, or none.</exception>
     internal async Task AcknowledgeAsync(GroupId channel, AckBatch acks)
     {
@@ -109,7 +109,7 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
         }
         catch (Exception)
         {
-            // The sender asks the grain again, which says what is wrong.
+            // The sender tries the channel's grain next, which reports what is wrong.
             return false;
         }
     }
@@ -149,7 +149,7 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
         }
     }
 
-    /// <summary>On the channel's worker.</summary>
+    /// <summary>Starts a channel's deliveries. On the channel's worker.</summary>
     private void Begin(ChannelReplica channel)
     {
         var begun = new ChannelDeliveries(channel, new DeliveryWays(port, host.Subscriptions), channels, host.Services, logger);

@@ -8,16 +8,16 @@ using Bayou.Records;
 namespace Bayou.Grains.Leaders;
 
 /// <summary>
-/// Changes the subscriptions of a channel that this silo leads: looks at what the log knows, proposes what follows from it, and has the
-/// deliveries take that over. One call at a time for a channel, so that what was read still holds when the proposal is applied.
+/// Changes the subscriptions of a channel that this silo leads: reads the channel's state, proposes the change, and refreshes the deliveries. One call at a
+/// time for a channel, so that what was read still holds when the proposal is applied.
 /// </summary>
 internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries deliveries, bool replaceDurable, TimeProvider time)
 {
-    /// <summary>The two names of a durable queue group are told apart by a colon wherever they stand together.</summary>
+    /// <summary>Whether a queue group's durable name contains a colon, which separates the durable name from the group name where the two are joined.</summary>
     public static bool HasInvalidName(SubscribeRequest request) =>
         request.QueueGroup.Length > 0 && request.DurableName.Contains(':', StringComparison.Ordinal);
 
-    /// <summary>A repeated request, told by its ack secret, gets the answer that the first one got.</summary>
+    /// <summary>Subscribes a client. A repeated request, recognised by its ack secret, gets the same answer as the first.</summary>
     public async Task<SubscribeResult> SubscribeAsync(SubscribeRequest request)
     {
         if (HasInvalidName(request))
@@ -58,7 +58,7 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
         return await WelcomeAsync(number, member, request);
     }
 
-    /// <summary>Null, or the error text for the client.</summary>
+    /// <summary>Unsubscribes a member. Returns null, or the error text for the client.</summary>
     public async Task<string?> UnsubscribeAsync(UnsubscribeRequest request)
     {
         var found = await channel.QueryAsync(machine => FindMember(machine, channel.Group, request));
@@ -82,13 +82,13 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
         var parts = await channel.QueryAsync(machine => PartsOf(machine, client, session));
         foreach (var part in parts)
         {
-            // Parts of one queue group change each other: whether one is the last is asked again.
+            // Ending one member changes its queue group, so check again whether this member is the last.
             var isLast = await channel.QueryAsync(machine => machine.Find(part.Subscription)?.Members.Count == 1);
             await EndAsync(part with { IsLastMember = isLast }, remove: false);
         }
     }
 
-    /// <summary>A client answers its heartbeats, or does not.</summary>
+    /// <summary>Tells a client's subscriptions whether it answers its heartbeats.</summary>
     public async Task SetClientHealthAsync(ClientId client, bool answers)
     {
         var numbers = await channel.QueryAsync(machine => machine.SubscriptionsOf(client).Select(static subscription => subscription.Number).ToList());
@@ -106,12 +106,12 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
     }
 
     /// <summary>
-    /// Has a durable go on with another message. Released servers know no entry for that and would stop at one, so entries that they know take the durable out
-    /// and put it back under its number, by which its clients acknowledge. All are proposed at once. Should a change of the leader let only the first entries
-    /// through, the durable still has a record after each of them, and a retry of the request finds all records that are left.
+    /// Moves a durable to another message. Released servers know no log entry for a move and would stop at one, so known entries remove the durable and
+    /// recreate it under its number, by which its clients acknowledge. All entries are proposed at once. If a change of leader lets only the first ones
+    /// through, the durable still has a record, and a retry of the request finds all records that are left.
     /// </summary>
-    /// <param name="numbers">The records that there are of it: one, but after such an accident.</param>
-    /// <param name="next">The sequence of the message.</param>
+    /// <param name="numbers">The numbers of the durable's records: one, except after an interrupted move.</param>
+    /// <param name="next">The sequence of the next message to deliver.</param>
     public Task MoveAsync(IReadOnlyList<ulong> numbers, ulong next) => deliveries.MoveAsync(IdOf(numbers[0]), async () =>
     {
         var (moved, spare) = await channel.QueryAsync(machine => (DurableMove.Of(machine.Find(numbers[0])!, next), machine.NextNumber));
@@ -190,11 +190,13 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
             existing is null ? StartAfter(machine, request) : 0);
     }
 
-    /// <summary>A queue group by its names; a durable by its client and name; anything else is always new, unless the request came before.</summary>
+    /// <summary>
+    /// Finds the subscription that a request joins: a queue group by its names, a durable by its client and name, any other only for a repeated request.
+    /// </summary>
     private static SubscriptionState? FindSame(ChannelStateMachine machine, SubscribeRequest request) =>
         machine.FindSubscription(request.AckSecret) ?? machine.FindSubscription(request.QueueGroup, request.DurableName, request.Client);
 
-    /// <summary>Every start position as the sequence before the first one to deliver, so that replays agree on it.</summary>
+    /// <summary>Resolves any start position to the sequence before the first one to deliver, so that replays agree on it.</summary>
     private ulong StartAfter(ChannelStateMachine machine, SubscribeRequest request)
     {
         var (first, last, newest) = (machine.FirstSequence, machine.LastSequence, machine.NewestSequence);

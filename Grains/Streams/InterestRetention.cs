@@ -8,13 +8,13 @@ using Bayou.Storage.Subjects;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// As the leader of a stream that keeps messages only for as long as consumers want them: finds those that are done with. A message is looked at when a
-/// consumer of its subject has come past it, changes or leaves, and every message when another silo begins to lead. A message that no consumer has wanted
-/// yet stays: it may be older than this retention, or come from a backup, and waits for its first consumer. On the channel's worker.
+/// As the leader of a stream that keeps messages only while consumers want them: finds the messages that are no longer needed. A message is checked when a
+/// consumer of its subject passes it, changes or leaves, and all messages are checked under a new leader. A message that no consumer has wanted yet stays for
+/// its first consumer: it may be older than this retention, or come from a backup. On the channel's worker.
 /// </summary>
 internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail stream, IBatchReader reader) : IDisposable
 {
-    /// <summary>Messages that are looked at in a row, before others get their turn.</summary>
+    /// <summary>Most messages checked in one turn, before other work gets to run.</summary>
     private const int MaxPerTurn = 10_000;
 
     private readonly RecordReader _reader = new(reader);
@@ -24,7 +24,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     /// <summary>The entries of <see cref="_needs"/> by the numbers of their consumers.</summary>
     private readonly Dictionary<ulong, Need> _consumers = [];
 
-    /// <summary>Filters of consumers that are gone by now, or have others, and the last message that there was then.</summary>
+    /// <summary>Filters of consumers that were removed or changed, each with the stream's last sequence at that time.</summary>
     private readonly List<(SubjectFilter Filter, ulong Last)> _abandoned = [];
 
     /// <summary>Each consumer and copying stream, filed by the subjects that it wants.</summary>
@@ -33,10 +33,10 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     private readonly Dictionary<string, ulong> _copied = new(StringComparer.Ordinal);
     private bool _isUnreadable;
 
-    /// <summary>Whether there are messages to look at. What could not be read is tried again when consumers go on.</summary>
+    /// <summary>Whether there are messages to check. After a read failure, checking resumes when a consumer progresses or changes.</summary>
     public bool IsDue => !_due.IsEmpty && !_isUnreadable;
 
-    /// <summary>Other streams that take the messages of this one. Each wants them until it has said that it has them.</summary>
+    /// <summary>Streams that mirror or source this one. Each needs a message until it reports that it has copied it.</summary>
     public StreamCopier[] Copiers
     {
         set
@@ -67,14 +67,16 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
     }
 
-    /// <summary>Any of the consumers may have come or gone, or want other messages.</summary>
+    /// <summary>Rebuilds the needs and checks all messages again, since any consumer may have been added, removed or changed.</summary>
     public void OnConsumersChanged()
     {
         (_needs, _isUnreadable) = (null, false);
         _due.Add(new SequenceRange(machine.FirstSequence, machine.LastSequence));
     }
 
-    /// <summary>One consumer came, went or wants other messages. It can be done only with messages up to its position, so no others need a look.</summary>
+    /// <summary>
+    /// Handles one consumer that was added, removed or changed. It can only have finished with messages up to its position, so only those are checked.
+    /// </summary>
     public void OnConsumerChanged(ulong number)
     {
         _isUnreadable = false;
@@ -90,7 +92,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
     }
 
-    /// <summary>A consumer has come further.</summary>
+    /// <summary>Queues the messages that a consumer has acknowledged for a check.</summary>
     public void OnProgress(Progress progress)
     {
         _isUnreadable = false;
@@ -100,7 +102,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
     }
 
-    /// <summary>Another stream has everything up to a message.</summary>
+    /// <summary>Notes that a copying stream has all messages up to a sequence, and queues them for a check.</summary>
     public void OnCopied(string copier, ulong last)
     {
         var first = Math.Max(_copied.GetValueOrDefault(copier) + 1, machine.FirstSequence);
@@ -112,7 +114,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
     }
 
-    /// <summary>Takes out what is done with, as much as one turn allows; how many messages that were.</summary>
+    /// <summary>Removes messages that are no longer needed, as many as one turn allows, and returns their number.</summary>
     public ulong RemoveDone()
     {
         var removed = 0ul;
@@ -131,7 +133,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
                 }
                 catch (UnreadableException)
                 {
-                    // The log has taken note of damage, and it is being mended; a store that is out of reach comes back.
+                    // A damaged log is being repaired, and an unreachable store comes back, so check these messages later.
                     _isUnreadable = true;
                     _due.Add(new SequenceRange(sequence, last));
                     return removed;
@@ -174,7 +176,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         return false;
     }
 
-    /// <summary>Has the messages of a filter looked at, up to a sequence; false if it has none.</summary>
+    /// <summary>Queues the messages that match a filter, up to a sequence, for a check; false if there are none.</summary>
     private bool LookAt(SubjectFilter filter, ulong limit)
     {
         var (first, last) = (ulong.MaxValue, 0UL);
@@ -227,6 +229,6 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
     /// <param name="Filter">The subjects that a reader of the stream wants.</param>
     /// <param name="IsOfConsumer">False for a copying stream, and for a subscription of NATS Streaming.</param>
-    /// <param name="Includes">Whether it still needs the message of a sequence.</param>
+    /// <param name="Includes">Whether the reader still needs the message at a sequence.</param>
     private sealed record Need(SubjectFilter Filter, bool IsOfConsumer, Func<ulong, bool> Includes);
 }

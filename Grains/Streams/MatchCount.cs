@@ -3,12 +3,12 @@ using Bayou.Storage.Subjects;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// Knows which messages of a channel match a consumer's filter, so that the consumer need not search for them. It is told of what is committed and removed on
-/// the channel's worker; any thread may ask.
+/// Knows which messages of a channel match a consumer's filter, so that the consumer need not search for them. Updated on the channel's worker as messages are
+/// committed and removed; any thread may read.
 /// </summary>
 internal sealed class MatchCount(SubjectFilter filter, Action<MatchCount> onReleased)
 {
-    /// <summary>Messages between two looks at what the consumer has passed.</summary>
+    /// <summary>Number of added messages after which the sequences that the consumer has passed are dropped.</summary>
     private const int TidyInterval = 64 * 1024;
 
     private readonly SequenceSet _found = new();
@@ -18,7 +18,7 @@ internal sealed class MatchCount(SubjectFilter filter, Action<MatchCount> onRele
 
     public SubjectFilter Filter => filter;
 
-    /// <summary>Called on the channel's worker when there is something new. It must not block.</summary>
+    /// <summary>Called on the channel's worker when matching messages were stored or removed. It must not block.</summary>
     public Action Changed { get; set; } = static () => { };
 
     public void Add(ulong sequence)
@@ -31,7 +31,7 @@ internal sealed class MatchCount(SubjectFilter filter, Action<MatchCount> onRele
         }
     }
 
-    /// <summary>False if there is none between the two.</summary>
+    /// <summary>Marks the matching messages in a range as removed; false if the range has none.</summary>
     public bool Remove(ulong first, ulong last)
     {
         var next = Next(first);
@@ -44,20 +44,20 @@ internal sealed class MatchCount(SubjectFilter filter, Action<MatchCount> onRele
         return isAny;
     }
 
-    /// <summary>The first one from this sequence on, be it removed or not; the largest number of all if there is none. Any thread.</summary>
+    /// <summary>The first matching message from this sequence on, even if removed; <c>ulong.MaxValue</c> if there is none. Any thread.</summary>
     public ulong Next(ulong sequence) => _found.NextInside(sequence);
 
-    /// <summary>How many come after a message, which only grows. Any thread.</summary>
+    /// <summary>Counts the matching messages after a sequence, which must not decrease between calls. Any thread.</summary>
     public ulong CountAfter(ulong sequence)
     {
         Volatile.Write(ref _passed, sequence);
         return CountIn(sequence + 1, ulong.MaxValue);
     }
 
-    /// <summary>How many there are from the first sequence to the last. Any thread.</summary>
+    /// <summary>Counts the matching messages between two sequences, both included. Any thread.</summary>
     public ulong CountIn(ulong first, ulong last)
     {
-        // In this order, as every message is found before it is removed.
+        // Read the removed count first: every message is found before it is removed, so the difference cannot be negative.
         var removed = _removed.CountIn(first, last);
         return _found.CountIn(first, last) - removed;
     }

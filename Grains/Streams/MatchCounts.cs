@@ -6,8 +6,8 @@ using Bayou.Storage.Subjects;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// Tells the counts of consumers with filters what comes and goes. Each message costs as much as there are filters that match it, however many there are. On
-/// the channel's worker.
+/// Tells the match counts of filtered consumers about stored and removed messages. A message costs time only for the filters that match it, however many
+/// filters there are. On the channel's worker.
 /// </summary>
 internal sealed class MatchCounts(MessageSubjects subjects)
 {
@@ -15,13 +15,13 @@ internal sealed class MatchCounts(MessageSubjects subjects)
     private readonly HashSet<MatchCount> _all = [];
     private readonly List<MatchCount> _found = [];
 
-    /// <summary>Those that have something new since the last commit.</summary>
+    /// <summary>Match counts that changed since their consumers were last told.</summary>
     private readonly HashSet<MatchCount> _changed = [];
 
-    /// <summary>Counters of messages that the leader has proposed to remove.</summary>
+    /// <summary>For each message that the leader has proposed to remove, the match counts that include it.</summary>
     private readonly Dictionary<ulong, MatchCount[]> _leaving = [];
 
-    /// <summary>Messages that the leader has proposed to remove, many at once, of whatever subjects.</summary>
+    /// <summary>Messages that the leader has proposed to remove in bulk, of any subjects.</summary>
     private SequenceSet _purged = new();
 
     public void Add(MatchCount count)
@@ -38,7 +38,7 @@ internal sealed class MatchCounts(MessageSubjects subjects)
         }
     }
 
-    /// <summary>Messages are stored.</summary>
+    /// <summary>Adds the messages of a stored batch to the counts whose filters match.</summary>
     public void OnStored(in RecordBatch batch)
     {
         if (_all.Count == 0)
@@ -60,7 +60,7 @@ internal sealed class MatchCounts(MessageSubjects subjects)
         }
     }
 
-    /// <summary>The leader removes a message, once that is applied.</summary>
+    /// <summary>Notes a message that the leader proposes to remove; the counts change when the removal is applied.</summary>
     public void OnRemoving(ReadOnlySpan<byte> subject, ulong sequence)
     {
         if (_all.Count > 0)
@@ -73,7 +73,7 @@ internal sealed class MatchCounts(MessageSubjects subjects)
         }
     }
 
-    /// <summary>The same for many messages, of any subjects.</summary>
+    /// <summary>Notes many messages, of any subjects, that the leader proposes to remove.</summary>
     public void OnRemoving(IEnumerable<(ulong Sequence, uint Size)> messages)
     {
         foreach (var (sequence, _) in _all.Count > 0 ? messages : [])
@@ -112,7 +112,7 @@ internal sealed class MatchCounts(MessageSubjects subjects)
         _changed.Clear();
     }
 
-    /// <summary>Another silo leads, and removes what it wants.</summary>
+    /// <summary>Forgets the proposed removals when this silo stops leading; the next leader decides its own.</summary>
     public void End()
     {
         _leaving.Clear();

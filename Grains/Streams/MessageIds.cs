@@ -6,15 +6,15 @@ using System.Runtime.Intrinsics.X86;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// The publishers' ids of a stream's newest messages, for the length of its duplicate window. Only the silo that leads has them: they follow from the messages
-/// themselves, which stay on the disk for as long, so a new leader reads them there. An id stands as a hash, since it may be long.
+/// The publishers' ids of a stream's newest messages, for the length of its duplicate window. Only the leader holds them. The messages stay on the disk for the
+/// whole window, so a new leader reads the ids from there. Ids are kept as hashes, since they may be long.
 /// </summary>
 /// <remarks>
 /// A queue in blocks, and a hash table of places in it. Unlike a dictionary it takes millions of ids in a moment, and gives its memory back when they expire.
 /// </remarks>
 internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
 {
-    /// <summary>So many are remembered at most, which take some 200 MB; the oldest go first.</summary>
+    /// <summary>Most ids that are remembered, which take some 200 MB; the oldest go first.</summary>
     public const int MaxCount = 4_000_000;
 
     private const int BlockLength = 4096;
@@ -35,13 +35,13 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
     /// <summary>Entries of the first block that are forgotten.</summary>
     private int _start;
 
-    /// <summary>Older ids than all here, which another thread has loaded; null once they are forgotten.</summary>
+    /// <summary>Ids older than all in this instance, loaded by another thread; null once they are forgotten.</summary>
     private MessageIds? _older;
     private int _count;
 
     public int Count => _count + (_older?.Count ?? 0);
 
-    /// <summary>No older message has an id that is remembered.</summary>
+    /// <summary>Sequence of the oldest message whose id is remembered; <c>ulong.MaxValue</c> if there is none.</summary>
     public ulong FirstSequence => _older?.FirstSequence ?? (_count > 0 ? At(_start).Sequence : ulong.MaxValue);
 
     /// <summary>When the newest message with an id was stored, in Unix nanoseconds.</summary>
@@ -68,7 +68,7 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
         }
     }
 
-    /// <summary>Adds one of many ids, several times as fast. They are found after <see cref="BuildTable"/>.</summary>
+    /// <summary>Adds an id during a bulk load, several times as fast as <c>Add</c>. It can be found only after <see cref="BuildTable"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Load(ReadOnlySpan<byte> id, ulong sequence, long timestamp)
     {
@@ -109,7 +109,7 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
         }
     }
 
-    /// <summary>Takes over the ids of the messages before all that are here.</summary>
+    /// <summary>Takes over the ids of messages that are older than all in this instance.</summary>
     public void Follow(MessageIds older)
     {
         NewestTimestamp = Math.Max(NewestTimestamp, older.NewestTimestamp);
@@ -151,11 +151,11 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
 
     private ulong SlotFor(int index) => ((ulong)(uint)At(index).Hash << 32) | ((uint)((_origin + index) & PlaceMask) + 1);
 
-    /// <summary>In a copy of another stream an id may come again, and is found by its newest message.</summary>
+    /// <summary>Enters an id into the table. In a copy of another stream an id may repeat; the newest message then replaces the older one.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Enter(int index) => _slots[SlotOf(At(index).Hash)] = SlotFor(index);
 
-    /// <summary>A large table is in no cache of the processor: without this, each id would wait for the memory.</summary>
+    /// <summary>Prefetches an id's slot. A large table does not fit in the processor's cache, so each id would otherwise wait for memory.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private unsafe void Prefetch(int index)
     {

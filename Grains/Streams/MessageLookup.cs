@@ -6,13 +6,13 @@ using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Streams;
 
-/// <summary>Finds single messages of a channel as of now, on the silo that is sure to lead it.</summary>
+/// <summary>Finds single messages in a channel's current state. Runs on a silo that has confirmed that it leads.</summary>
 internal static class MessageLookup
 {
-    /// <summary>The newest message may be on its way to the other replicas.</summary>
+    /// <summary>How long to wait for the newest message to be committed: it may still be on its way to the other replicas.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    /// <summary>The message that is meant; <see cref="StoredMessage.None"/> if there is none like this.</summary>
+    /// <summary>Finds the message that a query asks for; <see cref="StoredMessage.None"/> if there is none.</summary>
     /// <exception cref="ReplicaUnavailableException">This replica cannot answer now, for example because the message is not committed yet.</exception>
     public static async Task<StoredMessage> FindAsync(ChannelReplica channel, MessageQuery query)
     {
@@ -34,7 +34,7 @@ internal static class MessageLookup
                 break;
             }
 
-            // It was removed meanwhile. Where another one took its place, that is there.
+            // The message was removed meanwhile. Search again: a message that replaced it is stored by now.
         }
 
         return StoredMessage.None;
@@ -47,7 +47,7 @@ internal static class MessageLookup
         return reader.TryRead(sequence, out var record) ? StreamExcerpts.ToMessage(record, channel.Subjects) : null;
     }
 
-    /// <summary>0 for none.</summary>
+    /// <summary>The sequence of the message that a query asks for; 0 for none.</summary>
     private static async Task<ulong> SequenceOfAsync(ChannelReplica channel, MessageQuery query)
     {
         if (query.Since != 0)

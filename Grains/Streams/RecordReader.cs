@@ -3,15 +3,15 @@ using Bayou.Storage;
 
 namespace Bayou.Grains.Streams;
 
-/// <summary>Reads single messages of a channel by their sequences; those that follow each other cost no search. One thread at a time.</summary>
+/// <summary>Reads single messages of a channel by their sequences; consecutive messages need no seek. One thread at a time.</summary>
 internal sealed class RecordReader(IBatchReader reader) : IDisposable
 {
     private RecordBatch? _batch;
     private int _offset;
     private ulong _next;
 
-    /// <summary>A message, whose bytes stay as they are; false if there is none under its sequence.</summary>
-    /// <exception cref="UnreadableException">It cannot be read now.</exception>
+    /// <summary>Reads a message, whose bytes stay valid; false if there is no message at this sequence.</summary>
+    /// <exception cref="UnreadableException">The message cannot be read now.</exception>
     public bool TryRead(ulong sequence, out Record record)
     {
         record = default;

@@ -4,15 +4,15 @@ using Bayou.Replication;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// A client's wish to take messages out of a stream: which ones that are is decided when it is proposed. The sequence of the next message is at
-/// least <paramref name="next"/>.
+/// Proposes to remove messages from a stream; which messages is decided at the moment of the proposal. Afterwards the next message gets a sequence of at least
+/// <paramref name="next"/>.
 /// </summary>
 internal sealed class RemovalProposal(Replica replica, ChannelReplica channel, Func<StreamTail, ulong> remove, ulong next) : Proposal(replica)
 {
     private readonly TaskCompletionSource<ulong> _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ulong _count;
 
-    /// <summary>How many messages went.</summary>
+    /// <summary>Completes with the number of removed messages.</summary>
     public Task<ulong> Applied => _applied.Task;
 
     public override void Release(List<Proposal> due)
@@ -42,7 +42,7 @@ internal sealed class RemovalProposal(Replica replica, ChannelReplica channel, F
 
     public override void Complete(object? result)
     {
-        // A batch gives its first sequence, a command nothing.
+        // An applied batch returns its first sequence, an applied command null.
         if (result is null or ulong)
         {
             _applied.TrySetResult(_count);

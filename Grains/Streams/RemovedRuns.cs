@@ -2,10 +2,10 @@ using Bayou.Grains.Channels.Log;
 
 namespace Bayou.Grains.Streams;
 
-/// <summary>Messages that an entry takes out, as runs of sequences: first and length of each, the first one as the distance from the run before.</summary>
+/// <summary>Encodes the messages that a log entry removes as runs of sequences: for each run, its distance from the previous run and its length.</summary>
 internal static class RemovedRuns
 {
-    /// <summary>The entry for some messages, in any order. None of them comes twice.</summary>
+    /// <summary>Builds the entry that removes these messages, which may be in any order but must be distinct.</summary>
     public static Remove ToEntry(List<(ulong Sequence, uint Size)> messages)
     {
         messages.Sort(static (one, other) => one.Sequence.CompareTo(other.Sequence));
@@ -27,7 +27,7 @@ internal static class RemovedRuns
         return entry;
     }
 
-    /// <summary>How many messages an entry takes out.</summary>
+    /// <summary>How many messages an entry removes.</summary>
     public static ulong Count(Remove entry)
     {
         var count = 0UL;

@@ -3,10 +3,10 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Grains.Streams;
 
-/// <summary>Has the messages of a stream published once more when they are stored. Beside the stream's leader.</summary>
+/// <summary>Republishes the messages of a stream once they are stored. Runs on the stream's leader.</summary>
 internal sealed class Republisher(ChannelReplica channel, StreamSettings stream, IReadOnlyList<IReceiverProtocol> protocols)
 {
-    /// <summary>How long it waits for a message before it looks whether the reign is over.</summary>
+    /// <summary>How long to wait for a message before checking whether to stop.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     private readonly SubjectTransform _transform = SubjectTransform.Of(stream.Republish!.Mapping);
@@ -28,7 +28,7 @@ internal sealed class Republisher(ChannelReplica channel, StreamSettings stream,
         }
     }
 
-    /// <summary>A message that was replaced meanwhile is still in the log, as a rule.</summary>
+    /// <summary>Republishes one message. A message that was replaced meanwhile can usually still be read from the log.</summary>
     private void Publish(RecordReader reader, ulong sequence, ulong previous)
     {
         if (reader.TryRead(sequence, out var record) && _transform.TryApply(channel.Subjects.Of(record), out var subject))

@@ -7,14 +7,14 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// <c>Nats-Stream-Source: ORDERS 7 orders.* &gt;</c> says which message of which stream one was; so a stream knows from its own messages how far it is with
-/// others.
+/// The header <c>Nats-Stream-Source: ORDERS 7 orders.* &gt;</c> names a message's source stream and its sequence there. A stream thus learns its position in
+/// each source from its own messages.
 /// </summary>
 internal static class SourceHeader
 {
     private static ReadOnlySpan<byte> Name => "Nats-Stream-Source:"u8;
 
-    /// <summary>Finds it in a message's headers; <paramref name="key"/> is that of the <see cref="StreamOrigin"/>.</summary>
+    /// <summary>Reads the source header from a message's headers; <paramref name="key"/> is the key of the <see cref="StreamOrigin"/>.</summary>
     public static bool TryRead(ReadOnlySpan<byte> headers, out string key, out ulong sequence)
     {
         (key, sequence) = (string.Empty, 0);
@@ -35,7 +35,9 @@ internal static class SourceHeader
         return true;
     }
 
-    /// <summary>The headers with it, and without what was meant for the other stream.</summary>
+    /// <summary>
+    /// Copies headers and adds the source header. Drops an earlier source header and the <c>Nats-Expected-</c> headers, meant for the other stream.
+    /// </summary>
     public static byte[] Write(ReadOnlySpan<byte> headers, StreamOrigin origin, ulong sequence)
     {
         var written = new ArrayBufferWriter<byte>(headers.Length + 64);

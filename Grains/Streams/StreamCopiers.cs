@@ -3,12 +3,12 @@ using Bayou.Grains.Metadata;
 
 namespace Bayou.Grains.Streams;
 
-/// <summary>Which streams take messages of which others, as the metadata have it. On their worker, but for <see cref="Of"/>.</summary>
+/// <summary>Tracks which streams mirror or source which others, according to the metadata. On the metadata's worker, except for <see cref="Of"/>.</summary>
 internal sealed class StreamCopiers
 {
     private volatile StreamSettings[] _copying = [];
 
-    /// <summary>False if there is nothing new.</summary>
+    /// <summary>Updates the list of copying streams from the placements; false if nothing changed.</summary>
     public bool Follow(IEnumerable<ChannelPlacement> placements)
     {
         var copying = placements.Select(static placement => placement.Stream!)
@@ -22,7 +22,7 @@ internal sealed class StreamCopiers
         return true;
     }
 
-    /// <summary>Those that take messages of a stream. Any thread.</summary>
+    /// <summary>The streams that mirror or source the named stream. Any thread.</summary>
     public StreamCopier[] Of(string name) =>
     [
         .. from stream in _copying
@@ -32,7 +32,7 @@ internal sealed class StreamCopiers
     ];
 }
 
-/// <summary>A stream that takes messages of another one.</summary>
-/// <param name="Name">By which it asks for them.</param>
-/// <param name="Filters">Their subjects, perhaps patterns; empty for all.</param>
+/// <summary>A stream that mirrors or sources another one.</summary>
+/// <param name="Name">The name under which the stream requests messages.</param>
+/// <param name="Filters">The subjects that it copies, perhaps patterns; empty for all.</param>
 internal sealed record StreamCopier(string Name, string[] Filters);

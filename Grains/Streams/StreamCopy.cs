@@ -5,7 +5,7 @@ using Bayou.Records;
 
 namespace Bayou.Grains.Streams;
 
-/// <summary>Appends messages from elsewhere under the sequences that they have there, with their time. Beside the leader of the copy.</summary>
+/// <summary>Appends messages from elsewhere, keeping their sequences and timestamps. Runs on the leader of the copy.</summary>
 internal sealed class StreamCopy(ChannelReplica channel, Func<StoredMessage, ReadOnlySpan<byte>> subjectOf)
 {
     private const int TargetBytes = 64 * 1024;
@@ -15,13 +15,13 @@ internal sealed class StreamCopy(ChannelReplica channel, Func<StoredMessage, Rea
 
     private bool _isEmpty;
 
-    /// <summary>The newest message that it has.</summary>
+    /// <summary>The last sequence of the copy.</summary>
     public ulong Last { get; private set; }
 
     /// <summary>Begins the copy; from here on clients cannot publish to the stream.</summary>
     public async Task BeginAsync()
     {
-        // Once the stream's subjects are known.
+        // The empty query waits until the stream's subjects have been read.
         await channel.QueryStreamAsync(static _ => true);
         if (channel.Mirror == MirrorStage.None)
         {
@@ -38,7 +38,7 @@ internal sealed class StreamCopy(ChannelReplica channel, Func<StoredMessage, Rea
         (Last, _isEmpty) = (messages[^1].Sequence, false);
     }
 
-    /// <summary>Leaves out the sequences up to one that was stored at a time.</summary>
+    /// <summary>Skips the sequences up to <c>last</c>, and stamps the gap with <c>time</c>.</summary>
     public async Task SkipAsync(ulong last, long time)
     {
         await BeginAtAsync(last);
@@ -46,7 +46,7 @@ internal sealed class StreamCopy(ChannelReplica channel, Func<StoredMessage, Rea
         Last = last;
     }
 
-    /// <summary>Leaves out what is before the first message.</summary>
+    /// <summary>Moves the start of an empty copy to the sequence of its first message.</summary>
     private async Task BeginAtAsync(ulong first)
     {
         if (_isEmpty && first > Last + 1)
@@ -64,7 +64,7 @@ internal sealed class StreamCopy(ChannelReplica channel, Func<StoredMessage, Rea
         }
     }
 
-    /// <summary>A batch has one time. Sequences without a message have batches of their own.</summary>
+    /// <summary>Packs messages into batches. A batch has a single timestamp, and gaps in the sequences get batches of their own.</summary>
     private IEnumerable<RecordBatch> Encode(StoredMessage[] messages, ulong next)
     {
         var builder = new RecordBatchBuilder();

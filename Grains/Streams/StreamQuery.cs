@@ -4,7 +4,7 @@ using Bayou.Replication;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// A question about a stream's subjects. It is on its way like a proposal, so that it waits for a leader, and for the stream to be read; it adds nothing.
+/// A query about a stream's subjects. It is queued like a proposal, so that it waits for a leader and for the stream to be read, but adds no log entry.
 /// </summary>
 internal sealed class StreamQuery<T>(Replica replica, ChannelReplica channel, Func<StreamTail, T> read) : Proposal(replica)
 {
@@ -28,7 +28,7 @@ internal sealed class StreamQuery<T>(Replica replica, ChannelReplica channel, Fu
 
     public override void Complete(object? result)
     {
-        // Nothing of it is ever applied.
+        // Never called: a query adds no entry that could be applied.
     }
 
     public override void Fail(ReplicaUnavailableException reason) => _answer.TrySetException(reason);

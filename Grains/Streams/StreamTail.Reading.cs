@@ -9,17 +9,17 @@ using Bayou.Storage.Subjects;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// How a new leader learns its stream from the log, in two steps. The ids of the duplicate window are at the end of the log and soon read: an early tail has
-/// only them, and takes the publishes that need no more. The subjects take every message. The tail that has them takes over from the early one.
+/// How a new leader reads its stream from the log, in two steps. The ids of the duplicate window are at the end of the log and quick to read: an early tail has
+/// only these, and accepts the publishes that need nothing more. Reading the subjects needs every message; the full tail then takes over from the early one.
 /// </summary>
 internal sealed partial class StreamTail
 {
     private const ulong ManyIds = 200_000;
 
-    /// <summary>Subjects that got more messages than they may have while the stream was read.</summary>
+    /// <summary>Subjects that went over their message limit while the stream was being read.</summary>
     private readonly Queue<byte[]> _overfull = new();
 
-    /// <summary>The messages that an early tail has taken; null for a tail that knows all subjects.</summary>
+    /// <summary>The messages that an early tail has accepted; null for a tail that knows all subjects.</summary>
     private EarlyMessages? _early;
 
     /// <summary>Makes the early tail of a log that ends at <paramref name="last"/>; on any one thread.</summary>
@@ -72,8 +72,8 @@ internal sealed partial class StreamTail
     }
 
     /// <summary>
-    /// Reads every message of the channel once; on any one thread. <paramref name="onRemoved"/> is told of those that are only still there, and what they
-    /// count.
+    /// Reads every message of the channel once; on any one thread. <paramref name="onRemoved"/> gets the sequence and size of each message that is removed but
+    /// still on the disk.
     /// </summary>
     public static StreamTail ReadSubjects(
         StreamSettings settings, IChannelLog log, ulong first, ulong last, Func<ulong, bool> isRemoved, Action<ulong, uint> onRemoved)
@@ -112,7 +112,7 @@ internal sealed partial class StreamTail
     /// <summary>As an early tail: whether a batch can be judged and stored without knowing the subjects of the messages before it.</summary>
     public bool CanAdmit(in RecordBatch batch)
     {
-        // Messages that go for their subject, or since they are acknowledged, make room: without that, others would be trimmed or refused.
+        // Removals by a subject's limit or by acks make room. An early tail cannot see that room, and would trim or refuse other messages.
         var mayMakeRoom = Settings.MaxMessagesPerSubject > 0 || Settings.Retention != StreamRetention.Limits;
         if (_early!.IsFull || IsOfStreams(batch) || (mayMakeRoom && (Settings.MaxMessages > 0 || Settings.MaxBytes > 0))
             || Settings is not { Retention: not StreamRetention.Interest, Republish: null, Sources: [], Mirror: null, DiscardsNewPerSubject: false })
@@ -131,7 +131,7 @@ internal sealed partial class StreamTail
         return true;
     }
 
-    /// <summary>Takes over the ids of an early tail, and the messages that it has taken.</summary>
+    /// <summary>Takes over the ids of an early tail, and the messages that it has accepted.</summary>
     public void TakeOver(StreamTail early)
     {
         (_ids, _lastId) = (early._ids, early._lastId);
@@ -148,7 +148,9 @@ internal sealed partial class StreamTail
         }
     }
 
-    /// <summary>Runs once in a long time, and publishers wait for it: too short for the runtime to find out that it is worth optimizing.</summary>
+    /// <summary>
+    /// Loads the ids of a range of messages. Optimised up front: it runs rarely, too briefly for tiered compilation, and publishers wait for it.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private static MessageIds LoadIds(IChannelLog log, ulong first, ulong last, long since, int maxIds)
     {
@@ -170,10 +172,10 @@ internal sealed partial class StreamTail
         return ids;
     }
 
-    /// <summary>Messages in the order of their sequences, with their subjects one behind the other.</summary>
+    /// <summary>Messages in the order of their sequences, with their subjects packed into one buffer.</summary>
     private sealed class EarlyMessages
     {
-        /// <summary>So many are put into the index in a fraction of a second. Further publishes wait.</summary>
+        /// <summary>This many messages can be indexed in a fraction of a second. Further publishes wait.</summary>
         private const int MaxMessages = 1 << 20;
         private const int MaxSubjectBytes = 32 << 20;
 

@@ -9,12 +9,12 @@ using Bayou.Storage.Subjects;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// As the leader of a stream: which messages it takes, and which go because of them. It knows the subjects of everything that is stored and of what is
-/// proposed, so that what a publisher expects is compared with what stands before its message in the log. On the channel's worker.
+/// As the leader of a stream: decides which messages are accepted, and which are removed because of them. Knows the subjects of all stored and proposed
+/// messages, so a publisher's expectations are checked against everything that precedes its message in the log. On the channel's worker.
 /// </summary>
 internal sealed partial class StreamTail
 {
-    /// <summary>So many messages at most go in one entry when a limit was lowered, but for those of one subject, which go together.</summary>
+    /// <summary>Most messages removed in one entry after a limit was lowered. The excess of one subject is removed together, even beyond this.</summary>
     private const int MaxExcessPerEntry = 10_000;
 
     private readonly SubjectIndex _subjects = new();
@@ -26,7 +26,7 @@ internal sealed partial class StreamTail
     private byte[] _lastId = [];
     private bool _isErasure;
 
-    /// <summary>Subjects behind this one may have more messages than they may; null if none has.</summary>
+    /// <summary>Subjects after this one may be over their message limit; null if none is.</summary>
     private byte[]? _uncheckedBehind;
 
     public StreamTail(StreamSettings settings)
@@ -57,12 +57,12 @@ internal sealed partial class StreamTail
     public MatchCounts? Matches { get; set; }
 
     /// <summary>
-    /// The newest message of each source, by the key of the <see cref="StreamOrigin"/>: its sequence there, and here, which is 0 where the log knows it without
-    /// the message.
+    /// The newest message from each source, by the key of the <see cref="StreamOrigin"/>: its sequence in the source and in this stream. The latter is 0 if the
+    /// message is gone and only the log records the position.
     /// </summary>
     public Dictionary<string, (ulong Origin, ulong Own)> Sources { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Is told of each message that is to be published once more when it is stored, and of the one of its subject before it.</summary>
+    /// <summary>Called for each message to republish once it is stored, with its sequence and the previous sequence of its subject.</summary>
     public Action<ulong, ulong> Republish { get; set; } = static (_, _) => { };
 
     /// <summary>Whether <see cref="RemoveExcess"/> may find something.</summary>
@@ -85,8 +85,8 @@ internal sealed partial class StreamTail
     }
 
     /// <summary>
-    /// The batch without what the stream does not take; the same bytes if it takes everything. The first message gets <paramref name="next"/>, and the stream
-    /// counts so many messages and bytes before it. What was judged elsewhere, as it is a copy, is taken as it is.
+    /// Returns the batch without the messages that the stream refuses; the same bytes if it accepts all. The first message gets <paramref name="next"/>;
+    /// <c>count</c> and <c>size</c> are the stream's totals before it. Copied messages were judged elsewhere, and are accepted unchecked.
     /// </summary>
     public Memory<byte> Admit(Memory<byte> bytes, ulong next, long now, ulong count, ulong size, bool isCopy = false)
     {
@@ -124,7 +124,7 @@ internal sealed partial class StreamTail
         return _verdicts.Count == 0 ? bytes : batch.Without(_verdicts.Select(static verdict => verdict.Place).ToHashSet(), VerdictCodec.Encode(_verdicts));
     }
 
-    /// <summary>The entry that takes out what went for the messages that came last; null for nothing.</summary>
+    /// <summary>The log entry for the messages removed since the last call; null for none.</summary>
     public Remove? TakeRemoved()
     {
         if (_removed.Count == 0)
@@ -140,8 +140,7 @@ internal sealed partial class StreamTail
     }
 
     /// <summary>
-    /// Whether the next leader has to read something between two sequences, although the message may be deleted: ids of messages that may come again, or
-    /// how far the stream is with a source.
+    /// Whether the next leader has to read messages between two sequences, even deleted ones: for ids in the duplicate window, or for a source's position.
     /// </summary>
     public bool Needs(ulong first, ulong last, long now)
     {
@@ -174,10 +173,10 @@ internal sealed partial class StreamTail
         return _ids.FirstSequence < first;
     }
 
-    /// <summary>How long publishers may repeat ids.</summary>
+    /// <summary>How long until the newest id leaves the duplicate window.</summary>
     public TimeSpan UntilForgotten(long now) => new(Math.Max(0, (_ids.NewestTimestamp + WindowNanoseconds - now) / 100));
 
-    /// <summary>Takes over how far the stream is with others, where none of its messages says more.</summary>
+    /// <summary>Takes over the positions in the sources from the log, unless a stored message shows a later position.</summary>
     public void AddSources(IReadOnlyDictionary<string, ulong> positions)
     {
         foreach (var (source, sequence) in positions)
@@ -189,10 +188,10 @@ internal sealed partial class StreamTail
         }
     }
 
-    /// <summary>Takes out a message for a client. An erased one leaves no copy on the disk.</summary>
+    /// <summary>Deletes a message for a client. An erased message leaves no copy on the disk.</summary>
     public bool Delete(ReadOnlySpan<byte> subject, ulong sequence, bool isErasure)
     {
-        // Older messages that it has replaced may still wait for their removal, and would be the newest ones after this.
+        // Older messages that this one replaced may still await removal, and would become the subject's newest once it is deleted.
         var before = _removed.Count;
         if (Settings.MaxMessagesPerSubject > 0)
         {
@@ -204,7 +203,7 @@ internal sealed partial class StreamTail
         return isDeleted;
     }
 
-    /// <summary>Takes messages out; <see cref="TakeRemoved"/> has the entry for it.</summary>
+    /// <summary>Removes a message; <see cref="TakeRemoved"/> returns the log entry for it.</summary>
     public bool Remove(ReadOnlySpan<byte> subject, ulong sequence)
     {
         if (!_subjects.Remove(subject, sequence, out var size))
@@ -217,7 +216,7 @@ internal sealed partial class StreamTail
         return true;
     }
 
-    /// <summary>Takes out messages that a filter finds, below a sequence, or all but the newest; how many.</summary>
+    /// <summary>Removes the messages that match a filter: those below a sequence, or all but the newest <c>keep</c>. Returns their number.</summary>
     public ulong Purge(SubjectFilter filter, ulong before, ulong keep)
     {
         var found = _subjects.MatchingMessages(filter, before == 0 ? ulong.MaxValue : before).ToList();
@@ -229,7 +228,7 @@ internal sealed partial class StreamTail
 
         if (found.Count > 0)
         {
-            // Those that are kept are the newest of all, so a line can be drawn below them.
+            // The kept messages are the newest matches, so one trim below them removes all others.
             _subjects.TrimBelow(filter, found.Max(static message => message.Sequence) + 1);
             _removed.AddRange(found);
             Matches?.OnRemoving(found);
@@ -239,7 +238,7 @@ internal sealed partial class StreamTail
     }
 
     /// <summary>
-    /// Takes out the oldest messages of subjects that have more than they may, since the limit was lowered; how many. It does not look at all subjects at once.
+    /// Removes the oldest messages of subjects that are over their limit since it was lowered, and returns their number. One call covers only some subjects.
     /// </summary>
     public ulong RemoveExcess()
     {
@@ -257,7 +256,7 @@ internal sealed partial class StreamTail
         return (ulong)(_removed.Count - before);
     }
 
-    /// <summary>Finds the next subjects that have more messages than they may, until that makes <paramref name="limit"/> messages too many.</summary>
+    /// <summary>Finds the next subjects that are over their message limit, until their excess adds up to <paramref name="limit"/> messages.</summary>
     private List<byte[]> FindExcess(long limit)
     {
         var found = new List<byte[]>();
@@ -278,16 +277,17 @@ internal sealed partial class StreamTail
     }
 
     /// <summary>
-    /// Whether the messages come from other streams. Gateways have numbers, so what a client publishes counts as its own, whatever its headers say.
+    /// Whether a batch comes from other streams. A gateway's batch always has an origin, so a client's message never counts as sourced, whatever its headers
+    /// say.
     /// </summary>
     private static bool IsOfStreams(in RecordBatch batch) => batch.Origin == 0;
 
-    /// <summary>The id that a publisher may expect of the last message. Those of other streams have it in their headers alone.</summary>
+    /// <summary>The id that a publisher may expect of the last message. Messages from other streams have their id only in their headers.</summary>
     private static ReadOnlySpan<byte> IdOf(in Record record, in PublishHeaders headers) => record.MessageId.IsEmpty ? headers.MessageId : record.MessageId;
 
     /// <summary>
-    /// Judges a message of another stream. It is taken whatever its publisher expected there, but once, and in order: nothing is taken behind a message that
-    /// there is no room for.
+    /// Judges a message from another stream. Its publisher's expectations are ignored, but it is accepted only once and in order: after a message that found no
+    /// room, the rest of the batch is refused too.
     /// </summary>
     private PublishVerdict? JudgeSourced(in Record record, ulong last, ulong count, ulong size, long now, int place)
     {
@@ -358,7 +358,7 @@ internal sealed partial class StreamTail
         return Settings.DiscardsNew ? JudgeRoom(record, count, size + SizeOf(record, last + 1, now), place) : null;
     }
 
-    /// <summary>A message that takes the place of an older one of its subject needs no room.</summary>
+    /// <summary>Judges whether a message fits the limits. A message that replaces an older one of its subject needs no room.</summary>
     private PublishVerdict? JudgeRoom(in Record record, ulong count, ulong size, int place)
     {
         var isSubjectFull = Settings.MaxMessagesPerSubject > 0 && _subjects.CountOf(SubjectOf(record)) >= Settings.MaxMessagesPerSubject;
@@ -401,7 +401,7 @@ internal sealed partial class StreamTail
     }
 
     /// <summary>
-    /// Removes the messages that a new one displaces, and has the new one republished. Not called for a message that interest retention drops at once.
+    /// Removes the messages that a new one displaces, and queues the new one for republishing. Not called for a message that interest retention drops at once.
     /// </summary>
     private void TakeWanted(ReadOnlySpan<byte> subject, in PublishHeaders headers, ulong sequence)
     {
@@ -433,7 +433,9 @@ internal sealed partial class StreamTail
         ? Accounting.SizeOf(sequence, timestamp, _channelNameBytes, record.ReplyTo.Length, record.Payload.Length)
         : Accounting.SizeOf(record, channelNameBytes: 0);
 
-    /// <summary>A stream that is restored gets its sources when it is complete.</summary>
+    /// <summary>
+    /// Records a message's position in its source. Copies do so too: a stream being restored gets its source settings only when it is complete.
+    /// </summary>
     private void NoteSource(in RecordBatch batch, in Record record, ulong own, bool isCopy = false)
     {
         if ((Settings.Sources.Length > 0 || isCopy) && IsOfStreams(batch) && SourceHeader.TryRead(record.Headers, out var key, out var sequence))

@@ -4,7 +4,7 @@ using Google.Protobuf;
 
 namespace Bayou.Grains.Streams;
 
-/// <summary>Why records of a batch were not stored, as the batch itself says it.</summary>
+/// <summary>Encodes the verdicts that a batch carries: why some of its records were not stored.</summary>
 internal static class VerdictCodec
 {
     public static byte[] Encode(IEnumerable<PublishVerdict> verdicts) => new VerdictList
@@ -21,7 +21,7 @@ internal static class VerdictCodec
         },
     }.ToByteArray();
 
-    /// <summary>Null for nothing.</summary>
+    /// <summary>Decodes verdicts; null if there are none.</summary>
     public static PublishVerdict[]? Decode(ReadOnlySpan<byte> bytes) => bytes.IsEmpty
         ? null
         : [.. VerdictList.Parser.ParseFrom(bytes).Verdicts.Select(static verdict =>

@@ -3,7 +3,7 @@ using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Streams;
 
-/// <summary>Which messages of a channel a consumer gets, one after the other. In the turns of its delivery.</summary>
+/// <summary>Finds the messages of a channel that a consumer gets, one after the other. Used in the turns of its delivery.</summary>
 internal sealed class WantedMessages : IDisposable
 {
     private readonly IChannelView _channel;
@@ -13,10 +13,10 @@ internal sealed class WantedMessages : IDisposable
 
     private readonly NewestMessages _newest;
 
-    /// <param name="channel">Whose messages.</param>
+    /// <param name="channel">The channel to read.</param>
     /// <param name="filter">Subjects; null for all.</param>
-    /// <param name="matches">Knows which messages these are; null where each has to be looked at.</param>
-    /// <param name="newest">What alone is wanted at first; null for no such rule.</param>
+    /// <param name="matches">Lists the matching messages; null if each message has to be read and matched.</param>
+    /// <param name="newest">The newest message of each subject, delivered first; null if the consumer does not start that way.</param>
     public WantedMessages(IChannelView channel, SubjectFilter? filter, MatchCount? matches = null, NewestMessages? newest = null)
     {
         _channel = channel;
@@ -26,7 +26,7 @@ internal sealed class WantedMessages : IDisposable
         _reader = new RecordReader(channel.OpenReader());
     }
 
-    /// <summary>The next message that is wanted, up to <paramref name="limit"/>; if there is none, everything up to there can be passed over.</summary>
+    /// <summary>Finds the next wanted message up to <paramref name="limit"/>; if there is none, all messages up to there can be skipped.</summary>
     public bool TryFindNext(ulong after, ulong limit, out ulong sequence)
     {
         if (after < _newest.Until)
@@ -55,8 +55,8 @@ internal sealed class WantedMessages : IDisposable
     }
 
     /// <summary>
-    /// How many of the newest messages of each subject are still to come; <paramref name="after"/> is moved to where all others begin. It may be too large
-    /// when some are gone, but never where none is left.
+    /// Counts the newest-per-subject messages that are still to be delivered, and moves <paramref name="after"/> to where the other messages begin. The count
+    /// may include removed messages, but is 0 when none is left.
     /// </summary>
     public int CountNewest(ref ulong after)
     {
@@ -78,7 +78,7 @@ internal sealed class WantedMessages : IDisposable
         return 0;
     }
 
-    /// <summary>How many messages are wanted behind one sequence, up to another. Of those that are still to come it may be each.</summary>
+    /// <summary>Counts the wanted messages after one sequence, up to another. Sequences that are not stored yet all count as wanted.</summary>
     public ulong Count(ulong after, ulong until)
     {
         if (until <= after)
@@ -95,7 +95,7 @@ internal sealed class WantedMessages : IDisposable
         return (ulong)newest + others + coming;
     }
 
-    /// <summary>The sequence up to which so many messages are wanted behind another one.</summary>
+    /// <summary>The sequence reached after <c>count</c> more wanted messages.</summary>
     public ulong Ahead(ulong after, ulong count)
     {
         if (count == 0)
@@ -109,7 +109,7 @@ internal sealed class WantedMessages : IDisposable
             return last + (count - known);
         }
 
-        // Between the two there are too few up to the first, and enough up to the second.
+        // Binary search: up to the lower bound there are too few wanted messages, up to the upper bound enough.
         var (few, enough) = (after, last);
         while (enough - few > 1)
         {
@@ -128,8 +128,8 @@ internal sealed class WantedMessages : IDisposable
 }
 
 /// <summary>The newest message of each subject, as things were when a consumer began.</summary>
-/// <param name="Sequences">In order.</param>
-/// <param name="Until">The consumer gets no others up to here, and all that come behind.</param>
+/// <param name="Sequences">The sequences of these messages, ascending.</param>
+/// <param name="Until">Up to this sequence the consumer gets only these messages; after it, all that match its filter.</param>
 internal sealed record NewestMessages(ulong[] Sequences, ulong Until)
 {
     public ReadOnlySpan<ulong> After(ulong sequence)
