@@ -3,11 +3,11 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Dashboard;
 
 /// <summary>
-/// The server's own page beside Orleans' dashboard: channels, subscriptions, clients and servers, live. Its files are in the program as they are in the folder.
+/// The server's own page beside Orleans' dashboard: a live view of channels, subscriptions, clients and servers. Its files are embedded unchanged.
 /// </summary>
 internal static class BayouPage
 {
-    /// <summary>Where it finds what its chart shows.</summary>
+    /// <summary>Path from which the page fetches the data of its chart.</summary>
     public const string Rates = "/page/rates";
 
     private const string Folder = "Bayou.Dashboard.Page.";

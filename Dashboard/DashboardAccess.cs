@@ -5,15 +5,15 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Dashboard;
 
 /// <summary>
-/// Keeps the pages, of which Orleans' know no login, on their own port, and there to those who have the server's credentials. Where there are none, the
-/// port is on a loopback address, and only its own name leads there: a web page that was given that address under another name is kept out.
+/// Serves the dashboard pages only on their own port, and only to callers with the server's credentials, since Orleans' pages have no login. Without
+/// credentials the port is on a loopback address and requests must name a local host, which keeps out a web page whose own name resolves to that address.
 /// </summary>
 internal sealed class DashboardAccess(CurrentSettings settings)
 {
     /// <summary>Paths that the server's own page reads and posts to.</summary>
     private static readonly PathString[] Data = ["/bayou", "/streaming", "/connz"];
 
-    /// <summary>The middleware, before the pages.</summary>
+    /// <summary>The middleware; runs before the pages.</summary>
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
         var credentials = new AdministratorCredentials(settings.Options);

@@ -19,7 +19,7 @@ internal static class DashboardPages
 {
     public const string Path = "/dashboard";
 
-    /// <summary>The pages.</summary>
+    /// <summary>The dashboard as a feature of the server.</summary>
     public static ServerFeature Feature { get; } = new(ServerFeature.Dashboard, AddDashboardPages, MapDashboardPages, AddToSilo: AddToSilo);
 
     /// <summary>Collects what the server's own page shows.</summary>
@@ -34,12 +34,12 @@ internal static class DashboardPages
         }
     }
 
-    /// <summary>Collects what Orleans' pages show. Every silo of a cluster has to, or the pages cannot show it.</summary>
+    /// <summary>Collects the data for Orleans' pages. Every silo of a cluster has to, or the pages cannot show that silo.</summary>
     private static void AddToSilo(ISiloBuilder silo, IServiceProvider server, ServerOptions options)
     {
         if (options.Gateway.Dashboard is not null)
         {
-            // Its live log would show every line of this server to each visitor.
+            // Orleans' live log would show every log line of this server to each visitor.
             silo.AddDashboard(static dashboard => dashboard.HideTrace = true);
             silo.Services.AddRouting().AddSingleton(server.GetRequiredService<DiagnosticListener>());
             silo.Services.AddSingleton(static provider =>
@@ -58,7 +58,7 @@ internal static class DashboardPages
         }
     }
 
-    /// <summary>Orleans' pages use the services of the silo, and end with it.</summary>
+    /// <summary>Answers Orleans' pages from the silo's services, which end with the silo.</summary>
     private static Task AnswerFromSiloAsync(HttpContext context)
     {
         try

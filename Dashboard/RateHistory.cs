@@ -6,7 +6,7 @@ namespace Bayou.Dashboard;
 /// Messages that the cluster stored per second in the last hour, so that the chart is already filled when a user opens the page: one rate for every five
 /// seconds of the monotonic clock.
 /// </summary>
-/// <param name="count">Messages that were ever stored; null if that is not known now.</param>
+/// <param name="count">Returns the number of messages ever stored; null if it is not known now.</param>
 /// <param name="time">The clock.</param>
 internal sealed class RateHistory(Func<Task<long?>> count, TimeProvider time) : BackgroundService
 {
@@ -18,7 +18,7 @@ internal sealed class RateHistory(Func<Task<long?>> count, TimeProvider time) : 
     private readonly Queue<double> _rates = new(MaxCount);
     private (long Count, long Timestamp)? _last;
 
-    /// <summary>The oldest first. Any thread.</summary>
+    /// <summary>The rates, oldest first. Any thread.</summary>
     public double[] Rates
     {
         get
@@ -30,7 +30,7 @@ internal sealed class RateHistory(Func<Task<long?>> count, TimeProvider time) : 
         }
     }
 
-    /// <summary>Where the number could not be had for a while, the next one stands for that time, too.</summary>
+    /// <summary>Takes a sample. If the count was unavailable for a while, the new rate fills that gap, too.</summary>
     internal async Task SampleAsync()
     {
         if (await TryCountAsync() is not { } stored)
@@ -65,7 +65,7 @@ internal sealed class RateHistory(Func<Task<long?>> count, TimeProvider time) : 
         }
         catch (Exception)
         {
-            // The server starts or stops, or others do not answer. A chart is no reason to say so.
+            // The server is starting or stopping, or other servers do not answer. A gap in a chart is not worth a log line.
             return null;
         }
     }

@@ -10,20 +10,21 @@ namespace Microsoft.Extensions.Hosting;
 /// <summary>Runs a server inside of an application.</summary>
 public static class BayouHostingExtensions
 {
-    /// <summary>The server with all that the program has. Applications referenced the program before there was this library.</summary>
+    /// <summary>The server type of the <c>bayou</c> program, with all features, for applications that reference the program instead of this library.</summary>
     private static readonly Type? ProgramsServer = Type.GetType("Bayou.Silo.Hosting.BayouServer, bayou");
 
     /// <summary>
-    /// Has the application run a Bayou server of its own, for NATS and NATS Streaming clients here and elsewhere. It starts before the services that are added
-    /// after it, stops behind them, and logs through the application's logging. <see cref="BayouServer"/> tells where it listens.
+    /// Runs a Bayou server inside the application, for local and remote NATS and NATS Streaming clients. The server starts before the services that are added
+    /// after it, stops after them, and logs through the application's logging. <see cref="BayouServer"/> tells where it listens.
     /// </summary>
     /// <param name="builder">The application.</param>
     /// <param name="arguments">
-    /// What the server's command line would say, such as <c>"-p", "4222", "-dir", "data"</c> or <c>"-c", "bayou.conf"</c>; <c>-p -1</c> takes any free port.
+    /// The server's command line, such as <c>"-p", "4222", "-dir", "data"</c> or <c>"-c", "bayou.conf"</c>; <c>-p -1</c> takes any free port.
     /// </param>
     /// <returns>The same builder.</returns>
-    /// <exception cref="ArgumentException">The arguments, or the files that they name, make no sense, ask for a cluster, or for what is in a package that was
-    /// not added before; the message says what is wrong.</exception>
+    /// <exception cref="ArgumentException">
+    /// The arguments, or the files that they name, are invalid, ask for a cluster, or need a package that was not added before; the message says what is wrong.
+    /// </exception>
     public static IHostApplicationBuilder AddBayou(this IHostApplicationBuilder builder, params string[] arguments)
     {
         var features = FeaturesOf(builder);
@@ -61,8 +62,8 @@ public static class BayouHostingExtensions
         return builder;
     }
 
-    /// <summary>Gives the server that comes next what a package has.</summary>
-    /// <exception cref="InvalidOperationException">The server was there before.</exception>
+    /// <summary>Registers a package's feature for the server that is added next.</summary>
+    /// <exception cref="InvalidOperationException">The server was added already.</exception>
     internal static IHostApplicationBuilder AddFeature(this IHostApplicationBuilder builder, ServerFeature feature)
     {
         if (builder.Services.Any(static service => service.ServiceType == typeof(BayouServer)))

@@ -17,8 +17,8 @@ using NATS.Client.Core;
 namespace Bayou.Hosting;
 
 /// <summary>
-/// A server that runs inside of another application. It has a host of its own, so that neither its services nor its Orleans silo meet those of the application.
-/// A disk that fails ends the process, as it does where the server is the process: what it says from then on might be untrue.
+/// A server that runs inside another application. It has a host of its own, which keeps its services and its Orleans silo apart from the application's. A disk
+/// failure ends the process, as with a standalone server, because later answers might be untrue.
 /// </summary>
 public class BayouServer : IHostedService, IAsyncDisposable
 {
@@ -29,10 +29,10 @@ public class BayouServer : IHostedService, IAsyncDisposable
     private StorePlace? _place;
     private WebApplication? _server;
 
-    /// <param name="options">What it was told.</param>
-    /// <param name="loaded">With what the options came.</param>
-    /// <param name="logging">The application's.</param>
-    /// <param name="features">What there is besides the library's own.</param>
+    /// <param name="options">The options of the server.</param>
+    /// <param name="loaded">The result of loading the options, with warnings and host configuration.</param>
+    /// <param name="logging">The application's logging.</param>
+    /// <param name="features">Features added to the library's own.</param>
     internal BayouServer(ServerOptions options, LoadResult loaded, ILoggerFactory logging, IReadOnlyList<ServerFeature> features) =>
         (_options, _loaded, _logging, _features) = (options, loaded, logging, features);
 
@@ -41,8 +41,8 @@ public class BayouServer : IHostedService, IAsyncDisposable
     public Uri Url => Address("nats", Endpoints.Client);
 
     /// <summary>
-    /// How the application itself connects, with NATS.Net: <c>new NatsConnection(server.ClientOptions)</c>. No socket is involved, so it also works where the
-    /// port is closed to this machine. Where clients have to log in, add who it is: <c>server.ClientOptions with { AuthOpts = ... }</c>.
+    /// Options for the application's own NATS.Net connection: <c>new NatsConnection(server.ClientOptions)</c>. No socket is involved, so it also works where
+    /// the port is closed to this machine. If clients have to log in, add credentials: <c>server.ClientOptions with { AuthOpts = ... }</c>.
     /// </summary>
     /// <exception cref="InvalidOperationException">The server has not started.</exception>
     public NatsOpts ClientOptions => new()
@@ -59,7 +59,7 @@ public class BayouServer : IHostedService, IAsyncDisposable
         _server?.Services.GetRequiredService<GatewayEndpoints>() ?? throw new InvalidOperationException("The server has not started.");
 
     /// <summary>Completes when clients are served.</summary>
-    /// <exception cref="IOException">It cannot listen where it should, or its store cannot be opened.</exception>
+    /// <exception cref="IOException">The server cannot listen on its address, or cannot open its store.</exception>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         ProcessImage.AwaitPredecessor();
@@ -88,11 +88,11 @@ public class BayouServer : IHostedService, IAsyncDisposable
         _place?.Dispose();
     }
 
-    /// <summary>Driver for databases of one of the features; null if none does.</summary>
+    /// <summary>The first database driver among the features; null if none has one.</summary>
     internal static IDatabaseDriver? DriverIn(IEnumerable<ServerFeature> features) =>
         features.Select(static feature => feature.Databases).FirstOrDefault(static driver => driver is not null);
 
-    /// <summary>Signals and the log are the application's, which is spared what libraries have to say while all is well.</summary>
+    /// <summary>Leaves signals to the application and forwards the log to it, without the routine lines of libraries.</summary>
     private void Adopt(WebApplicationBuilder builder, ServerOptions options)
     {
         builder.Services.Replace(ServiceDescriptor.Singleton<IHostLifetime, EmbeddedLifetime>());

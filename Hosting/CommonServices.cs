@@ -23,17 +23,17 @@ namespace Bayou.Hosting;
 /// <summary>Services of every server, whatever its role: a listener for clients, monitoring pages, a log, signals.</summary>
 internal static class CommonServices
 {
-    /// <summary>How long new clients wait for the streams where other servers can take them in.</summary>
+    /// <summary>How long new clients wait for the streams when other servers could take them.</summary>
     public static readonly TimeSpan PatienceInCluster = TimeSpan.FromSeconds(10);
 
-    /// <summary>Begins a host with a log.</summary>
+    /// <summary>Creates a host builder with the server's log.</summary>
     public static WebApplicationBuilder CreateBuilder(ServerOptions options, IConfiguration configuration)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "bayou" });
         builder.Configuration.AddConfiguration(configuration);
         builder.Logging.UseServerLog(options.Logging);
 
-        // It reports a start that failed with the whole stack; ServerProcess says it in one line.
+        // The host logs a failed start with the whole stack; ServerProcess reports it in one line.
         builder.Logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.Critical);
 
         // The same holds for the silo, which also recommends the server GC; the workstation GC measured as fast here, and keeps a small server small.
@@ -56,20 +56,20 @@ internal static class CommonServices
         .AddSingleton<ConfigReloader>()
         .AddSingleton<IConfigurationReload>(static provider => provider.GetRequiredService<ConfigReloader>());
 
-    /// <summary>Adds what serves clients of NATS Streaming.</summary>
+    /// <summary>Adds the services for NATS Streaming clients.</summary>
     public static IServiceCollection AddStan(this IServiceCollection services, ServerOptions options)
     {
         services.AddChannelAccess().AddNatsStreaming().AddSingleton<EncryptionGuard>();
         return options.Streaming.CreateCipher() is { } cipher ? services.AddSingleton(cipher) : services;
     }
 
-    /// <summary>Adds what serves clients of JetStream, if that is enabled. New clients wait for <paramref name="patience"/> until streams are known.</summary>
+    /// <summary>Adds the services for JetStream clients, if enabled. New clients wait up to <paramref name="patience"/> for the streams to be known.</summary>
     public static IServiceCollection AddJetStream(this IServiceCollection services, ServerOptions options, TimeSpan patience) =>
         options.Gateway.JetStream.IsEnabled
             ? services.AddSingleton(provider => new ClientGate(patience, provider.GetRequiredService<TimeProvider>())).AddJetStreamGateway()
             : services;
 
-    /// <summary>Adds what says how the server does: probes, metrics, and the lines of the log that say that it is ready.</summary>
+    /// <summary>Adds health probes, metrics, and the log lines that announce readiness.</summary>
     public static IServiceCollection AddPages(this IServiceCollection services, ServerOptions options)
     {
         services.AddHostedService(provider => ActivatorUtilities.CreateInstance<ReadinessAnnouncer>(provider, options));
@@ -77,7 +77,7 @@ internal static class CommonServices
         return services;
     }
 
-    /// <summary>Makes the host, with what the program adds. Pages are answered off the threads that read their requests.</summary>
+    /// <summary>Builds the host with the given features. Pages are answered off the socket threads that read their requests.</summary>
     public static WebApplication Build(this WebApplicationBuilder builder, ServerOptions options, IReadOnlyList<ServerFeature> features)
     {
         foreach (var feature in features)
@@ -95,7 +95,7 @@ internal static class CommonServices
         return app;
     }
 
-    /// <summary>Maps the pages that belong to these services, and makes the instruments, which tools such as dotnet-counters find.</summary>
+    /// <summary>Maps the pages of these services, and creates the metric instruments, so that tools such as dotnet-counters find them.</summary>
     public static void MapCommonPages(this WebApplication app, ServerOptions options)
     {
         app.MapMonitoring();
@@ -110,7 +110,7 @@ internal static class CommonServices
         }
     }
 
-    /// <summary>A page may take its time, and the thread that read its request may hear of every other socket, too.</summary>
+    /// <summary>Moves a request to the thread pool: a page may be slow, and the thread that read the request may serve every other socket, too.</summary>
     private static async Task LeaveSocketThreadAsync(HttpContext context, RequestDelegate next)
     {
         await Task.Yield();

@@ -3,7 +3,7 @@ using Bayou.Records.Encryption;
 
 namespace Bayou.Hosting;
 
-/// <summary>Keeps a server from serving clients of a store that it cannot read, or that others could not read behind it.</summary>
+/// <summary>Keeps a server from serving clients if it cannot decrypt the store, or if other servers could not read what it writes.</summary>
 internal sealed class EncryptionGuard(IGrainFactory grains, PayloadCipher? cipher = null)
 {
     /// <exception cref="IOException">The messages are encrypted, and not with the key of this server.</exception>

@@ -4,14 +4,13 @@ using Bayou.Storage;
 namespace Bayou.Hosting;
 
 /// <summary>
-/// Divides the files that the process may have open, sockets among them, between segments, connections and the rest, so that none
-/// takes what another needs. A store that cannot open a file stops the process, and a runtime that cannot open a library ends it.
+/// Divides the process's file descriptors between segments, connections and the rest, so that none starves another. The process ends if the store cannot open a
+/// file or the runtime cannot open a library.
 /// </summary>
 internal sealed record FileBudget(int Segments, int Connections)
 {
     /// <summary>
-    /// The libraries, which the runtime holds open, two descriptors each, and which make some 230 when a server alone is ready; the journal;
-    /// the links and the membership of a cluster.
+    /// Descriptors reserved for the libraries (two each, about 230 when a server alone is ready), the journal, and a cluster's links and membership.
     /// </summary>
     private const int Rest = 384;
 
@@ -30,7 +29,7 @@ internal sealed record FileBudget(int Segments, int Connections)
         return new FileBudget(segments, (int)Math.Clamp(limit - segments - Rest, FewestConnections, int.MaxValue));
     }
 
-    /// <summary>The options with this limit; what the operator should know, if it is less than what was asked for.</summary>
+    /// <summary>Limits the sockets in the options to this budget; gives a warning for the operator if <c>max_connections</c> asks for more.</summary>
     public GatewayOptions Apply(GatewayOptions options, out string? warning)
     {
         var limited = options with { MaxSockets = Connections };

@@ -3,18 +3,18 @@ using Bayou.Hosting.Stores;
 
 namespace Bayou.Hosting;
 
-/// <summary>Knows the database that may have a store, and understands how a program is told where it is.</summary>
+/// <summary>Validates and describes database settings, and locates a store in the database.</summary>
 internal interface IDatabaseDriver
 {
-    /// <summary>Finds the mistake in the source of a SQL store; null if nothing is. It repeats nothing that may be secret.</summary>
+    /// <summary>Finds the mistake in the source of a SQL store; null if there is none. The text repeats nothing that may be secret.</summary>
     string? FindMistakeInSource(string source);
 
-    /// <summary>Finds the mistake in a connection string; null if nothing is. It repeats nothing that may be secret.</summary>
+    /// <summary>Finds the mistake in a connection string; null if there is none. The text repeats nothing that may be secret.</summary>
     string? FindMistakeInConnection(string connectionString);
 
-    /// <summary>The database and its host in a source without mistakes, and nothing that may be secret.</summary>
+    /// <summary>Names the database and host of a valid source, without anything that may be secret.</summary>
     string Describe(string source);
 
-    /// <summary>Where these options have the store.</summary>
+    /// <summary>The place of the store that these options name.</summary>
     StorePlace PlaceOf(ServerOptions options);
 }

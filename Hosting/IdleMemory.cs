@@ -17,13 +17,13 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
     /// <summary>Growth of the process that is worth a collection.</summary>
     private const long GrowthBytes = 16 << 20;
 
-    /// <summary>Growth of a working server's heap that is worth a short stop.</summary>
+    /// <summary>Growth of a busy server's heap that is worth a short pause to compact it.</summary>
     private const long SlackBytes = 8 << 20;
 
-    /// <summary>To compact a larger heap would stop the server for so long that others could suspect it.</summary>
+    /// <summary>Compacting a larger heap would pause the server for so long that other servers could suspect it dead.</summary>
     private const long MaxCompactedBytes = 96 << 20;
 
-    /// <summary>Messages stay in memory for one or two times so many intervals. Else a server with little to do would fill its cache for hours.</summary>
+    /// <summary>Messages stay cached for once or twice this many intervals. Otherwise a quiet server would go on filling its cache for hours.</summary>
     private const int CacheIntervals = 12;
 
     /// <summary>To collect a larger heap every minute would cost more than a hundredth of a processor.</summary>
@@ -63,7 +63,7 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
             }
             else if (steps is 2 or 8 || Environment.WorkingSet > settled + GrowthBytes)
             {
-                // Twice after work: grains and caches of what has ended go within half a minute.
+                // Compacts twice after work, since the grains and caches of finished work are released within half a minute.
                 TryCompact();
                 TrimNativeMemory();
                 settled = Environment.WorkingSet;
@@ -72,8 +72,8 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
     }
 
     /// <summary>
-    /// A server with steady, modest work is never at rest, and the runtime lets dead buffers gather for many minutes before it looks at them. They are
-    /// collected beside the server's work. That leaves holes, so a heap that has outgrown its usual size, as after a burst, is compacted.
+    /// Runs a background collection, since a server with steady, modest work is never at rest, and the runtime lets dead buffers pile up for many minutes. That
+    /// leaves holes, so a heap that has outgrown its usual size, as after a burst, is compacted.
     /// </summary>
     private void Sweep(bool isAtRest)
     {
@@ -104,7 +104,7 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
         return isSmall;
     }
 
-    /// <summary>The C library of most Linux systems keeps what the compiler has freed.</summary>
+    /// <summary>Returns free native memory to the system: the C library of most Linux systems keeps what the JIT compiler has freed.</summary>
     private static unsafe void TrimNativeMemory()
     {
         if (OperatingSystem.IsLinux() && NativeLibrary.TryGetExport(NativeLibrary.GetMainProgramHandle(), "malloc_trim", out var trim))

@@ -6,7 +6,7 @@ using Bayou.Gateway;
 namespace Bayou.Hosting;
 
 /// <summary>
-/// Tells programs that started the server on free ports which ones they are: <c>PROGRAM_ID.ports</c> in a folder, as nats-server writes it.
+/// The file <c>PROGRAM_ID.ports</c>, as nats-server writes it. It tells a program that started the server on free ports which ports were chosen.
 /// </summary>
 internal static class PortsFile
 {

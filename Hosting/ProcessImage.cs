@@ -6,7 +6,7 @@ using System.Text;
 
 namespace Bayou.Hosting;
 
-/// <summary>The program that this process runs.</summary>
+/// <summary>Restarts the program that this process runs.</summary>
 internal static partial class ProcessImage
 {
     private const string PredecessorVariable = "BAYOU_PREDECESSOR";
@@ -28,12 +28,12 @@ internal static partial class ProcessImage
             ? File.ReadAllText("/proc/self/cmdline", Encoding.UTF8).Split('\0')[..^1]
             : [Environment.ProcessPath!, .. ArgumentsFor(Environment.ProcessPath!, Environment.GetCommandLineArgs())];
 
-        // By its name, so that a program that was replaced meanwhile is found.
+        // Executed by its path, so that a program file that was replaced meanwhile is picked up.
         _ = Execute(Environment.ProcessPath ?? "/proc/self/exe", [.. arguments, null]);
         return Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError());
     }
 
-    /// <summary>Returns once the process is gone that this one was started to follow, if there is one: only then are its files and ports free.</summary>
+    /// <summary>Waits for the process that this one replaces to exit, if there is one: only then are its files and ports free.</summary>
     public static void AwaitPredecessor()
     {
         if (!int.TryParse(Environment.GetEnvironmentVariable(PredecessorVariable), NumberStyles.None, CultureInfo.InvariantCulture, out var id))
@@ -54,12 +54,11 @@ internal static partial class ProcessImage
     }
 
     /// <summary>
-    /// Arguments that a program was started with, but for its own name, by the words of the runtime: that begins with the library, which is an argument only
-    /// where the program is the runtime.
+    /// The arguments for starting the program again. The runtime's list begins with the library, which is an argument only if the program is <c>dotnet</c>.
     /// </summary>
     internal static string[] ArgumentsFor(string program, string[] told) => Path.GetFileNameWithoutExtension(program) == "dotnet" ? told : told[1..];
 
-    /// <summary>Windows puts no program in the place of another. So a new process follows this one, which ends at once.</summary>
+    /// <summary>Starts a new process and ends this one at once, since Windows cannot replace the program of a running process.</summary>
     private static string Succeed()
     {
         var program = Environment.ProcessPath!;

@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting;
 
 /// <summary>
-/// Says when the server can be used: by NATS clients as soon as it listens, by streaming clients once the channels are there, for
-/// which a cluster waits until most of it is up. A server that <c>standsBy</c> for another one serves the former alone.
+/// Logs when the server is ready: for NATS clients as soon as it listens, for streaming clients once the channels are available, which in a cluster takes a
+/// majority. A server that <c>standsBy</c> for another one serves only NATS clients.
 /// </summary>
 internal sealed class ReadinessAnnouncer(
     ServerOptions options,
@@ -38,7 +38,7 @@ internal sealed class ReadinessAnnouncer(
         return Task.CompletedTask;
     }
 
-    /// <summary>Scripts wait for this line and then connect: it comes when both the port and the channels are there.</summary>
+    /// <summary>Logs the ready line once both the port and the channels are available. Scripts wait for this line and then connect.</summary>
     public async Task StartedAsync(CancellationToken cancellationToken)
     {
         await _listening;
@@ -70,7 +70,7 @@ internal sealed class ReadinessAnnouncer(
         return Task.CompletedTask;
     }
 
-    /// <summary>Without its ports the server is of no use, and must not wait for its cluster.</summary>
+    /// <summary>Announces the listeners, or stops the server if a port cannot be opened: it is then useless, and must not wait for its cluster.</summary>
     private async Task ListenAsync(CancellationToken stopping)
     {
         try

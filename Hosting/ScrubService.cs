@@ -6,15 +6,14 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting;
 
 /// <summary>
-/// Reads through everything that is on disk again and again, slowly: what rots unread is found while another replica, or a backup,
-/// can still mend it.
+/// Slowly and repeatedly reads everything on disk, so that damage in unread data is found while another replica, or a backup, can still mend it.
 /// </summary>
 internal sealed partial class ScrubService(SiloStore store, TimeSpan interval, TimeProvider time, ILogger<ScrubService> logger) : BackgroundService
 {
-    /// <summary>A start has better things to do for the disk.</summary>
+    /// <summary>Delay before the first pass, since a start needs the disk for other work.</summary>
     public static readonly TimeSpan FirstDelay = TimeSpan.FromHours(1);
 
-    /// <summary>Little enough not to be felt by what the disk is there for.</summary>
+    /// <summary>Read rate, low enough not to slow down the server's own use of the disk.</summary>
     public const long BytesPerSecond = 8 << 20;
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)

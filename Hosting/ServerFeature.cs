@@ -7,10 +7,10 @@ namespace Bayou.Hosting;
 /// Optional part that a program or a package adds to the server, such as a dashboard or a database. An application that embeds the server thus does not depend
 /// on the packages of features that it does not use.
 /// </summary>
-/// <param name="Name">Its package is called <c>Bayou.</c> and this, if it has one.</param>
-/// <param name="Add">Adds its services, or has the last word about those that are there.</param>
+/// <param name="Name">Name of the feature; its package, if it has one, is <c>Bayou.</c> plus this name.</param>
+/// <param name="Add">Adds its services, or replaces existing ones.</param>
 /// <param name="Map">Adds its pages, ahead of the server's own.</param>
-/// <param name="Databases">What it knows of databases.</param>
+/// <param name="Databases">Its database driver, if any.</param>
 /// <param name="AddToSilo">Adds to each silo that the server runs; it is given the server's services.</param>
 internal sealed record ServerFeature(
     string Name, Action<WebApplicationBuilder, ServerOptions>? Add = null, Action<WebApplication, ServerOptions>? Map = null,

@@ -23,13 +23,12 @@ namespace Bayou.Hosting;
 /// <summary>Puts the server together. This is its outer container; Orleans has one of its own (<see cref="SiloContainer"/>).</summary>
 internal static class ServerHost
 {
-    /// <summary>Orleans' name for what its silos and clients do together. It is part of the keys of storage, and never changes.</summary>
+    /// <summary>Orleans' service id for all silos and clients. It is part of the storage keys, and never changes.</summary>
     public const string ServiceId = "bayou";
 
     /// <summary>Category of log lines that concern the server as a whole.</summary>
     public const string LogCategory = "Bayou.Server";
 
-    /// <summary>Makes the host.</summary>
     public static WebApplication Build(
         ServerOptions options, IConfiguration configuration, ConfigSource source, ISiloStore store, Action<Exception> fail,
         IReadOnlyList<ServerFeature> features)
@@ -47,7 +46,7 @@ internal static class ServerHost
         var app = builder.Build(options, features);
         if (!options.Gateway.Uplink.IsUsed)
         {
-            // A server for the clients of others makes its silo once their server is connected.
+            // A server with an uplink builds its silo only once the uplink is connected.
             app.Services.GetRequiredService<SiloHost>().Prepare();
         }
 
@@ -56,7 +55,7 @@ internal static class ServerHost
         return app;
     }
 
-    /// <summary>Says what is odd about the configuration, and starts; completes when clients are served.</summary>
+    /// <summary>Logs the configuration warnings and starts the server; completes when clients are served.</summary>
     public static async Task StartAsync(WebApplication server, IEnumerable<string> warnings, string? tooFewFiles, CancellationToken cancellation)
     {
         var logger = server.Services.GetRequiredService<ILoggerFactory>().CreateLogger(LogCategory);
@@ -72,7 +71,7 @@ internal static class ServerHost
 
         await server.StartAsync(cancellation);
 
-        // Now, as it takes some time that no client has to wait for.
+        // Done after the start, since it takes time that no client should wait for.
         AnswerPools.Limit();
     }
 
@@ -87,7 +86,7 @@ internal static class ServerHost
             : services;
     }
 
-    /// <summary>Adds what delivers from channels, and what fills some of them from others.</summary>
+    /// <summary>Adds the services that deliver from channels, and those that copy into them (stream feeds, mirror).</summary>
     private static IServiceCollection AddChannels(this IServiceCollection services, ServerOptions options, ISiloStore store)
     {
         services.AddChannelServices().AddSingleton<ILocalGateway>(static provider => provider.GetRequiredService<StanGateway>());
@@ -110,14 +109,14 @@ internal static class ServerHost
         return services;
     }
 
-    /// <summary>Adds Orleans, and the start of all that needs grains.</summary>
+    /// <summary>Adds Orleans, and the service that starts everything that needs grains.</summary>
     private static IServiceCollection AddSilo(this IServiceCollection services, ServerOptions options, IReadOnlyList<ServerFeature> features) => services
         .AddSingleton(provider => ActivatorUtilities.CreateInstance<SiloHost>(provider, options, features, ClusterServices.Leave(provider)))
         .AddHostedService(provider => ActivatorUtilities.CreateInstance<StreamingServer>(provider, options, ClusterServices.Leave(provider)));
 
     /// <summary>
-    /// How long new clients wait for the streams. They have nowhere else to go where a server is alone. A server without channels may wait long for its
-    /// cluster to form, and core NATS must not wait with it.
+    /// How long new clients wait for the streams. With a server alone they have nowhere else to go. A server without channels may wait long for its cluster to
+    /// form, and core NATS must not wait with it.
     /// </summary>
     private static TimeSpan PatienceOfClients(ServerOptions options, ISiloStore store) => options.Peers switch
     {

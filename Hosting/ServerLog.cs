@@ -50,7 +50,7 @@ internal static partial class ServerLog
     [LoggerMessage(5015, LogLevel.Information, "  ID:       {Id}")]
     public static partial void ServerId(ILogger logger, string id);
 
-    /// <summary>Found out about this server while it runs; it exits.</summary>
+    /// <summary>Logs why a running server has to exit.</summary>
     [LoggerMessage(5016, LogLevel.Critical, "{Reason}")]
     public static partial void CannotRun(ILogger logger, string reason);
 

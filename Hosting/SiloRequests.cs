@@ -8,10 +8,12 @@ internal static class SiloRequests
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Asks until a silo answers, which may be busy, or be lost at this moment, or not have heard yet of this server, which has just joined.</summary>
-    /// <param name="ask">Asks.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <param name="onFailure">Hears why it did not work this time.</param>
+    /// <summary>
+    /// Retries a request until a silo answers. A silo may be busy, be lost at this moment, or not know yet of this server, which has just joined.
+    /// </summary>
+    /// <param name="ask">Sends the request.</param>
+    /// <param name="cancellationToken">Stops the retries.</param>
+    /// <param name="onFailure">Called with the exception of each failed attempt.</param>
     public static async Task<T> InsistAsync<T>(Func<Task<T>> ask, CancellationToken cancellationToken, Action<Exception>? onFailure = null)
     {
         while (true)
@@ -29,7 +31,7 @@ internal static class SiloRequests
         }
     }
 
-    /// <summary>The same for a request without an answer.</summary>
+    /// <summary>Retries a request without a result until a silo answers.</summary>
     public static Task InsistAsync(Func<Task> ask, CancellationToken cancellationToken, Action<Exception>? onFailure = null) => InsistAsync(
         async () =>
         {

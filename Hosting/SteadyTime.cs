@@ -1,8 +1,8 @@
 namespace Bayou.Hosting;
 
 /// <summary>
-/// The time that Orleans goes by. It measures durations by the time of day: when that is set back by an hour, its timers are an hour late, and it activates
-/// no grain for nearly as long. So this clock is never set. It begins with the time of day, and goes on by itself.
+/// Orleans' clock: it starts at the time of day and then runs monotonically. Orleans measures durations by the time of day: if that is set back by an hour, its
+/// timers are an hour late, and it activates no grain for nearly as long.
 /// </summary>
 internal sealed class SteadyTime : TimeProvider
 {

@@ -72,7 +72,7 @@ internal sealed class StreamingServer(
 
         if (gateway.SharesClients)
         {
-            // Only now: before, this server would have been the one that answers.
+            // Not earlier: this server would have answered its own check for another server.
             gateway.Offer();
         }
 
@@ -110,7 +110,7 @@ internal sealed class StreamingServer(
 
     public void Dispose() => _stopping.Dispose();
 
-    /// <summary>Resumes the sessions of silos that are lost. A new silo of this server needs to know the gateway again, too.</summary>
+    /// <summary>Resumes the sessions of lost silos, and registers the gateway again whenever this server's silo is replaced.</summary>
     private async Task FollowAsync(CancellationToken stopping)
     {
         try

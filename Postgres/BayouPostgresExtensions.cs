@@ -6,8 +6,8 @@ namespace Microsoft.Extensions.Hosting;
 public static class BayouPostgresExtensions
 {
     /// <summary>
-    /// The server that <c>AddBayou()</c> adds next has its store in PostgreSQL where its configuration says so:
-    /// <c>streaming { store: sql, sql { source: "..." } }</c>.
+    /// Lets the server that <c>AddBayou()</c> adds next keep its store in PostgreSQL, if its configuration says so: <c>streaming { store: sql, sql { source:
+    /// "..." } }</c>.
     /// </summary>
     /// <exception cref="InvalidOperationException"><c>AddBayou()</c> came first.</exception>
     public static IHostApplicationBuilder AddBayouPostgres(this IHostApplicationBuilder builder) => builder.AddFeature(PostgresDriver.Feature);

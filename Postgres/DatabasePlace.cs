@@ -7,7 +7,7 @@ using Npgsql;
 
 namespace Bayou.Postgres;
 
-/// <summary>Tables in PostgreSQL.</summary>
+/// <summary>A store in tables of PostgreSQL.</summary>
 internal sealed class DatabasePlace : StorePlace
 {
     private readonly PostgresStoreOptions _options;
@@ -37,7 +37,7 @@ internal sealed class DatabasePlace : StorePlace
         throw NotTakenOver("--from-sql and what is the source of the database here", "the same configuration");
     }
 
-    /// <summary>Opens the store, whatever else is in the database.</summary>
+    /// <summary>Opens the store, even if the database holds a store of nats-streaming-server that was not imported.</summary>
     public async Task<PostgresStore> OpenAnyAsync(Action<Exception> fail) =>
         await PostgresStore.OpenAsync(_options, _watch, fail, Notes.Add, TimeProvider.System);
 

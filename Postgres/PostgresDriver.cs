@@ -13,7 +13,7 @@ using Npgsql;
 
 namespace Bayou.Postgres;
 
-/// <summary>Judges settings as Npgsql would, before anything connects, and finds the store.</summary>
+/// <summary>Validates settings as Npgsql would, before anything connects, and locates the store.</summary>
 internal sealed class PostgresDriver : IDatabaseDriver
 {
     private PostgresDriver()
@@ -22,7 +22,7 @@ internal sealed class PostgresDriver : IDatabaseDriver
 
     public static PostgresDriver Instance { get; } = new();
 
-    /// <summary>Stores in PostgreSQL.</summary>
+    /// <summary>The feature that adds stores in PostgreSQL.</summary>
     public static ServerFeature Feature { get; } = new(ServerFeature.Postgres, AddStoreCheck, Databases: Instance);
 
     public string? FindMistakeInSource(string source)
@@ -46,7 +46,7 @@ internal sealed class PostgresDriver : IDatabaseDriver
         }
         catch (ArgumentException)
         {
-            // Its message would quote what may be a password.
+            // The exception's message would quote what may be a password.
             return "it must be of the form \"Host=...;Username=...;Password=...;Database=...\"";
         }
     }

@@ -3,7 +3,9 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Bayou.Postgres;
 
-/// <summary>The database that has the messages answers. While it does not, another server would be no better off, so this one stays in service.</summary>
+/// <summary>
+/// Checks that the store's database answers. An outage only degrades the server, which stays in service, since another server would be no better off.
+/// </summary>
 internal sealed class StoreCheck(PostgresStore store) : IHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Hosting.WindowsServices;
 
 namespace Bayou.Silo;
 
-/// <summary>Features that this program adds to the server, and that others may have in their applications.</summary>
+/// <summary>The features that this program adds for each role, and for applications that embed it.</summary>
 internal static class Features
 {
     private static readonly ServerFeature Lifetime = new(nameof(Lifetime), AddLifetime);

@@ -6,7 +6,7 @@ using Bayou.Silo.Migration;
 using Bayou.Silo.Signals;
 using Microsoft.Extensions.Hosting.WindowsServices;
 
-// As words, too: nats-server has them so.
+// "help" and "version" also work as words, as in nats-server.
 args = args switch
 {
     ["help"] => ["-h"],
@@ -38,7 +38,7 @@ if (args is [RecoverCommand.Name, ..])
 
 if (WindowsServiceHelpers.IsWindowsService())
 {
-    // Services begin in a folder of the system, which is no place for data.
+    // A Windows service starts in a system folder, which is no place for data.
     Environment.CurrentDirectory = AppContext.BaseDirectory;
 }
 

@@ -7,13 +7,12 @@ using Orleans.Storage;
 namespace Bayou.Silo;
 
 /// <summary>
-/// Has a processor that would be idle go through long parts of a start beforehand, while another one reads the configuration and opens the store: what
-/// Orleans' serializers do when they are made and first used. The second time their code is loaded and compiled: on two idle processors the server is up
-/// a tenth of a second earlier.
+/// Warms up Orleans' serializers on an idle processor, while another one reads the configuration and opens the store. The real start then finds their code
+/// loaded and compiled: on two idle processors the server is up a tenth of a second earlier.
 /// </summary>
 internal static class Rehearsal
 {
-    /// <summary>Begins, and returns at once. One processor alone would only have more to do.</summary>
+    /// <summary>Starts the warm-up in the background. Skipped on a single processor, where it would only add work.</summary>
     public static void Begin()
     {
         if (Environment.ProcessorCount > 1)

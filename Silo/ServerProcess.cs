@@ -25,13 +25,13 @@ internal static class ServerProcess
     private const int Failed = 1;
 
     /// <summary>
-    /// How long an orderly stop may take. Orleans takes its leave in a table that needs a quorum, and where that has gone first, as when
-    /// a whole cluster is stopped, would go on trying for minutes. Supervisors usually give a server ten seconds to stop.
+    /// How long an orderly stop may take. Orleans records its leaving in a table that needs a quorum, and would retry for minutes if the quorum is gone, as
+    /// when a whole cluster is stopped. Supervisors usually give a server ten seconds to stop.
     /// </summary>
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(8);
 
-    /// <param name="options">What it was told.</param>
-    /// <param name="loaded">With what the options came.</param>
+    /// <param name="options">The options of the server.</param>
+    /// <param name="loaded">The result of loading the options, with warnings and host configuration.</param>
     /// <param name="reload">Reads the configuration once more.</param>
     /// <returns>The code to exit with.</returns>
     public static async Task<int> RunAsync(ServerOptions options, LoadResult loaded, Func<LoadResult> reload)
@@ -76,7 +76,7 @@ internal static class ServerProcess
         var logger = server.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory);
         place?.Notes.WriteTo(logger);
 
-        // What failed beside the ordinary course of things, and was not foreseen where it was begun, is said late rather than never.
+        // Unobserved failures of background tasks are logged late rather than never.
 
         // A proposal may fail with its leader after its caller has given up waiting for it. That is no fault of the program.
         TaskScheduler.UnobservedTaskException += (_, failed) =>
@@ -93,7 +93,7 @@ internal static class ServerProcess
         }
         catch (Exception exception)
         {
-            // An address that is in use, above all; whatever it is, one line says it.
+            // Most often an address is in use. Whatever the cause, it is reported in one line.
             ServerLog.StartFailed(logger, Describe(IsDeaf(server, out var reason) ? reason : exception));
 
             return await LeaveAsync(server, Failed);
@@ -113,7 +113,9 @@ internal static class ServerProcess
         return 0;
     }
 
-    /// <summary>Opens the store, which a server of a group waits for until the others have let go of it; null if the process was told to stop.</summary>
+    /// <summary>
+    /// Opens the store. A server of a fault tolerance group waits until the others release it; null if the process was told to stop meanwhile.
+    /// </summary>
     private static async Task<ISiloStore?> OpenStoreAsync(StorePlace place, ServerOptions options, LoadResult loaded, ConfigSource source)
     {
         try
@@ -126,7 +128,7 @@ internal static class ServerProcess
         }
     }
 
-    /// <summary>Says why the server does not start, while there is no log to say it in.</summary>
+    /// <summary>Reports on standard error why the server does not start, since there is no log yet.</summary>
     private static async Task<int> FailAsync(string reason)
     {
         await Console.Error.WriteLineAsync($"[{Environment.ProcessId}] [FTL] {reason}");
@@ -158,9 +160,8 @@ internal static class ServerProcess
     }
 
     /// <summary>
-    /// Stops what has started of a server that has not come up as a whole, and exits. It is not disposed of: timers of a silo that was
-    /// still starting go on for a moment, and would complain of missing services. Why it leaves has been said, so the log closes first:
-    /// what Orleans has to say about a start that was called off would hide it.
+    /// Stops a partly started server and exits. The host is not disposed of: timers of a silo that was still starting run on for a moment, and would complain
+    /// of missing services. The log closes first, since the reason is logged already and Orleans' lines about the cancelled start would bury it.
     /// </summary>
     private static async Task<int> LeaveAsync(WebApplication server, int exitCode)
     {
@@ -177,7 +178,7 @@ internal static class ServerProcess
         return Exit(server, exitCode);
     }
 
-    /// <summary>Ends the process with what it has said so far, whatever may still run.</summary>
+    /// <summary>Flushes the log and ends the process, whatever may still run.</summary>
     private static int Exit(WebApplication server, int exitCode)
     {
         server.Services.FlushLogs();
@@ -188,14 +189,14 @@ internal static class ServerProcess
     /// <summary>Whether a start ended because of the rest of the cluster, and not of this server.</summary>
     private static bool IsOutOfReach(Exception exception) => exception.GetBaseException() is ReplicaUnavailableException;
 
-    /// <summary>Whether it could not listen where it should.</summary>
+    /// <summary>Whether the server failed to listen on one of its addresses.</summary>
     private static bool IsDeaf(WebApplication server, [NotNullWhen(true)] out Exception? reason)
     {
         reason = server.Services.GetRequiredService<GatewayEndpoints>().ListeningAsync().Exception;
         return reason is not null;
     }
 
-    /// <summary>The outermost failure of I/O names the address; what caused it does not.</summary>
+    /// <summary>The message for a failed start. Prefers the outermost I/O exception, which names the address, as its inner exceptions do not.</summary>
     private static string Describe(Exception exception)
     {
         for (var cause = exception; cause is not null; cause = cause.InnerException)
@@ -210,9 +211,8 @@ internal static class ServerProcess
     }
 
     /// <summary>
-    /// A write that failed, or a log that contradicts itself: whatever this process says from here on may be untrue. It stops
-    /// at once, and the next start reads what is on disk. One whose store another server has taken over may have to stand by from now on, and one whose store
-    /// has lost something goes on from there.
+    /// Ends the process at once after a failed write or an inconsistent log, since later answers might be untrue; the next start reads what is on disk. The
+    /// process restarts itself if another server has taken over its store (it may have to stand by) or if the store was rolled back (it goes on from there).
     /// </summary>
     private static void Stop(Exception reason)
     {

@@ -14,15 +14,15 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Silo;
 
 /// <summary>
-/// A server that waits for the one that has the store to end, however it does: the operating system, or the database, notices. Meanwhile it serves core NATS,
-/// and its clients reach the other one over the routes.
+/// A standby server, which waits until the server that holds the store ends in any way; the operating system or the database notices that. Meanwhile it serves
+/// core NATS, and its clients reach the active server over the routes.
 /// </summary>
 internal static class Standby
 {
-    /// <summary>How often it looks.</summary>
+    /// <summary>How often the standby checks whether the store is free.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How soon it tries again where the store was free and could not be opened.</summary>
+    /// <summary>Pause before the next attempt if the store seemed free but could not be opened.</summary>
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
     /// <summary>Returns the store once this server has it; null if the process was told to stop.</summary>

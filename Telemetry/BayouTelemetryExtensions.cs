@@ -6,8 +6,8 @@ namespace Microsoft.Extensions.Hosting;
 public static class BayouTelemetryExtensions
 {
     /// <summary>
-    /// The server that <c>AddBayou()</c> adds next has a page for Prometheus beside its other monitoring pages, and sends to a collector where its
-    /// configuration names one.
+    /// Gives the server that <c>AddBayou()</c> adds next a Prometheus page beside its other monitoring pages, and exports to a collector if its configuration
+    /// names one.
     /// </summary>
     /// <exception cref="InvalidOperationException"><c>AddBayou()</c> came first.</exception>
     public static IHostApplicationBuilder AddBayouTelemetry(this IHostApplicationBuilder builder) => builder.AddFeature(TelemetryServices.Feature);

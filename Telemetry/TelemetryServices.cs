@@ -24,7 +24,9 @@ internal static class TelemetryServices
 {
     public const string PagePath = "/metrics";
 
-    /// <summary>Series of an instrument. OpenTelemetry reserves memory for all at once; only the instrument with accounts keeps its 2,000.</summary>
+    /// <summary>
+    /// Most series per instrument, since OpenTelemetry reserves memory for all at once. Only the per-account instrument keeps the default of 2,000.
+    /// </summary>
     private const int MaxSeries = 100;
 
     private const string PerAccount = "bayou.gateway.limits.reached";
@@ -66,8 +68,8 @@ internal static class TelemetryServices
             telemetry.WithTracing(static traces => traces.AddSource(MessageTracing.SourceName).AddOtlpExporter());
             telemetry.WithLogging(static logs => logs.AddOtlpExporter(), static logs => logs.IncludeFormattedMessage = true);
 
-            // The collector gets the server's own lines, as the log does. What libraries say is kept out by rules that do not hold here, as this one is
-            // narrower.
+            // The collector gets the server's own lines, as the log does. This filter is more specific than the rules that hide library lines and overrides
+            // them, so it must hide those lines itself.
             services.AddLogging(logging => logging.AddFilter<OpenTelemetryLoggerProvider>((category, level) =>
                 LogCategories.IsOurs(category ?? "") ? LogCategories.IsEnabled(category!, level, options.Logging) : level == LogLevel.Critical));
         }
@@ -88,7 +90,7 @@ internal static class TelemetryServices
         resource.AddService("bayou", serviceVersion: ServerConfiguration.Version, autoGenerateServiceInstanceId: string.IsNullOrEmpty(name),
             serviceInstanceId: name);
 
-        // Again, as what stands in OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES is to have the last word.
+        // Added again, so that OTEL_SERVICE_NAME and OTEL_RESOURCE_ATTRIBUTES override the values above.
         resource.AddEnvironmentVariableDetector();
     }
 }

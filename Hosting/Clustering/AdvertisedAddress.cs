@@ -10,8 +10,8 @@ namespace Bayou.Hosting.Clustering;
 internal static class AdvertisedAddress
 {
     /// <summary>
-    /// Address that is advertised to other servers, if there is one; else the one that this server listens on for them; else the one from which it would call
-    /// the first of its routes that has an address, or the NATS servers that it is a client of; else that of any network interface.
+    /// Returns the first that exists: the advertised address; the address on which this server listens for other servers; the local address towards the first
+    /// route that resolves, or towards an uplink; the address of any network interface.
     /// </summary>
     public static IPAddress Find(ClusterOptions cluster, IReadOnlyList<RouteUrl> uplinks)
     {
@@ -44,7 +44,7 @@ internal static class AdvertisedAddress
         }
     }
 
-    /// <summary>The system chooses the interface without sending anything.</summary>
+    /// <summary>Finds the local address that leads to a target. The system chooses the interface without sending anything.</summary>
     private static IPAddress Towards(IPAddress target)
     {
         using var probe = new Socket(target.AddressFamily, SocketType.Dgram, ProtocolType.Udp);

@@ -17,10 +17,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Clustering;
 
-/// <summary>Services between a server and others: links between the replicas, ports for Orleans, and what they tell each other over the routes.</summary>
+/// <summary>Services that connect a server to others: links between the replicas, ports for Orleans, and announcements over the routes.</summary>
 internal static class ClusterServices
 {
-    /// <summary>This server among its peers, as far as the options say it.</summary>
+    /// <summary>The cluster settings that follow from the options alone.</summary>
     public static ClusterSettings SettingsOf(ServerOptions options) => options.Peers is { } peers
         ? new ClusterSettings
         {
@@ -31,7 +31,7 @@ internal static class ClusterServices
         }
         : ClusterSettings.Alone with { StreamingId = options.Streaming.ClusterId };
 
-    /// <summary>The same with what links and routes know.</summary>
+    /// <summary>The cluster settings, plus neighbours from the routes and failures from the links.</summary>
     public static ClusterSettings SettingsOf(ServerOptions options, IServiceProvider services) => options.Peers is null
         ? SettingsOf(options)
         : SettingsOf(options) with
@@ -40,7 +40,7 @@ internal static class ClusterServices
             FailureOf = services.GetRequiredService<PeerLinks>().FailureOf,
         };
 
-    /// <summary>Adds what the options ask for, from nothing but a name for the silo of a server alone.</summary>
+    /// <summary>Adds the cluster services that the options ask for. A server alone gets only a name for its silo.</summary>
     public static IServiceCollection AddNeighbours(this IServiceCollection services, ServerOptions options, ISiloStore store)
     {
         services.AddSingleton<SiloAddresses>();
@@ -60,7 +60,7 @@ internal static class ClusterServices
         return options.Peers is null ? services : services.AddPeers(options);
     }
 
-    /// <summary>Ends the process because it must not run beside others; takes the reason.</summary>
+    /// <summary>Returns an action that logs a reason and ends the process, for a server that must not run beside others.</summary>
     public static Action<string> Leave(IServiceProvider provider) => reason =>
     {
         ServerLog.CannotRun(provider.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory), reason);
@@ -104,7 +104,8 @@ internal static class ClusterServices
         {
             services.AddSingleton(static provider =>
             {
-                // Looked up late, since the routes need what announces this server. Then kept: the replicas still count while the container is disposed of.
+                // Resolved late, since the routes depend on this server's announcer. Then cached: the replicas still count servers while the container is
+                // disposed of.
                 var routes = new Lazy<RouteMesh>(provider.GetRequiredService<RouteMesh>);
                 return new RouteCensus(() => routes.Value.Survey());
             });
@@ -123,8 +124,8 @@ internal static class ClusterServices
     }
 
     /// <summary>
-    /// A port besides that of the routes: where one is configured, and any free one in a cluster that may have released servers, which call no other. A peer
-    /// calls the address from which its route came, of whatever family that is.
+    /// An endpoint to listen on besides the route port; null for none. It is the configured port, or any free one in a cluster that may have released servers,
+    /// which cannot call the route port. A peer calls the address that this server's route came from, which may be IPv4 or IPv6.
     /// </summary>
     private static IPEndPoint? OwnPort(ServerOptions options, int configured) => options.Peers is null || (options.Peers.ByRoutes && configured == 0)
         ? null

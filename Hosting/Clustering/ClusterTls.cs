@@ -11,16 +11,16 @@ using OrleansTls = Orleans.Connections.Security.TlsOptions;
 namespace Bayou.Hosting.Clustering;
 
 /// <summary>
-/// Where routes are encrypted, so is everything else between the silos, with the same certificates. Addresses are learnt over routes, so it is who signed a
-/// certificate that counts, and not whose name is in it. Every handshake goes by the settings of its time.
+/// Encrypts all traffic between silos with the certificates of the routes, if those are encrypted. Addresses are learnt over routes, so a certificate's signer
+/// is checked and its name is not. Every handshake uses the current settings.
 /// </summary>
 internal static class ClusterTls
 {
-    /// <summary>For the links between the replicas.</summary>
+    /// <summary>TLS for the links between the replicas.</summary>
     public static LinkEncryption ForLinks(CurrentSettings settings) =>
         new(() => settings.Now.RouteTls!.Accept(), () => settings.Now.RouteTls!.Call(host: null));
 
-    /// <summary>For connections between silos.</summary>
+    /// <summary>Turns on TLS for connections between silos.</summary>
     public static void UseRouteTls(this ISiloBuilder silo, CurrentSettings settings) =>
         silo.Configure<SiloConnectionOptions>(connections =>
         {
@@ -30,7 +30,7 @@ internal static class ClusterTls
             connections.ConfigureGatewayInboundConnection(connection => connection.UseServerTls(tls));
         });
 
-    /// <summary>For connections from a gateway to silos.</summary>
+    /// <summary>Turns on TLS for connections from a gateway to silos.</summary>
     public static void UseRouteTls(this IClientBuilder client) =>
         client.Services.AddOptions<ClientConnectionOptions>().Configure<CurrentSettings>(static (connections, settings) =>
         {
@@ -38,7 +38,7 @@ internal static class ClusterTls
             connections.ConfigureConnection(connection => connection.UseClientTls(tls));
         });
 
-    /// <summary>Orleans builds handshakes of its own; they are made those of ours. It insists on being told of a certificate before.</summary>
+    /// <summary>Copies our handshake options over those that Orleans builds. Orleans insists on a certificate selector all the same.</summary>
     private static OrleansTls ForOrleans(Func<TlsHandshake> handshake) => new()
     {
         RemoteCertificateMode = RemoteCertificateMode.RequireCertificate,

@@ -8,18 +8,18 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting.Clustering;
 
 /// <summary>
-/// Has one server of each streaming cluster answer the clients of foreign servers on the same routes, and another one when that is lost: the one whose turn it
-/// is. Servers that share no more than a cluster id know nothing of turns: the first answers. Clients that have a streaming server of this cluster id
-/// already, which is connected to the foreign servers as they are, stay with it: they would take a second one for the end of their session.
+/// Lets one server of each streaming cluster answer the clients of foreign servers on the same routes: the server whose turn it is, and another when that one
+/// is lost. Servers that share only a cluster id take no turns: the first in order answers. If a streaming server with this cluster id is already a client of
+/// the foreign servers, its clients stay with it: a second server's answers would end their sessions.
 /// </summary>
 internal sealed partial class ForeignClients(
     RouteMesh mesh, StreamingOptions streaming, StoreOrder order, TimeProvider time, ILogger<ForeignClients> logger, IForeignTurn? turn = null)
     : BackgroundService
 {
-    /// <summary>A streaming server that has lost its NATS server is subscribed again after this: clients of NATS try every two seconds.</summary>
+    /// <summary>Time in which a streaming server that lost its NATS server subscribes again: NATS clients retry every two seconds.</summary>
     internal static readonly TimeSpan Moment = TimeSpan.FromSeconds(3);
 
-    /// <summary>So long after a route began it is known who is subscribed behind it. Clients ask once, and wait for two seconds or more.</summary>
+    /// <summary>Time after which the subscriptions behind a new route are known. Clients ask once, and wait for two seconds or more.</summary>
     internal static readonly TimeSpan Introduction = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
@@ -38,10 +38,10 @@ internal sealed partial class ForeignClients(
         }
     }
 
-    /// <summary>Begins to answer, or ends it.</summary>
+    /// <summary>Starts or stops answering the clients of foreign servers.</summary>
     internal void Look()
     {
-        // Servers look whether it is their turn or not, so that the next one need not wait.
+        // Every server checks, even out of turn, so that the next one to take over need not wait.
         var isTaken = mesh.IsWantedAtForeignServers(_discover);
         if (isTaken is not false)
         {

@@ -5,8 +5,8 @@ using Bayou.Replication;
 namespace Bayou.Hosting.Clustering;
 
 /// <summary>
-/// The server that leads the metadata answers them. Its lease keeps two from taking the same publish, as after a server has stood
-/// still. The host of the replicas is asked for late, since it needs what sends messages to clients.
+/// Gives the clients of foreign servers to the metadata leader. Its lease keeps two servers from taking the same publish, for example after a process pause.
+/// The replica host is resolved late, since it depends on the services that send messages to clients.
 /// </summary>
 internal sealed class ForeignTurn(Lazy<ReplicaHost> replicas) : IForeignTurn
 {

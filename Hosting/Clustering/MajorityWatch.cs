@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting.Clustering;
 
 /// <summary>
-/// Has the streaming side withdraw while this server reaches no majority of its cluster or has no silo, and come back afterwards. Nothing of a failover
-/// shows: the silo that is lost leaves a majority, and where several fall silent for a moment, clients wait.
+/// Withdraws the streaming side while this server reaches no majority of its cluster or has no silo, and restores it afterwards. A failover does not trigger
+/// it: one lost silo leaves a majority, and if several fall silent for a moment, clients wait.
 /// </summary>
 internal sealed class MajorityWatch : BackgroundService
 {
@@ -27,7 +27,7 @@ internal sealed class MajorityWatch : BackgroundService
         var logger = loggers.CreateLogger(StreamingServer.LogCategory);
         var hasSaid = false;
 
-        // A cluster whose servers are started together has none for a while.
+        // A cluster whose servers are started together has no majority for a while.
         _reachesMajority = () => gateway.IsStarting || (replicas.ReachesMajority && (silo.IsActive || !gateway.HasServed));
         _onLost = () =>
         {
@@ -52,14 +52,15 @@ internal sealed class MajorityWatch : BackgroundService
         _time = time;
     }
 
-    /// <summary>Asks and calls others than a server's parts.</summary>
+    /// <summary>Takes callbacks instead of the parts of a server.</summary>
     internal MajorityWatch(TimeSpan timeout, Func<bool> reachesMajority, Action onLost, Action onFound, TimeProvider time) =>
         (_maxMisses, _reachesMajority, _onLost, _onFound, _time) = (MissesIn(timeout), reachesMajority, onLost, onFound, time);
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => WatchAsync(stoppingToken);
 
     /// <summary>
-    /// Looks in a row that find no majority. They are counted, since to a process that stood still everybody else seems to have been silent.
+    /// Number of consecutive checks without a majority that make up the timeout. Checks are counted instead of time, since after a process pause all other
+    /// servers seem to have been silent.
     /// </summary>
     private static int MissesIn(TimeSpan timeout) => Math.Max(1, (int)(timeout / Interval));
 

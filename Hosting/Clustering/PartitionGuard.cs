@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting.Clustering;
 
 /// <summary>
-/// Keeps a server from serving channels that another one has, too: it does not start beside that one, and where two meet that are at work, one of
-/// them ends.
+/// Keeps two servers from serving the same channel: a server does not start beside one that has its channels, and if two running servers meet, one of them
+/// ends.
 /// </summary>
 internal sealed partial class PartitionGuard(PartitionCheck check, Action<string> leave, ILogger<PartitionGuard> logger, RouteMesh? mesh = null,
     UplinkClient? uplink = null)
@@ -23,7 +23,9 @@ internal sealed partial class PartitionGuard(PartitionCheck check, Action<string
         }
     }
 
-    /// <summary>From here on this server objects to others. It looks around once more: one that began to serve at the same time kept silent, too.</summary>
+    /// <summary>
+    /// Starts objecting to other servers that claim its channels. Checks once more, since a server that started at the same time has not objected yet either.
+    /// </summary>
     public void Watch()
     {
         check.Serve();

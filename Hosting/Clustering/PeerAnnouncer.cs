@@ -13,8 +13,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting.Clustering;
 
 /// <summary>
-/// Tells the other Bayou servers, over the routes between them, where the replicas of this one are to be reached, and learns the
-/// same of them. So a cluster needs no addresses but those of its routes.
+/// Announces over the routes where the replicas of this server are reached, and learns the same of the other Bayou servers. So a cluster needs only the
+/// addresses of its routes.
 /// </summary>
 internal sealed partial class PeerAnnouncer(
     ServerOptions options, PeerLinks links, SiloPorts ports, SharedPort shared, SiloAddresses silos, ReplicaHost replicas, ServerIdentity identity,
@@ -43,7 +43,7 @@ internal sealed partial class PeerAnnouncer(
     {
         if (options is { SiloPort: 0, Gateway.Cluster.Port: > 0 and var port })
         {
-            // The pages show where each server is called, this one included.
+            // The monitoring pages show the address of each server, this one included.
             silos.Set(NodeId, ports.Silo, new LinkAddress(new IPEndPoint(ports.Silo.Address, port), shared.Ticket));
         }
 
@@ -79,7 +79,7 @@ internal sealed partial class PeerAnnouncer(
 
         if (PeerDescription.NumberOf(description, PeerDescription.SharesKey) != 0 && PeerDescription.TextOf(description, RouteMesh.TicketKey) is null)
         {
-            // The same comes again at once, with the ticket.
+            // The description comes again at once, with the ticket.
             census?.Add(peer.ServerId, announced.Node);
         }
         else if (announced.Node == NodeId)
@@ -101,7 +101,7 @@ internal sealed partial class PeerAnnouncer(
         }
     }
 
-    /// <summary>The links notice by themselves; the addresses stay good.</summary>
+    /// <summary>Keeps the peer's addresses, which stay valid; the links notice the loss by themselves.</summary>
     public void OnPeerLost(RoutePeer peer)
     {
         census?.Remove(peer.ServerId);
@@ -112,7 +112,7 @@ internal sealed partial class PeerAnnouncer(
     {
         if (PeerDescription.EndPointOf(description, PeerDescription.SiloKey) is not { } name)
         {
-            // A released server is called where Orleans says.
+            // A released server is called at the address that Orleans has for it.
             silos.Remove(node);
         }
         else if (PeerDescription.AddressOf(peer, description, PortUse.Silo) is { } silo)
@@ -127,7 +127,7 @@ internal sealed partial class PeerAnnouncer(
         }
     }
 
-    /// <summary>Ends the later one of two servers with one node id: the other may be at work.</summary>
+    /// <summary>Ends the later started of two servers with the same node id, since the earlier one may be serving.</summary>
     private void OnNamesake(RoutePeer peer, Announcement announced)
     {
         if (IsLater(peer, announced))
@@ -158,7 +158,7 @@ internal sealed partial class PeerAnnouncer(
     /// <summary>Reports another encryption key, since clients of one server could not read what those of the other publish.</summary>
     private void OnOtherKey(RoutePeer peer, Announcement announced)
     {
-        // nats-server lets each server have a key of its own, so such files must not end the process.
+        // nats-server lets each server have its own key, so such a configuration must not end the process.
         census?.Add(peer.ServerId, announced.Node, "has another encryption key");
         if (!IsByRoutes && IsLater(peer, announced))
         {

@@ -5,7 +5,9 @@ using Bayou.Links;
 
 namespace Bayou.Hosting.Clustering;
 
-/// <summary>Names in the descriptions of servers on their routes. Later versions may say more, and others something else under the same names.</summary>
+/// <summary>
+/// Keys in the descriptions that servers send over their routes. Later versions may add keys, and other servers may use the same keys for something else.
+/// </summary>
 internal static class PeerDescription
 {
     /// <summary>The streaming cluster's id.</summary>
@@ -14,7 +16,7 @@ internal static class PeerDescription
     /// <summary>The name by which a server's peers know it; a server that is no part of a cluster has none.</summary>
     public const string NodeKey = "node";
 
-    /// <summary>The same where the routes form the cluster. Released servers must not take such a server for a peer, so the key differs.</summary>
+    /// <summary>The server's name if the routes form the cluster. Released servers must not take such a server for a peer, so the key differs.</summary>
     public const string MemberKey = "member";
 
     /// <summary>Orleans' names for the silo among silos and among gateways, each an address with a port.</summary>
@@ -41,7 +43,7 @@ internal static class PeerDescription
     /// <summary>A gateway that is a process of its own.</summary>
     public const string GatewayRole = "gateway";
 
-    /// <summary>Where a server takes one kind of calls; null if it does not say, or has not sent its ticket yet.</summary>
+    /// <summary>The address at which a server takes one kind of call; null if it announces none, or has not sent its ticket yet.</summary>
     public static LinkAddress? AddressOf(RoutePeer peer, JsonElement description, PortUse use)
     {
         if ((NumberOf(description, SharesKey) & (1L << (int)use)) != 0)

@@ -9,8 +9,8 @@ using Microsoft.Extensions.Hosting;
 namespace Bayou.Hosting.Clustering;
 
 /// <summary>
-/// Has servers of one streaming cluster that are clients of the same NATS system find each other there: each says now and then where it takes routes, and
-/// those that have none to it dial it. Everything else goes over the routes, as in any cluster.
+/// Lets the servers of a streaming cluster find each other through the NATS system whose clients they are: each periodically publishes its route address, and
+/// servers without a route to it dial it. Everything else goes over the routes, as in any cluster.
 /// </summary>
 internal sealed class PeerFinder(RouteMesh mesh, SubjectRouter router, GatewayEndpoints endpoints, IPAddress address, string clusterId, TimeProvider time)
     : BackgroundService, IInternalSubscriber
@@ -26,11 +26,11 @@ internal sealed class PeerFinder(RouteMesh mesh, SubjectRouter router, GatewayEn
         }
         catch (IOException)
         {
-            // A port is taken, which those say who start the server.
+            // A port is in use; the code that starts the server reports that.
             return;
         }
 
-        // Among the subjects that a streaming server has to be allowed in any case.
+        // This is among the subjects that a streaming server needs permission for anyway.
         var subject = Encoding.UTF8.GetBytes($"_STAN.peers.{clusterId}");
         router.Subscribe(subject, this, scope: InterestScope.Cluster);
         var publisher = router.CreatePublisher();
@@ -46,6 +46,6 @@ internal sealed class PeerFinder(RouteMesh mesh, SubjectRouter router, GatewayEn
 
     public void OnReadCompleted(Connection publisher)
     {
-        // Each message stands alone.
+        // Messages are handled one by one, so there is nothing to flush.
     }
 }

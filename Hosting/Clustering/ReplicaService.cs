@@ -21,7 +21,7 @@ internal sealed class ReplicaService(ReplicaHost replicas, IServiceProvider serv
     {
         replicas.Outdated += OnOutdated;
 
-        // The first count looks the routes up, which is no longer possible if the server is stopped at once.
+        // The first count resolves the route mesh, which is no longer possible if the server is stopped at once.
         _ = services.GetService<RouteCensus>()?.Count();
         if (services.GetService<PeerLinks>() is { } links)
         {
@@ -44,7 +44,7 @@ internal sealed class ReplicaService(ReplicaHost replicas, IServiceProvider serv
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>The store is open in all parts of the server, so a new one needs a new start. The replicas stand still meanwhile.</summary>
+    /// <summary>Restarts the process for a new store, since all parts of the server have the abandoned one open. The replicas stand still meanwhile.</summary>
     private void OnAbandoned(string peer)
     {
         ServerLog.JoinsOtherCluster(_logger, peer);
@@ -53,7 +53,7 @@ internal sealed class ReplicaService(ReplicaHost replicas, IServiceProvider serv
         Environment.Exit(1);
     }
 
-    /// <summary>The cluster has done with this server, and takes it out as soon as it has stopped.</summary>
+    /// <summary>Stops the server: the cluster no longer needs it, and removes it as soon as it has stopped.</summary>
     private void OnVacated()
     {
         if (!lifetime.ApplicationStopping.IsCancellationRequested)

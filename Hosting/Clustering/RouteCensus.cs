@@ -5,15 +5,15 @@ using Bayou.Replication;
 namespace Bayou.Hosting.Clustering;
 
 /// <summary>Counts the servers on the routes, for a cluster that the routes form. One thread writes; any thread reads.</summary>
-/// <param name="survey">Asks the routes.</param>
+/// <param name="survey">Returns the state of the configured routes.</param>
 internal sealed class RouteCensus(Func<ConfiguredRoutes> survey)
 {
-    /// <summary>Servers that are meant to be members, by their ids, each with what keeps it out, if anything does.</summary>
+    /// <summary>Servers that are meant to be members, by server id, each with the obstacle that keeps it out, if any.</summary>
     private volatile ImmutableDictionary<string, (string Name, string? Obstacle)> _servers = ImmutableDictionary<string, (string, string?)>.Empty;
 
     /// <summary>
-    /// Servers that the routes lead to and that keep no streams with this one, such as gateways and nats-servers, are not waited for. If the routes name no
-    /// other server, this one is a cluster by itself; else a cluster has at least two.
+    /// Counts the members found and expected. Servers on the routes that share no streams with this one, such as gateways and nats-servers, are not waited for.
+    /// If the routes name no other server, this one is a cluster by itself; else a cluster has at least two.
     /// </summary>
     public Neighbours Count()
     {

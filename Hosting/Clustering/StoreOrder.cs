@@ -12,24 +12,24 @@ namespace Bayou.Hosting.Clustering;
 /// clients to it even while it is away.
 /// </summary>
 /// <param name="streaming">The options of the streaming side.</param>
-/// <param name="store">The identity of the store; empty for a store that has no place, since it is about to join others.</param>
+/// <param name="store">The identity of the store; empty for a store that is about to join others, and so has no place in the order.</param>
 /// <param name="start">When this server started.</param>
-/// <param name="isMember">Says whether a server of that name shares its channels with this one; these have turns among themselves.</param>
+/// <param name="isMember">Whether the server of that name shares its channels with this one; such servers take turns among themselves.</param>
 internal sealed class StoreOrder(StreamingOptions streaming, Guid store, DateTimeOffset start, Func<string, bool>? isMember = null) : IRouteInfoExtension
 {
     private const string StoreKey = "store";
 
-    /// <summary>Begins the place of a store in memory. It comes after all others, by age, and is not waited for: it never comes back.</summary>
+    /// <summary>Prefix of the place of a memory store. Such stores sort last, by age, and are not waited for, since they never come back.</summary>
     private const char InMemory = '~';
 
-    /// <summary>The place behind all stores on disk.</summary>
+    /// <summary>The place that sorts after all stores on disk.</summary>
     private const string Last = "z";
 
     private readonly string _place = streaming.Store == StoreKind.Memory ? $"{InMemory}{start.ToUnixTimeMilliseconds():D15}{store:N}"
         : store == Guid.Empty ? Last
         : $"{store:N}";
 
-    /// <summary>Stores that come before this one; of those in memory, their servers. Each with the name of its node, if it has one.</summary>
+    /// <summary>Stores that come before this one in the order (memory stores by server id), each with its node name, if it has one.</summary>
     private readonly ConcurrentDictionary<string, string?> _before = new(StringComparer.Ordinal);
 
     public bool IsFirst
@@ -58,7 +58,7 @@ internal sealed class StoreOrder(StreamingOptions streaming, Guid store, DateTim
 
     public void OnPeerLost(RoutePeer peer) => _before.TryRemove(peer.ServerId, out _);
 
-    /// <summary>Null where it has no store. Servers that make up a cluster come first, and have turns among themselves.</summary>
+    /// <summary>A peer's place in the order; null if it has no store. Servers that form a cluster come first, and take turns among themselves.</summary>
     private static string? PlaceOf(JsonElement description) =>
         PeerDescription.TextOf(description, PeerDescription.NodeKey) is null ? PeerDescription.TextOf(description, StoreKey) : "";
 }

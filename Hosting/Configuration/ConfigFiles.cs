@@ -14,7 +14,7 @@ internal sealed class ConfigFiles
 
     private ConfigFiles(ConfigMap? nats, ConfigMap? streaming) => (_nats, _streaming) = (nats, streaming);
 
-    /// <summary>Reads the files; what is not in the language goes to the report.</summary>
+    /// <summary>Parses the files; syntax errors go to the report.</summary>
     public static ConfigFiles Read(string? natsPath, string? streamingPath, ConfigReadContext context, ConfigReport report)
     {
         var nats = Parse(natsPath ?? streamingPath, context, report);
@@ -22,7 +22,7 @@ internal sealed class ConfigFiles
         return new ConfigFiles(nats, areOne ? nats : Parse(streamingPath, context, report));
     }
 
-    /// <summary>Lays the files over the options.</summary>
+    /// <summary>Applies the files' settings to the options.</summary>
     public ServerOptions Apply(ServerOptions options, SchemaReader reader)
     {
         if (_nats is null || _streaming is null)

@@ -19,7 +19,7 @@ internal sealed class ConfigReport
     public IReadOnlyList<ConfigDiagnostic> WithoutEffect => _withoutEffect;
 
     /// <summary>
-    /// Those of them that ask for protection, with what an operator can do instead. Ignoring them would leave open what the operator closed.
+    /// Unsupported settings that ask for protection, each with an alternative for the operator. Ignoring them would leave open what the operator closed.
     /// </summary>
     public IReadOnlyList<(ConfigDiagnostic Setting, string Instead)> Unprotected => _unprotected;
 

@@ -13,13 +13,13 @@ internal sealed record ConfigurationEnvironment
     /// <summary>The text of a file; throws <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.</summary>
     public Func<string, string> ReadFile { get; init; } = path => throw new FileNotFoundException(null, path);
 
-    /// <summary>Whether there may be such a file. To find out by reading it takes a hundredth of a second at a start.</summary>
+    /// <summary>Whether a file may exist. Finding out by reading it costs a hundredth of a second at start.</summary>
     public Func<string, bool> HasFile { get; init; } = static _ => true;
 
     /// <summary>The address of a host name; null where it has none.</summary>
     public Func<string, IPAddress?> ResolveHost { get; init; } = _ => null;
 
-    /// <summary>Driver for databases; null in a program that has no driver for any, and refuses their settings.</summary>
+    /// <summary>The database driver; null in a program without one, which refuses database settings.</summary>
     internal IDatabaseDriver? Databases { get; init; }
 
     /// <summary>This process's environment, its disk and its resolver.</summary>

@@ -16,7 +16,7 @@ internal static class HostLayers
     private const string Section = "Bayou";
     private const string VariablePrefix = "BAYOU__";
 
-    /// <summary>Lays them over the options, the environment last.</summary>
+    /// <summary>Applies appsettings.json, then the environment variables, to the options.</summary>
     public static ServerOptions Apply(ServerOptions options, SchemaReader reader, ConfigurationEnvironment environment)
     {
         var settings = ToMap(ReadSettings(environment, reader.Report).GetSection(Section), path => new ConfigOrigin($"{SettingsFile} {path}"));
@@ -61,7 +61,7 @@ internal static class HostLayers
             select new KeyValuePair<string, string?>(variable.Key[VariablePrefix.Length..].Replace("__", ":", StringComparison.Ordinal), variable.Value))
         .Build();
 
-    /// <summary>A section of flat keys as a tree of texts.</summary>
+    /// <summary>Converts a section of flat keys into a tree of untyped texts.</summary>
     private static ConfigMap ToMap(IConfiguration section, Func<string, ConfigOrigin> origin)
     {
         var map = new ConfigMap();

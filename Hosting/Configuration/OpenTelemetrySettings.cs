@@ -4,8 +4,8 @@ using Microsoft.Extensions.Configuration;
 namespace Bayou.Hosting.Configuration;
 
 /// <summary>
-/// Settings for OpenTelemetry, under the names of its own variables: it reads them from the host's configuration, so that what was configured here and what
-/// stands in the environment mean the same, and the environment comes last as everywhere.
+/// Puts the telemetry options into the host's configuration under the names of OpenTelemetry's environment variables. So options and variables mean the same,
+/// and the environment wins, as everywhere.
 /// </summary>
 internal static class OpenTelemetrySettings
 {
@@ -31,7 +31,7 @@ internal static class OpenTelemetrySettings
             select KeyValuePair.Create(variable.Key, (string?)variable.Value))
         .Build();
 
-    /// <summary>OpenTelemetry was told to do nothing, and has no page then.</summary>
+    /// <summary>Whether OpenTelemetry is turned off, which also removes its page.</summary>
     public static bool IsDisabled(IConfiguration configuration) =>
         string.Equals(configuration["OTEL_SDK_DISABLED"], "true", StringComparison.OrdinalIgnoreCase);
 

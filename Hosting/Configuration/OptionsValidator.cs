@@ -23,7 +23,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
 
     private static readonly SearchValues<char> NotInSubjects = SearchValues.Create(" \t\r\n");
 
-    /// <summary>Checks every rule; what is broken goes to the report.</summary>
+    /// <summary>Checks every rule; violations go to the report.</summary>
     public void Validate(ServerOptions options)
     {
         ValidateGateway(options.Gateway);
@@ -91,7 +91,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         RequirePositive("authorization.timeout", gateway.AuthTimeout);
     }
 
-    /// <summary>Warns where https has always been ignored.</summary>
+    /// <summary>Warns if <c>https_port</c> has no effect.</summary>
     private void ValidateMonitoring(ServerOptions options)
     {
         if (options.SecureMonitoringPort is null || options.Gateway.IsMonitoringEncrypted)
@@ -174,7 +174,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         }
     }
 
-    /// <summary>An empty secret, as a start script has it whose variable is not set, would let in everybody.</summary>
+    /// <summary>Refuses empty secrets, which would let everybody in. A start script with an unset variable produces them.</summary>
     private void ValidateSecrets(GatewayOptions gateway)
     {
         if (gateway.AuthToken is "")
@@ -211,7 +211,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         }
     }
 
-    /// <summary>As with nats-server, what is missing here does not keep the server from its start.</summary>
+    /// <summary>Checks the auth callout. As with nats-server, a missing account or user of the service is only a warning.</summary>
     private void ValidateCallout(GatewayOptions gateway, CalloutOptions callout)
     {
         const string Block = "authorization.auth_callout";
@@ -365,7 +365,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         }
     }
 
-    /// <summary>Suites of TLS 1.2 whose keys can be found out later, or whose cipher is broken.</summary>
+    /// <summary>Whether a suite of TLS 1.2 lacks forward secrecy or has a broken cipher.</summary>
     private static bool IsInsecure(TlsCipherSuite suite) => suite.ToString() is var name && name.Contains("_WITH_", StringComparison.Ordinal)
         && (!name.Contains("DHE_", StringComparison.Ordinal) || Array.Exists(BrokenCiphers, cipher => name.Contains(cipher, StringComparison.Ordinal)));
 
@@ -507,7 +507,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         }
     }
 
-    /// <summary>A gateway has no store, and clients of its own: whatever is about channels belongs to the servers behind it.</summary>
+    /// <summary>Checks a gateway's options. It has clients but no store, so settings for channels belong to the servers behind it.</summary>
     private void ValidateRole(ServerOptions options)
     {
         if (options.Role != ServerRole.Gateway)
@@ -679,7 +679,9 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         }
     }
 
-    /// <summary>Follows dead letters from channel to channel: the first one to which the same entry applies again, or null.</summary>
+    /// <summary>
+    /// Follows dead letters from channel to channel, and returns the first channel to which the same policy applies again; null if there is none.
+    /// </summary>
     private static ChannelName? FindReturn(StreamingOptions streaming, ChannelPolicy policy)
     {
         var seen = new HashSet<ChannelName>();

@@ -10,8 +10,8 @@ using Microsoft.Extensions.Configuration;
 namespace Bayou.Hosting.Configuration;
 
 /// <summary>
-/// Loads everything that the process can be told. Later layers win: defaults, the configuration file, appsettings.json,
-/// environment variables, the command line. All layers are read and checked before any error is reported.
+/// Loads the whole configuration. Later layers win: defaults, the configuration file, appsettings.json, environment variables, the command line. All layers are
+/// read and checked before any error is reported.
 /// </summary>
 internal static class ServerConfiguration
 {
@@ -118,12 +118,12 @@ internal static class ServerConfiguration
         return new LoadResult { Options = options, Warnings = warnings, Configuration = OpenTelemetrySettings.Of(options.Telemetry, environment) };
     }
 
-    /// <summary>A start script's <c>-c "$FILE"</c> without a file is no file, as in Go.</summary>
+    /// <summary>Treats an empty text as not given, as Go does for a start script's <c>-c "$FILE"</c> with the variable unset.</summary>
     private static string? NonEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
 
     /// <summary>
-    /// A payload without a limit of its own is bounded by what may wait for one client. A server that is a client of others has no clients; who may log in to a
-    /// NATS server of its own is how it logs in there, as with NATS Streaming.
+    /// Derives the options that depend on others. An unlimited payload is bounded by the pending bytes of one client. A server with an uplink has no clients of
+    /// its own; as with NATS Streaming, its <c>authorization</c> is its default login at the uplink.
     /// </summary>
     private static ServerOptions Settle(ServerOptions options) => options with
     {
@@ -141,7 +141,7 @@ internal static class ServerConfiguration
         Peers = options.Peers is { } peers ? WithoutItself(peers) : null,
     };
 
-    /// <summary>JetStream on a server with routes is one JetStream for all servers, unless the streaming side has a plan of its own.</summary>
+    /// <summary>Lets the routes form one JetStream cluster, unless the streaming side is clustered, partitioned or in a fault tolerance group.</summary>
     private static ServerOptions ClusterByRoutes(ServerOptions options, ConfigReport report)
     {
         if (options is not { Peers: null, Role: ServerRole.Server, Gateway: { JetStream.IsEnabled: true, Cluster: { } cluster } }
@@ -180,14 +180,14 @@ internal static class ServerConfiguration
         return peers with { Peers = others, Bootstrap = peers.Bootstrap || (peers.Peers.Count > 0 && others.Length == 0) };
     }
 
-    /// <summary>The pages have one port. They are encrypted where there are certificates and no port without.</summary>
+    /// <summary>Chooses the one monitoring port. It uses TLS if there are certificates and a secure port, and no plain port is set.</summary>
     private static GatewayOptions WithMonitoring(GatewayOptions gateway, ServerOptions options) =>
         gateway is { MonitoringPort: null, Tls: not null } && options.SecureMonitoringPort is { } port
             ? gateway with { MonitoringPort = port, MonitoringHost = options.SecureMonitoringHost, IsMonitoringEncrypted = true }
             : gateway;
 
     /// <summary>
-    /// Streams and channels have one store. The directory that nats-server's users name for theirs is it, unless there is one at the usual place.
+    /// Chooses the one directory for streams and channels: JetStream's <c>store_dir</c>, unless another streaming directory is set or the default one exists.
     /// </summary>
     private static string FindDirectory(ServerOptions options)
     {
@@ -206,7 +206,8 @@ internal static class ServerConfiguration
     };
 
     /// <summary>
-    /// A cluster without a port is none. A server that is a client of others needs routes to its peers only, and tells them there which port it has found.
+    /// The cluster options; null without a cluster port. A server with an uplink needs routes only to its peers, so it may take any free port, which it
+    /// announces over the uplink.
     /// </summary>
     private static ClusterOptions? FindCluster(ServerOptions options) => options switch
     {
@@ -217,7 +218,7 @@ internal static class ServerConfiguration
     };
 
     /// <summary>
-    /// Streams and channels have one key. That in the environment wins, where there is to be one: it shows in no list of processes.
+    /// Chooses the one encryption key for streams and channels. If encryption is on, the key in the environment wins, since process lists do not show it.
     /// </summary>
     private static ServerOptions SettleKey(ServerOptions options, ConfigurationEnvironment environment)
     {
@@ -240,8 +241,8 @@ internal static class ServerConfiguration
     }
 
     /// <summary>
-    /// A server that ignores "let only these users in" or "encrypt" with a warning is open while its operator believes
-    /// it closed, so it does not start unless told that this is meant.
+    /// Refuses unsupported settings that ask for protection, unless <c>allow_unprotected</c> is set. With a mere warning the server would be open while its
+    /// operator believes it closed.
     /// </summary>
     private static void RefuseUnprotected(ServerOptions options, ConfigReport report)
     {
@@ -260,7 +261,7 @@ internal static class ServerConfiguration
         }
     }
 
-    /// <summary>Users of nats-server keep its configuration file, and would miss the streams in the directory that it names.</summary>
+    /// <summary>Warns that nats-server's streams in <c>store_dir</c> are not read. Users who keep their configuration file would otherwise miss them.</summary>
     private static void WarnAboutStreamsOfNatsServer(ServerOptions options, ConfigReport report)
     {
         if (options.Gateway.JetStream is { IsEnabled: true, StoreDirectory: { } directory }

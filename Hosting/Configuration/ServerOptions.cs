@@ -5,7 +5,7 @@ using Bayou.Hosting.Logging;
 
 namespace Bayou.Hosting.Configuration;
 
-/// <summary>Everything that this process was told: files, appsettings, environment and command line laid over the defaults.</summary>
+/// <summary>All options of this process: the defaults, overridden by files, appsettings, environment and command line.</summary>
 internal sealed record ServerOptions
 {
     /// <summary>The NATS side.</summary>
@@ -23,7 +23,7 @@ internal sealed record ServerOptions
     /// <summary>The database of a SQL store.</summary>
     public SqlOptions Sql { get; init; } = new();
 
-    /// <summary>Where the store is, as the log has it: never with a password.</summary>
+    /// <summary>The location of the store for the log, never with a password.</summary>
     internal string StoreLocation => Streaming.Store switch
     {
         StoreKind.Memory => "memory",
@@ -37,31 +37,25 @@ internal sealed record ServerOptions
     /// <summary>Replicas of a new channel, as far as there are servers (<c>bayou { replicas }</c>): 1, 3 or 5. Default 3.</summary>
     public int Replicas { get; init; } = 3;
 
-    /// <summary>
-    /// Port for the links between the servers of a cluster (<c>bayou { peer_port }</c>). Default 0: any free one; the routes tell the others.
-    /// </summary>
+    /// <summary>Port for the links between the servers of a cluster (<c>bayou { peer_port }</c>). Default 0: the port of the routes.</summary>
     public int PeerPort { get; init; }
 
     /// <summary>
-    /// Where Orleans' membership and the clients' sessions are kept instead of by the replicas: a connection string of PostgreSQL (<c>bayou { metadata:
+    /// Connection string of the PostgreSQL database that keeps Orleans' membership and the clients' sessions instead of the replicas (<c>bayou { metadata:
     /// postgres, postgres }</c>, or BAYOU_POSTGRES in the environment). Default empty: no database.
     /// </summary>
     public string Postgres { get; init; } = "";
 
-    /// <summary>Whether that is wanted (<c>bayou { metadata: postgres }</c>). Default false.</summary>
+    /// <summary>Whether membership and sessions are kept in PostgreSQL (<c>bayou { metadata: postgres }</c>). Default false.</summary>
     public bool UsesPostgres { get; init; }
 
     /// <summary>Role of this process (<c>bayou { role }</c>). Default <see cref="ServerRole.Server"/>.</summary>
     public ServerRole Role { get; init; }
 
-    /// <summary>
-    /// Port on which a server of a cluster takes calls of gateways (<c>bayou { gateway_port }</c>). Default 0: any free one; the routes tell them.
-    /// </summary>
+    /// <summary>Port on which a server of a cluster takes calls of gateways (<c>bayou { gateway_port }</c>). Default 0: the port of the routes.</summary>
     public int GatewayPort { get; init; }
 
-    /// <summary>
-    /// Port on which Orleans' silo takes calls of the other servers (<c>bayou { silo_port }</c>). Default 0: any free one; the membership tells them.
-    /// </summary>
+    /// <summary>Port on which Orleans' silo takes calls of the other servers (<c>bayou { silo_port }</c>). Default 0: the port of the routes.</summary>
     public int SiloPort { get; init; }
 
     /// <summary>
@@ -79,7 +73,7 @@ internal sealed record ServerOptions
     /// <summary>Port of the monitoring pages over TLS, 0 for any; null for none (<c>https_port</c>).</summary>
     public int? SecureMonitoringPort { get; init; }
 
-    /// <summary>Address of these pages; the client address where none is given (<c>https</c>).</summary>
+    /// <summary>Address of the monitoring pages over TLS; the client address if none is given (<c>https</c>).</summary>
     public IPAddress? SecureMonitoringHost { get; init; }
 
     /// <summary>
@@ -103,12 +97,12 @@ internal sealed record ServerOptions
     public string? StreamingConfigFile { get; init; }
 
     /// <summary>
-    /// Start although the configuration asks for protection (accounts, users by certificate) that is not available yet
-    /// (<c>bayou { allow_unprotected: true }</c>). Default false: such a configuration is refused.
+    /// Start although the configuration asks for protection that is not available yet (<c>bayou { allow_unprotected: true }</c>). Default false: such a
+    /// configuration is refused.
     /// </summary>
     public bool AllowUnprotected { get; init; }
 
-    /// <summary>The name alone: there are secrets among the rest.</summary>
+    /// <summary>Returns only the type's name, since the options contain secrets.</summary>
     public override string ToString() => nameof(ServerOptions);
 }
 
@@ -116,12 +110,12 @@ internal sealed record ServerOptions
 internal sealed record PeerOptions
 {
     /// <summary>
-    /// The name under which its peers know this server (<c>node_id</c>). It must be the server's for as long as its directory lasts;
-    /// one that was not given is made of the directory's identity.
+    /// The name by which its peers know this server (<c>node_id</c>). It must not change while the data directory exists; the default is the directory's
+    /// identity.
     /// </summary>
     public string NodeId { get; init; } = string.Empty;
 
-    /// <summary>The names of those that form the cluster together with this server (<c>peers</c>).</summary>
+    /// <summary>The names of the servers that form the cluster together with this one (<c>peers</c>).</summary>
     public IReadOnlyList<string> Peers { get; init; } = [];
 
     /// <summary>Forms a cluster alone, which others join later (<c>bootstrap</c>). Default false.</summary>
@@ -132,7 +126,7 @@ internal sealed record PeerOptions
     /// </summary>
     public bool ByRoutes { get; init; }
 
-    /// <summary>These options of a server with that data directory.</summary>
+    /// <summary>These options, with the data directory's identity as the node id if none is set.</summary>
     public PeerOptions For(Guid directory) => NodeId.Length > 0 ? this : this with { NodeId = directory.ToString("N") };
 }
 
@@ -143,28 +137,28 @@ internal sealed record SqlOptions
     public string Driver { get; init; } = "postgres";
 
     /// <summary>
-    /// Where it is (<c>source</c>): <c>host=db user=stan dbname=stan</c>, <c>postgres://stan@db/stan</c> or a connection string of Npgsql. The environment
-    /// variable BAYOU_POSTGRES has the last word. Default empty, with which a SQL store is refused.
+    /// Address of the database (<c>source</c>): <c>host=db user=stan dbname=stan</c>, <c>postgres://stan@db/stan</c> or a connection string of Npgsql. The
+    /// environment variable BAYOU_POSTGRES overrides it. Default empty, with which a SQL store is refused.
     /// </summary>
     public string Source { get; init; } = "";
 
-    /// <summary>The same for people: the database and its host, and nothing that may be secret.</summary>
+    /// <summary>The database and its host for messages, without anything that may be secret.</summary>
     public string Location { get; init; } = "";
 
     /// <summary>Connections at a time (<c>max_open_conns</c>). Default 0: 100. One writes; the others read for subscribers who are behind.</summary>
     public int MaxConnections { get; init; }
 
-    /// <summary>The name alone: there are secrets among the rest.</summary>
+    /// <summary>Returns only the type's name, since the options contain secrets.</summary>
     public override string ToString() => nameof(SqlOptions);
 }
 
-/// <summary>Where metrics are sent (<c>bayou { telemetry { } }</c>). The standard variables <c>OTEL_*</c> come before all of it.</summary>
+/// <summary>Where metrics are sent (<c>bayou { telemetry { } }</c>). The standard variables <c>OTEL_*</c> override these options.</summary>
 internal sealed record TelemetryOptions
 {
     /// <summary>URL of a collector that takes OTLP, such as <c>http://host:4317</c> (<c>otlp</c>). Default null: nothing is sent.</summary>
     public Uri? Otlp { get; init; }
 
-    /// <summary>How the collector is spoken to: <c>grpc</c> or <c>http/protobuf</c> (<c>protocol</c>). Default <c>grpc</c>.</summary>
+    /// <summary>Protocol for the collector: <c>grpc</c> or <c>http/protobuf</c> (<c>protocol</c>). Default <c>grpc</c>.</summary>
     public string Protocol { get; init; } = "grpc";
 
     /// <summary>How often metrics are sent (<c>interval</c>). Default 15 s.</summary>
@@ -174,9 +168,9 @@ internal sealed record TelemetryOptions
 /// <summary>Roles of a process in its cluster.</summary>
 internal enum ServerRole
 {
-    /// <summary>Everything: it serves clients and keeps channels.</summary>
+    /// <summary>The process serves clients and keeps channels.</summary>
     Server,
 
-    /// <summary>The process serves clients and keeps nothing. What it needs to know it asks the servers to which it has routes.</summary>
+    /// <summary>The process serves clients and stores nothing; it asks the servers to which it has routes.</summary>
     Gateway,
 }

@@ -9,7 +9,7 @@ internal static class TextFile
 
     public static string Decode(byte[] bytes)
     {
-        // A configuration begins with a letter or a sign of ASCII; in UTF-16 there is a zero beside it.
+        // A configuration begins with an ASCII character, which in UTF-16 has a zero byte beside it.
         var encoding = bytes switch
         {
             [not 0, 0, ..] => Encoding.Unicode,

@@ -25,7 +25,7 @@ internal sealed class InProcessConnection(InProcessClient pipe) : INatsSocketCon
 
     public ValueTask DisposeAsync() => pipe.DisposeAsync();
 
-    /// <summary>Makes them; the address is of no account.</summary>
+    /// <summary>Creates in-process connections; the address is ignored.</summary>
     internal sealed class Factory(InProcessClients clients) : INatsSocketConnectionFactory
     {
         public ValueTask<INatsSocketConnection> ConnectAsync(Uri uri, NatsOpts opts, CancellationToken cancellationToken) =>

@@ -24,13 +24,13 @@ internal static class HealthPages
             .AddCheck<StartupCheck>(nameof(StartupCheck), tags: [Startup])
             .AddCheck<ReadinessCheck>(nameof(ReadinessCheck), tags: [Readiness]);
 
-        // It would report every probe of a server that starts, or waits for its cluster, as an error.
+        // The health check service would log an error for every probe of a server that is starting or waiting for its cluster.
         services.AddLogging(static logging => logging.AddFilter("Microsoft.Extensions.Diagnostics.HealthChecks", LogLevel.Critical));
     }
 
     public static void MapHealthPages(this IEndpointRouteBuilder endpoints)
     {
-        // That it is answered is all: a server that waits for its cluster or its disk would not get there sooner by being restarted.
+        // Liveness runs no checks: a restart would not help a server that waits for its cluster or its disk.
         endpoints.MapHealthChecks("/livez", new HealthCheckOptions { Predicate = static _ => false });
         endpoints.MapHealthChecks("/startupz", new HealthCheckOptions { Predicate = static check => check.Tags.Contains(Startup) });
         endpoints.MapHealthChecks("/readyz", new HealthCheckOptions { Predicate = static check => check.Tags.Contains(Readiness) });

@@ -5,6 +5,6 @@ internal interface ILogTarget : IAsyncDisposable
 {
     Task WriteAsync(LogLine line, bool withTime);
 
-    /// <summary>Hands over what was written.</summary>
+    /// <summary>Flushes the lines written so far.</summary>
     Task FlushAsync();
 }

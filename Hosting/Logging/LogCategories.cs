@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Logging;
 
-/// <summary>Which log lines are wanted, by where they come from.</summary>
+/// <summary>Decides by category which log lines are written.</summary>
 internal static class LogCategories
 {
     /// <summary>Prefix that operators of NATS Streaming look for.</summary>
@@ -12,8 +12,8 @@ internal static class LogCategories
         ["Bayou.Grains", "Bayou.Gateway.Channels", "Bayou.Gateway.Stan", "Bayou.Storage", "Bayou.Raft", "Bayou.Streaming"];
 
     /// <summary>
-    /// Orleans reports as errors, with the stack, each call that meets a lost silo and each step of a start that is called off. Calls are made again, and the
-    /// server says in one line of its own what has happened.
+    /// Libraries whose errors are hidden. Orleans logs an error with a stack for each call to a lost silo and each step of a cancelled start. Such calls are
+    /// retried, and the server reports the event in one line of its own.
     /// </summary>
     private static readonly string[] Chatty = ["Polly", "Orleans"];
 

@@ -12,7 +12,7 @@ internal sealed class LogWriter : IAsyncDisposable
     /// <summary>Some seconds of a busy server at trace level; about 4 MiB of short lines.</summary>
     public const int QueueCapacity = 16 * 1024;
 
-    /// <summary>How many are written before it looks whether the log is to go elsewhere, or has grown too large.</summary>
+    /// <summary>Lines written between checks whether the log target has changed or the file has grown too large.</summary>
     private const int LinesPerLook = 1024;
 
     private readonly Channel<LogLine> _queue;
@@ -55,7 +55,7 @@ internal sealed class LogWriter : IAsyncDisposable
         Write(LogLevel.Information, "File log re-opened");
     }
 
-    /// <summary>Goes by other options, from the next line on. Where the file that they name cannot be opened, this throws, and nothing changes.</summary>
+    /// <summary>Switches to other options from the next line on. If their file cannot be opened, this throws and nothing changes.</summary>
     public void Change(LoggingOptions options)
     {
         if (_writing.IsCompleted)
@@ -65,14 +65,14 @@ internal sealed class LogWriter : IAsyncDisposable
 
         if (!options.HasSameTarget(Options))
         {
-            // The one that was to be next has nothing in it.
+            // A pending target that is replaced has not been written to.
             _ = Interlocked.Exchange(ref _next, _open(options))?.DisposeAsync().AsTask();
         }
 
         Volatile.Write(ref _options, options);
     }
 
-    /// <summary>Writes what waits, and closes the log.</summary>
+    /// <summary>Writes the queued lines and closes the log.</summary>
     public async ValueTask DisposeAsync()
     {
         _queue.Writer.TryComplete();
@@ -110,7 +110,7 @@ internal sealed class LogWriter : IAsyncDisposable
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            // There is no log left to say it in.
+            // The log itself has failed, so this goes to standard error.
             await Console.Error.WriteLineAsync($"bayou: the log cannot be written any more: {failure.Message}").ConfigureAwait(false);
         }
         finally

@@ -24,7 +24,7 @@ internal sealed record LoggingOptions
     /// <summary>File that receives the log instead of standard error (<c>logfile</c>, <c>-l</c>); appended to.</summary>
     public string? LogFile { get; init; }
 
-    /// <summary>Bytes at which the file is put aside and another one begun (<c>logfile_size_limit</c>). Default 0: never.</summary>
+    /// <summary>Size in bytes at which the file is rotated (<c>logfile_size_limit</c>). Default 0: never.</summary>
     public long LogFileSizeLimit { get; init; }
 
     /// <summary>Files to keep at most, with the one in use (<c>logfile_max_num</c>). Default 0: all.</summary>
@@ -42,7 +42,7 @@ internal sealed record LoggingOptions
     /// <summary>Name of the program in syslog lines (<c>syslog_name</c>). Default bayou.</summary>
     public string SyslogName { get; init; } = "bayou";
 
-    /// <summary>Whether the log is in the same place by both.</summary>
+    /// <summary>Whether both options name the same log target.</summary>
     internal bool HasSameTarget(LoggingOptions other) =>
         (LogFile, LogFileSizeLimit, LogFileMaxNumber, Syslog, RemoteSyslog, SyslogName)
         == (other.LogFile, other.LogFileSizeLimit, other.LogFileMaxNumber, other.Syslog, other.RemoteSyslog, other.SyslogName);

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting.Logging;
 
 /// <summary>
-/// A log file that is put aside under its name and the time when it has grown to its limit, as by nats-server (<c>logfile_size_limit</c>). Of files that were
-/// put aside the oldest go, so that there are no more than <c>logfile_max_num</c> with the one in use.
+/// A log file that is renamed with a timestamp when it reaches <c>logfile_size_limit</c>, as by nats-server. The oldest renamed files are deleted, so that at
+/// most <c>logfile_max_num</c> remain, including the current one.
 /// </summary>
 internal sealed class RotatedLog(LoggingOptions options, Func<LoggingOptions, StreamWriter> open, int processId) : ILogTarget
 {
@@ -22,7 +22,7 @@ internal sealed class RotatedLog(LoggingOptions options, Func<LoggingOptions, St
         return _output.WriteLineAsync(line.Format(processId, withTime));
     }
 
-    /// <summary>Looks at the size here, not with each line: a file may be larger by what was written at a time.</summary>
+    /// <summary>Flushes, and rotates the file at its limit. The size is checked only here, so a file may exceed the limit by one batch of lines.</summary>
     public async Task FlushAsync()
     {
         await _output.FlushAsync();

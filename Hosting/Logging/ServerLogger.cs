@@ -22,7 +22,7 @@ internal sealed class ServerLogger(string category, LogWriter writer) : ILogger
         var text = _prefix + formatter(state, exception);
         var level = logLevel < LogLevel.Error && !LogCategories.IsOurs(category) ? LogLevel.Debug : logLevel;
 
-        // A stack helps with a fault of the program. Otherwise it only hides the line, so it is for those who debug.
+        // A stack trace helps with a fault of the program. Otherwise it only buries the line, so it is shown only with debug logging.
         writer.Write(level, exception is null ? text
             : (logLevel >= LogLevel.Error && !IsOutage(exception)) || writer.Options.Debug ? text + Environment.NewLine + exception
             : $"{text}: {ReasonOf(exception)}");
@@ -31,7 +31,7 @@ internal sealed class ServerLogger(string category, LogWriter writer) : ILogger
     /// <summary>Whether a call has failed because another server is late, stopping or gone.</summary>
     private static bool IsOutage(Exception exception) => exception is OrleansException or TimeoutException;
 
-    /// <summary>The first line of the message. Orleans puts whole stacks into some, and the whole call into that of a timeout.</summary>
+    /// <summary>The first line of the message. Orleans puts whole stacks into some messages, and the whole call into that of a timeout.</summary>
     private static string ReasonOf(Exception exception) => exception is TimeoutException ? "no answer in time" : exception.Message.Split('\r', '\n')[0];
 
     /// <summary>Streaming lines get the prefix of NATS Streaming. A library's lines get its category, since operators do not expect them in this log.</summary>

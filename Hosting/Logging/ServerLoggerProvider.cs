@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting.Logging;
 
 /// <summary>
-/// Logs as nats-server does, to standard error, to a file, or to a syslog. Disposing it writes out what waits; a process that ends
-/// without doing so may lose its last lines.
+/// Logs as nats-server does, to standard error, to a file, or to a syslog. Disposing it writes the queued lines; a process that ends without doing so may lose
+/// its last lines.
 /// </summary>
 [ProviderAlias("Server")]
 internal sealed class ServerLoggerProvider : ILoggerProvider, IAsyncDisposable
@@ -40,7 +40,7 @@ internal sealed class ServerLoggerProvider : ILoggerProvider, IAsyncDisposable
 
     public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
 
-    /// <summary>A file goes before a syslog, and one elsewhere before that of this machine.</summary>
+    /// <summary>Opens the log target. A file takes precedence over a syslog, and a remote syslog over the local one.</summary>
     private static ILogTarget Open(LoggingOptions options) => options switch
     {
         { LogFile: not null, LogFileSizeLimit: > 0 } => new RotatedLog(options, OpenText, Environment.ProcessId),

@@ -6,7 +6,7 @@ namespace Bayou.Hosting.Logging;
 /// <summary>Puts the server's log into a host.</summary>
 internal static class ServerLoggingExtensions
 {
-    /// <summary>Makes this the host's only log. What is wanted is decided by <paramref name="options"/>, not by the host's filters.</summary>
+    /// <summary>Makes this the host's only log. <paramref name="options"/> decides which lines are written, not the host's filters.</summary>
     public static ILoggingBuilder UseServerLog(this ILoggingBuilder logging, LoggingOptions options)
     {
         logging.ClearProviders();
@@ -17,7 +17,7 @@ internal static class ServerLoggingExtensions
         return logging;
     }
 
-    /// <summary>Writes out the last lines and closes the log, before an end of the process that disposes of nothing.</summary>
+    /// <summary>Writes the last lines and closes the log, before the process exits without disposing its services.</summary>
     public static void FlushLogs(this IServiceProvider services)
     {
         foreach (var log in services.GetServices<ILoggerProvider>())

@@ -15,10 +15,10 @@ internal sealed class Syslog(SyslogAddress address, string name, int processId, 
     /// <summary>Facility of system daemons.</summary>
     private const int Facility = 3 << 3;
 
-    /// <summary>More than any daemon keeps of a line, and less than a datagram takes.</summary>
+    /// <summary>Longest text of a line: more than any daemon keeps, and less than a datagram holds.</summary>
     private const int MaxLength = 8192;
 
-    /// <summary>For a connection, or a line, that is not taken.</summary>
+    /// <summary>Timeout for connecting and sending a line, and the pause after a failure.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private readonly string _host = Dns.GetHostName();

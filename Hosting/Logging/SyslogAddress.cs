@@ -13,15 +13,15 @@ internal sealed record SyslogAddress(EndPoint EndPoint, ProtocolType Protocol)
     /// <summary>Where the daemons of Linux, BSD and macOS have their sockets.</summary>
     private static readonly string[] Local = ["/dev/log", "/var/run/syslog", "/var/run/log"];
 
-    /// <summary>Whether it is on another machine, perhaps, which wants to know from whom a line is.</summary>
+    /// <summary>Whether the syslog may be on another machine, so that lines must carry the host name.</summary>
     public bool IsRemote => EndPoint is not UnixDomainSocketEndPoint;
 
-    /// <exception cref="IOException">There is none on this machine.</exception>
+    /// <exception cref="IOException">This machine has no syslog.</exception>
     public static SyslogAddress Find() => Array.Find(Local, File.Exists) is { } path
         ? new SyslogAddress(new UnixDomainSocketEndPoint(path), ProtocolType.Unspecified)
         : throw new IOException("there is no syslog on this machine");
 
-    /// <summary>Null where the text says nothing of the kind.</summary>
+    /// <summary>Parses a syslog URL; null if the text is not one.</summary>
     public static SyslogAddress? Parse(string text) =>
         !Uri.TryCreate(text, UriKind.Absolute, out var url) ? null
         : url.Scheme == "unix" && url.AbsolutePath.Length > 1 ? new(new UnixDomainSocketEndPoint(url.AbsolutePath), ProtocolType.Unspecified)
@@ -29,7 +29,7 @@ internal sealed record SyslogAddress(EndPoint EndPoint, ProtocolType Protocol)
             ? new(new DnsEndPoint(url.Host, url.Port > 0 ? url.Port : DefaultPort), url.Scheme == "udp" ? ProtocolType.Udp : ProtocolType.Tcp)
         : null;
 
-    /// <exception cref="SocketException">It does not listen.</exception>
+    /// <exception cref="SocketException">The syslog does not listen.</exception>
     public async Task<Socket> ConnectAsync(CancellationToken cancellation)
     {
         var socket = IsRemote

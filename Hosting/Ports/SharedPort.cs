@@ -10,22 +10,22 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting.Ports;
 
 /// <summary>
-/// The port of the routes, on which links and Orleans are called as well, so that one port between servers is enough. The first byte of a call says whether it
-/// is a route; any other call begins with a <see cref="PortPreamble"/>.
+/// The route port, which also takes the connections of links and Orleans, so that one port between servers is enough. The first byte of a connection says
+/// whether it is a route; any other connection begins with a <see cref="PortPreamble"/>.
 /// </summary>
 internal sealed partial class SharedPort(PeerLinks links, SiloPorts silo, ReceiveBufferPool buffers, TimeProvider time, ILogger<SharedPort> logger) : IRoutePort
 {
-    /// <summary>Calls whose kind is not known yet. More are hung up on.</summary>
+    /// <summary>Most connections whose kind is not known yet. Further ones are closed.</summary>
     private const int MaxUnsorted = 256;
 
-    /// <summary>Servers speak first. A caller that is silent for so long waits for INFO, as a client with the wrong port does.</summary>
+    /// <summary>A calling server speaks first. A caller that is silent for this long is waiting for INFO, like a client on the wrong port.</summary>
     private static readonly TimeSpan FirstWord = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan PreambleLimit = TimeSpan.FromSeconds(5);
 
     private int _unsorted;
 
-    /// <summary>Admits calls that are no routes, for as long as this process lives.</summary>
+    /// <summary>Secret that admits connections other than routes; valid for the life of this process.</summary>
     public Guid Ticket { get; } = new(RandomNumberGenerator.GetBytes(16));
 
     public IConnectionListener Open(IPEndPoint address)
@@ -82,7 +82,7 @@ internal sealed partial class SharedPort(PeerLinks links, SiloPorts silo, Receiv
         }
     }
 
-    /// <summary>The first byte of a call, which stays to be read; null if none has come.</summary>
+    /// <summary>Peeks at the first byte of a connection; null if none has come.</summary>
     private async Task<byte?> PeekAsync(Socket caller)
     {
         var first = new byte[1];
@@ -93,7 +93,7 @@ internal sealed partial class SharedPort(PeerLinks links, SiloPorts silo, Receiv
         }
         catch (OperationCanceledException)
         {
-            // It may be this process that was late.
+            // This process may have been the slow one, so check for data once more.
             return caller.Available > 0 && await caller.ReceiveAsync(first, SocketFlags.Peek, CancellationToken.None) > 0 ? first[0] : null;
         }
     }

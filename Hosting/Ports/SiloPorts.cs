@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Ports;
 
-/// <summary>Where the silo of this process is called, by other silos and by gateways. The ports stay open while one silo takes the place of another.</summary>
+/// <summary>The ports on which other silos and gateways call the silo of this process. They stay open while the silo is replaced.</summary>
 internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
 {
     private readonly SiloSockets _sockets;
@@ -15,10 +15,10 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
 
     /// <param name="advertised">The address in Orleans' names for this silo.</param>
     /// <param name="silos">Where to listen for silos; null where they call on the port of the routes alone.</param>
-    /// <param name="gateways">The same for gateways.</param>
-    /// <param name="sockets">Makes connections of sockets.</param>
+    /// <param name="gateways">Where to listen for gateways; null where they call on the port of the routes alone.</param>
+    /// <param name="sockets">Wraps sockets as connections.</param>
     /// <param name="time">Times pauses.</param>
-    /// <param name="logger">Hears of calls that could not be accepted.</param>
+    /// <param name="logger">Logs connections that could not be accepted.</param>
     /// <exception cref="IOException">A port is taken.</exception>
     public SiloPorts(IPAddress advertised, IPEndPoint? silos, IPEndPoint? gateways, SiloSockets sockets, TimeProvider time, ILogger<SiloPorts> logger)
     {
@@ -26,7 +26,7 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
         _silos = new Entrance(silos is null ? null : PeerPort.Open("silos", silos, time, logger));
         _gateways = new Entrance(gateways is null ? null : PeerPort.Open("gateways", gateways, time, logger));
 
-        // Without a port the number is only a name. It differs between servers that take the same address for their own.
+        // Without a port the number is only a name. It is random, to tell apart servers that advertise the same address.
         Silo = new IPEndPoint(advertised, _silos.Port ?? NumberBeside(_gateways.Port));
         Gateway = new IPEndPoint(advertised, _gateways.Port ?? NumberBeside(Silo.Port));
     }
@@ -40,7 +40,7 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
     /// <summary>The port for one kind of calls; null where there is none.</summary>
     public int? PortOf(PortUse use) => EntranceOf(use).Port;
 
-    /// <summary>Gives a call to the silo, or hangs up while there is none.</summary>
+    /// <summary>Hands a connection to the silo, or closes it while there is no silo.</summary>
     public void Take(PortUse use, Socket caller) => EntranceOf(use).Take(caller);
 
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)

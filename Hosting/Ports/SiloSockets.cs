@@ -20,7 +20,7 @@ internal sealed class SiloSockets(PortUse use, SiloAddresses addresses, bool cal
     private readonly SocketConnectionContextFactory _contexts =
         new(new SocketConnectionFactoryOptions { WaitForDataBeforeAllocatingBuffer = false }, NullLogger.Instance);
 
-    /// <summary>Puts a factory in the place of Orleans' own. These are registered under keys that Orleans does not show.</summary>
+    /// <summary>Replaces Orleans' own factories, which are registered under keys that Orleans does not expose.</summary>
     public static void Replace<T>(IServiceCollection services, T factory)
         where T : class
     {

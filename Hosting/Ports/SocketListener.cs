@@ -7,11 +7,11 @@ namespace Bayou.Hosting.Ports;
 
 /// <summary>A listener for Kestrel or Orleans whose sockets were accepted elsewhere.</summary>
 /// <param name="address">The address that it stands for.</param>
-/// <param name="open">Makes a connection of a socket.</param>
+/// <param name="open">Wraps a socket as a connection.</param>
 /// <param name="port">Is closed with the listener; null for nothing.</param>
 internal sealed class SocketListener(EndPoint address, Func<Socket, ConnectionContext> open, IAsyncDisposable? port = null) : IConnectionListener
 {
-    /// <summary>Calls that wait to be accepted. More are hung up on, and their callers call again.</summary>
+    /// <summary>Most connections that wait to be accepted. Further ones are closed, and their callers retry.</summary>
     private const int MaxWaiting = 256;
 
     private readonly Channel<Socket> _waiting = Channel.CreateBounded<Socket>(MaxWaiting);

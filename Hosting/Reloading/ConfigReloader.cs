@@ -7,8 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting.Reloading;
 
 /// <summary>
-/// Reads the configuration once more while the server runs, as it was read at the start, and has what may change take effect. What is wrong with
-/// it is a line in the log, and everything goes on as before.
+/// Reads the configuration again while the server runs, and applies the changes that can be reloaded. A faulty configuration is logged and changes nothing.
 /// </summary>
 internal sealed class ConfigReloader(ConfigSource source, GatewayReload gateway, IEnumerable<ILoggerProvider> logs, ILoggerFactory loggers)
     : IConfigurationReload
@@ -17,7 +16,7 @@ internal sealed class ConfigReloader(ConfigSource source, GatewayReload gateway,
     private readonly ILogger _logger = loggers.CreateLogger(ServerHost.LogCategory);
     private ServerOptions _options = source.Options;
 
-    /// <summary>Does it. Any thread; one comes after the other.</summary>
+    /// <summary>Reloads; returns the reason for a refusal, or null. Any thread; calls run one at a time.</summary>
     public string? Reload()
     {
         lock (_gate)
@@ -28,7 +27,7 @@ internal sealed class ConfigReloader(ConfigSource source, GatewayReload gateway,
             }
             catch (Exception failure)
             {
-                // Whatever is wrong with it, the server goes on with what it has.
+                // Whatever is wrong with the new configuration, the server goes on with the old one.
                 return Refuse(failure.Message);
             }
         }
@@ -42,7 +41,7 @@ internal sealed class ConfigReloader(ConfigSource source, GatewayReload gateway,
             return Refuse(plan?.Refusal ?? string.Join("; ", loaded.Errors));
         }
 
-        // What can fail comes first: certificates are read, and new files are written and opened, before anything has changed.
+        // Steps that can fail come first: certificates are read, and new files are written and opened, before anything has changed.
         var settings = gateway.Prepare(source.Files.Apply(next.Gateway, out var tooFew));
         if (next.PidFile is { } pidFile && pidFile != _options.PidFile)
         {

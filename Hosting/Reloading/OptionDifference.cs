@@ -4,12 +4,12 @@ using System.Reflection;
 namespace Bayou.Hosting.Reloading;
 
 /// <summary>One option that differs between two records of options.</summary>
-/// <param name="Name">Where it is: the names of the properties that lead there, with dots between them.</param>
-/// <param name="Old">Its value in the first of them.</param>
+/// <param name="Name">Dotted path of the property.</param>
+/// <param name="Old">Its value in the first record.</param>
 /// <param name="New">Its value in the second.</param>
 internal readonly record struct OptionDifference(string Name, object? Old, object? New)
 {
-    /// <summary>All of them. Options may hold records of options, and lists and dictionaries, which are compared as a whole.</summary>
+    /// <summary>Lists all differences. Nested records are compared by property; lists and dictionaries as a whole.</summary>
     public static IEnumerable<OptionDifference> Between(object old, object @new, string prefix = "")
     {
         foreach (var property in old.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(static property => property.CanWrite))

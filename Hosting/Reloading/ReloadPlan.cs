@@ -6,9 +6,9 @@ using Bayou.Hosting.Configuration.Schema;
 
 namespace Bayou.Hosting.Reloading;
 
-/// <summary>Result of reloading a configuration. It is all or nothing: one change that takes a restart keeps out the others.</summary>
-/// <param name="Options">The options to go by from here on; null where the reload is refused.</param>
-/// <param name="Changes">What changes, as nats-server says it; nothing that is secret.</param>
+/// <summary>Result of reloading a configuration. It is all or nothing: one change that needs a restart blocks the others.</summary>
+/// <param name="Options">The new options; null if the reload is refused.</param>
+/// <param name="Changes">The changes in nats-server's wording, without secrets.</param>
 /// <param name="Refusal">Why it is refused; null where it is not.</param>
 internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> Changes, string? Refusal)
 {
@@ -17,7 +17,7 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
     private static readonly string[] UserNames = ["Gateway.User", "Gateway.WebSocket.User"];
     private const string Gateway = "Gateway.";
 
-    /// <summary>The blocks of certificates.</summary>
+    /// <summary>Property paths of the TLS blocks.</summary>
     private static readonly string[] TlsBlocks = ["Gateway.Tls.", "Gateway.WebSocket.Tls.", "Gateway.Cluster.Tls.", "Cluster.Tls."];
 
     /// <summary>Properties that can change while the server runs, with their names in the log. Everything else takes a restart.</summary>
@@ -29,7 +29,7 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
 
     private static IEnumerable<IOptionName> Schema => ((IOptionNames)RootSchema.Root).All;
 
-    /// <summary>Compares what was loaded last with what has been loaded now.</summary>
+    /// <summary>Compares the options loaded last with the new ones.</summary>
     public static ReloadPlan Of(ServerOptions old, ServerOptions @new)
     {
         List<OptionDifference> differences = [.. OptionDifference.Between(old, @new)];
@@ -41,7 +41,7 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
             }
         }
 
-        // Clients whose users are the same are left alone.
+        // Unchanged users keep their objects, so that their clients are left alone.
         var options = differences.Exists(static difference => difference.Name == Users)
             ? @new
             : @new with { Gateway = @new.Gateway with { Users = old.Gateway.Users } };
@@ -52,7 +52,7 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
 
         var changes = differences.Where(static difference => !IsReloadableTls(difference.Name)).Select(Describe);
 
-        // Files of the same name may hold other certificates than before.
+        // TLS always counts as changed: files of the same name may hold new certificates.
         if (options.Gateway.Tls is not null)
         {
             changes = changes.Append("tls = enabled");
@@ -87,7 +87,7 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
     private static bool IsShown(OptionDifference difference) =>
         !Hidden.Contains(difference.Name) && IsPlain(difference.Old) && IsPlain(difference.New);
 
-    /// <summary>Lists and records may hold passwords.</summary>
+    /// <summary>Whether a value is simple enough to log. Lists and records may hold passwords.</summary>
     private static bool IsPlain(object? value) => value is null or string or ValueType or IPAddress or EndPoint;
 
     private static string Format(object? value) => value switch

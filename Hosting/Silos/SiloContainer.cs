@@ -19,13 +19,13 @@ namespace Bayou.Hosting.Silos;
 /// <summary>Puts together the inner container of a server: Orleans and the grains, and nothing that has to outlive them.</summary>
 internal static class SiloContainer
 {
-    /// <summary>Grains on other silos whose places a silo remembers: clients and channels in use. Of more, it asks again.</summary>
+    /// <summary>Number of remote grains (clients and channels in use) whose location a silo caches. Others are looked up again.</summary>
     private const int CachedGrains = 100_000;
 
-    /// <summary>Orleans' probes never add up to a death: <see cref="DeathWatch"/> decides.</summary>
+    /// <summary>So high that Orleans' probes never declare a silo dead: <see cref="DeathWatch"/> decides.</summary>
     private const int MissedProbes = 100_000;
 
-    /// <summary>How long a grain stays that is not called. Most of them are for a client, a channel or a subscription that will not come back.</summary>
+    /// <summary>How long an idle grain stays active. Most idle grains belong to a client, channel or subscription that will not come back.</summary>
     private static readonly TimeSpan IdleGrainLife = TimeSpan.FromSeconds(10);
 
     /// <summary>How long a silo that joins waits for each of the others to answer, and how soon it asks again.</summary>
@@ -34,7 +34,7 @@ internal static class SiloContainer
     /// <summary>A silo that was cut off and declared dead learns so within this time after it is back.</summary>
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Released servers take a silo for stale after three of these.</summary>
+    /// <summary>Interval of a silo's "I am alive" writes. Released servers take a silo for stale after three missed ones.</summary>
     private static readonly TimeSpan AliveInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Longer than any failover should take: a call to a mute silo must not hold its caller for long.</summary>
@@ -43,8 +43,8 @@ internal static class SiloContainer
     /// <summary>Makes a silo that is not started.</summary>
     /// <param name="server">The outer container.</param>
     /// <param name="options">The options of the server.</param>
-    /// <param name="features">They may add to the silo.</param>
-    /// <param name="onFatal">Hears when Orleans cannot go on.</param>
+    /// <param name="features">Features that may add to the silo.</param>
+    /// <param name="onFatal">Called when Orleans cannot go on.</param>
     public static IHost Build(IServiceProvider server, ServerOptions options, IReadOnlyList<ServerFeature> features, IFatalErrorHandler onFatal)
     {
         var builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "bayou" });
@@ -91,17 +91,17 @@ internal static class SiloContainer
         SiloSockets.Replace<IConnectionListenerFactory>(silo.Services, ports);
         silo.Services.AddExceptionSerialization();
 
-        // Orleans makes room for a million grains of other silos at once, and walks through all of it whenever the membership changes: a tenth of a start.
+        // By default Orleans allocates a cache for a million remote grains, and walks it on every membership change. That costs a tenth of the start time.
         silo.Configure<GrainDirectoryOptions>(static directory => (directory.CacheSize, directory.MaximumCacheTTL) = (CachedGrains, IdleGrainLife));
         silo.Configure<GrainCollectionOptions>(static grains => (grains.CollectionAge, grains.CollectionQuantum) = (IdleGrainLife, IdleGrainLife / 2));
         if (!options.Logging.Debug)
         {
-            // It would describe all its options for a log that does not take them.
+            // Orleans would format all its options for log lines that are filtered out.
             silo.Services.RemoveAll<IOptionFormatter>();
         }
     }
 
-    /// <summary>Has Orleans keep its membership in the metadata group, under the names by which the peers know each other.</summary>
+    /// <summary>Makes Orleans keep its membership in the metadata group, with the node ids as silo names.</summary>
     private static void JoinPeers(ISiloBuilder silo, ServerOptions options, IServiceProvider server)
     {
         if (!options.UsesPostgres)
@@ -125,7 +125,7 @@ internal static class SiloContainer
             membership.IAmAliveTablePublishTimeout = AliveInterval;
             membership.TableRefreshTimeout = RefreshInterval;
 
-            // It is judged by wall clocks, and a clock that is off must keep no silo out.
+            // Orleans judges the join time by wall clocks, and a wrong clock must not keep a silo out.
             membership.EvictWhenMaxJoinAttemptTimeExceeded = false;
         });
     }

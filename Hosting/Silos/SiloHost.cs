@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Hosting.Silos;
 
 /// <summary>
-/// Runs the Orleans silo of this server in a container of its own. Orleans takes a silo that was declared dead back only as a new one, so that container is
-/// replaced then. Sockets, core NATS, replicas and pages are outside it and go on.
+/// Runs the Orleans silo of this server in a container of its own. A silo that was declared dead can rejoin only as a new silo, so the container is then
+/// replaced. Sockets, core NATS, replicas and pages are outside it and keep running.
 /// </summary>
 internal sealed partial class SiloHost(
     IServiceProvider server, ServerOptions options, IReadOnlyList<ServerFeature> features, Action<string> leave, CurrentSilo current, TimeProvider time,
@@ -20,7 +20,7 @@ internal sealed partial class SiloHost(
     /// <summary>Orleans tells silos at one address apart by the second of their start.</summary>
     private static readonly TimeSpan ShortestLife = TimeSpan.FromSeconds(1.1);
 
-    /// <summary>A dead silo has nothing to hand over. After this it is left to itself.</summary>
+    /// <summary>Longest wait for a dead silo to stop. It has nothing to hand over, so it is abandoned after this.</summary>
     private static readonly TimeSpan DiscardLimit = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -35,7 +35,7 @@ internal sealed partial class SiloHost(
     /// <exception cref="SiloUnavailableException">There is no active silo now.</exception>
     public IServiceProvider Services => _active?.Host.Services ?? throw new SiloUnavailableException("The silo of this server is not in its cluster now.");
 
-    /// <summary>Begins to build the silo, on a processor that has little to do while the pages are made.</summary>
+    /// <summary>Starts building the silo in the background, on a processor that is mostly idle while the pages are set up.</summary>
     public void Prepare() => _prepared ??= Task.Run(Build);
 
     /// <summary>Completes when grains can be called.</summary>
@@ -44,7 +44,7 @@ internal sealed partial class SiloHost(
         Prepare();
         var first = await _prepared!;
 
-        // The first client would wait for this; Orleans leaves a processor idle while it starts.
+        // Warms up code that the first client would wait for; Orleans leaves a processor idle while it starts.
         var rehearsing = Task.Run(first.Host.Services.GetRequiredService<SessionDirectory>().Rehearse, cancellation);
         await JoinAsync(first, IsPassing, cancellation);
         await rehearsing;
@@ -90,7 +90,7 @@ internal sealed partial class SiloHost(
         current.Begin(life.Host.Services.GetRequiredService<IGrainFactory>());
     }
 
-    /// <summary>Null if the silo is active; else the reason.</summary>
+    /// <summary>Starts a silo. Returns null if it is active, else the reason for the failure.</summary>
     private async Task<string?> TryStartAsync(Life life, Func<Exception, bool> isPassing, CancellationToken cancellation)
     {
         try
@@ -176,7 +176,7 @@ internal sealed partial class SiloHost(
     [LoggerMessage(5113, LogLevel.Debug, "Silo has ended: {Reason}")]
     private partial void LogReason(string reason);
 
-    /// <summary>One silo.</summary>
+    /// <summary>One silo, from its start to its end.</summary>
     private sealed class Life : IFatalErrorHandler, IAsyncDisposable
     {
         private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -6,7 +6,7 @@ using Bayou.Storage.Disk;
 
 namespace Bayou.Hosting.Stores;
 
-/// <summary>A data directory, or memory in its stead.</summary>
+/// <summary>A store in a data directory or in memory.</summary>
 internal sealed class DirectoryPlace(ServerOptions options, FileBudget files) : StorePlace
 {
     /// <summary>

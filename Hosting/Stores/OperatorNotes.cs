@@ -2,14 +2,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Stores;
 
-/// <summary>Sentences for the operator. The store is opened before there is a log, so the first ones wait for it.</summary>
+/// <summary>Notes of the store for the operator. The store is opened before the log, so early notes are held until the log exists.</summary>
 internal sealed class OperatorNotes
 {
     private readonly Lock _gate = new();
     private readonly List<string> _early = [];
     private Action<string>? _write;
 
-    /// <summary>Any thread.</summary>
+    /// <summary>Writes a note, or holds it while there is no log. Any thread.</summary>
     public void Add(string note)
     {
         Action<string>? write;
@@ -25,7 +25,7 @@ internal sealed class OperatorNotes
         write?.Invoke(note);
     }
 
-    /// <summary>Writes what was said so far, and from now on everything at once.</summary>
+    /// <summary>Writes the held notes, and from now on each new note at once.</summary>
     public void WriteTo(ILogger logger) => WriteTo(note => ServerLog.StoreNote(logger, note));
 
     /// <inheritdoc cref="WriteTo(ILogger)"/>
@@ -42,7 +42,7 @@ internal sealed class OperatorNotes
         early.ForEach(write);
     }
 
-    /// <summary>The log ends: what is said from now on waits for the next one.</summary>
+    /// <summary>Holds new notes for the next log, because the current one is closing.</summary>
     public void Hold()
     {
         lock (_gate)

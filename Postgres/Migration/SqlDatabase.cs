@@ -9,7 +9,7 @@ namespace Bayou.Postgres.Migration;
 internal sealed class SqlDatabase(string connectionString)
 {
     /// <summary>The rows of a query, read as they are asked for.</summary>
-    /// <exception cref="SourceException">The database does not answer, or does not have what is asked for.</exception>
+    /// <exception cref="SourceException">The database does not answer, or lacks the tables or columns of the query.</exception>
     public IEnumerable<T> Query<T>(string text, Func<NpgsqlDataReader, T> read, params IEnumerable<object> parameters)
     {
         using var connection = new NpgsqlConnection(connectionString);

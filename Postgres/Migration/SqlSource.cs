@@ -5,7 +5,7 @@ using Npgsql;
 
 namespace Bayou.Postgres.Migration;
 
-/// <summary>Understands how the old server was told where its database is: in the ways of its driver, which are those of PostgreSQL's own tools.</summary>
+/// <summary>Parses the database address of nats-streaming-server, in the formats of its driver and of PostgreSQL's own tools.</summary>
 internal static partial class SqlSource
 {
     private static readonly string[] Schemes = ["postgres://", "postgresql://"];
@@ -27,12 +27,12 @@ internal static partial class SqlSource
     };
 
     /// <summary>
-    /// The connection string of Npgsql for <c>host=db user=stan dbname=stan</c>, <c>postgres://stan@db/stan</c>, or for one that is of Npgsql already, which
-    /// means what Npgsql says.
+    /// Converts <c>host=db user=stan dbname=stan</c> or <c>postgres://stan@db/stan</c> to a connection string of Npgsql. A connection string that is Npgsql's
+    /// already keeps its meaning.
     /// </summary>
-    /// <param name="source">As the server was given it.</param>
-    /// <param name="unlessSaid">The <c>sslmode</c> where neither the source nor the environment (PGSSLMODE) has one; the old driver's was this.</param>
-    /// <exception cref="SourceException">It is none of them.</exception>
+    /// <param name="source">The address as it was given to the server.</param>
+    /// <param name="unlessSaid">The <c>sslmode</c> if neither the source nor the environment (PGSSLMODE) has one; the default is the old driver's.</param>
+    /// <exception cref="SourceException">The source has none of these formats.</exception>
     public static string ToConnectionString(string source, SslMode unlessSaid = SslMode.Require)
     {
         try
@@ -44,7 +44,7 @@ internal static partial class SqlSource
         }
         catch (Exception exception) when (exception is ArgumentException or FormatException)
         {
-            // Neither the text nor what the driver says of it is repeated: a password may stand in it.
+            // The message repeats neither the source nor the driver's error, since either may contain a password.
             throw new SourceException(
                 "The database must be given as host=... user=... dbname=..., or as postgres://user@host/database. Known settings: "
                     + $"{string.Join(", ", Names.Keys)}.", exception);
@@ -52,7 +52,7 @@ internal static partial class SqlSource
     }
 
     /// <summary>The database and its host, and nothing that may be secret.</summary>
-    /// <exception cref="SourceException">It is none of them.</exception>
+    /// <exception cref="SourceException">The source has no known format.</exception>
     public static string Describe(string source)
     {
         var settings = new NpgsqlConnectionStringBuilder(ToConnectionString(source));
@@ -75,7 +75,9 @@ internal static partial class SqlSource
         return pairs.Select(pair => (pair.Key, Uri.UnescapeDataString(pair.Value)));
     }
 
-    /// <summary>The settings in a text of PostgreSQL's tools; null where it is none, as by its names and hosts those of Npgsql are.</summary>
+    /// <summary>
+    /// Parses key=value settings of PostgreSQL's tools; null for other text. A connection string of Npgsql differs by its keys, or by a ';' in the host.
+    /// </summary>
     private static List<(string Key, string Value)>? PairsOf(string source)
     {
         var matches = Setting().Matches(source);
@@ -93,7 +95,7 @@ internal static partial class SqlSource
     {
         var settings = new NpgsqlConnectionStringBuilder { Host = "localhost", SslMode = unlessSaid };
 
-        // Bayou's own store has its settings from releases in which they were Npgsql's.
+        // Bayou's own store follows Npgsql's rules instead, which its existing configurations rely on.
         var isOldDriver = unlessSaid == SslMode.Require;
         if (isOldDriver && Environment.GetEnvironmentVariable("PGSSLMODE") is { Length: > 0 } mode)
         {
@@ -122,12 +124,12 @@ internal static partial class SqlSource
             ? mode
             : throw new SourceException($"The sslmode of the database is disable, allow, prefer, require, verify-ca or verify-full, not \"{value}\"");
 
-    /// <summary>Settles settings that belong together as the old driver did, and Npgsql does not.</summary>
+    /// <summary>Resolves the TLS settings that depend on each other as the old driver did, which Npgsql does not.</summary>
     private static void SettleEncryption(NpgsqlConnectionStringBuilder settings)
     {
         if (settings.Host!.StartsWith('/'))
         {
-            // PostgreSQL encrypts nothing that stays on the machine.
+            // PostgreSQL does not encrypt connections over Unix sockets.
             settings.SslMode = SslMode.Disable;
         }
 
@@ -143,7 +145,7 @@ internal static partial class SqlSource
 
         if (!File.Exists(settings.SslCertificate))
         {
-            // It comes without one, and the database says whether it may.
+            // Connects without a client certificate; the database decides whether that is allowed.
             (settings.SslCertificate, settings.SslKey) = (null, null);
         }
     }

@@ -66,7 +66,7 @@ internal sealed class SqlStore
             "SELECT id, hbinbox, proto FROM Clients ORDER BY id",
             static row => (Id: row.GetString(0), Inbox: row.IsDBNull(1) ? string.Empty : row.GetString(1), Bytes: ReadBytes(row, 2)))
 
-            // Servers before 0.10 wrote no more than the first two.
+            // Servers before 0.10 wrote only the first two columns.
             .Select((client, index) => client.Bytes.Length == 0
                 ? new ClientInfo { Id = client.Id, HeartbeatInbox = client.Inbox }
                 : Parse(ClientInfo.Parser, "Clients", index, client.Bytes))
@@ -129,7 +129,8 @@ internal sealed class SqlStore
     }
 
     /// <summary>
-    /// Each row holds one message that was sent, or, of a server that wrote them together, lists of what was sent and acknowledged since the row before.
+    /// Reads the pending messages. A row holds one sent message or, if the server batched its writes, lists of the messages sent and acknowledged since the
+    /// previous row.
     /// </summary>
     private void ReadPending(Dictionary<long, (int Channel, StoredSubscription Subscription)> subscriptions)
     {

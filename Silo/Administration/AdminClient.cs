@@ -7,14 +7,14 @@ using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 
-/// <summary>Client of a server's monitoring port. <see cref="HttpRequestException"/> if no server answers, or one that is not Bayou.</summary>
+/// <summary>Client of a server's monitoring port. Throws <see cref="HttpRequestException"/> if no server answers, or one that is not Bayou.</summary>
 internal sealed class AdminClient : IDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
 
     private readonly HttpClient _http;
 
-    /// <param name="server">Its address; <c>user:password@</c> before the host where it asks for that.</param>
+    /// <param name="server">The server's address, with <c>user:password@</c> before the host if it requires a login.</param>
     public AdminClient(Uri server)
     {
         _http = new HttpClient { BaseAddress = new UriBuilder(server) { UserName = "", Password = "" }.Uri, Timeout = Patience };
@@ -29,15 +29,15 @@ internal sealed class AdminClient : IDisposable
 
     public Task<AdminAnswer> ClusterAsync(CancellationToken cancellation) => GetAsync("cluster", cancellation);
 
-    /// <param name="page">Below <c>/bayou</c>, with its query.</param>
-    /// <param name="cancellation">Gives up.</param>
+    /// <param name="page">Path below <c>/bayou</c>, with its query.</param>
+    /// <param name="cancellation">Cancels the request.</param>
     public Task<AdminAnswer> GetAsync(string page, CancellationToken cancellation) => SendAsync(_http.GetAsync($"/bayou/{page}", cancellation), cancellation);
 
-    /// <summary>Asks for an action, by its path below <c>/bayou</c>. What is null is not sent.</summary>
+    /// <summary>Posts an action, by its path below <c>/bayou</c>. Null properties are not sent.</summary>
     public Task<AdminAnswer> ActAsync(string action, IReadOnlyDictionary<string, object?> request, CancellationToken cancellation) => SendAsync(
         _http.PostAsJsonAsync($"/bayou/{action}", request.Where(property => property.Value is not null).ToDictionary(), cancellation), cancellation);
 
-    /// <summary>Asks for a file, by its path below <c>/bayou</c>: either it, to be read while it comes, or why there is none.</summary>
+    /// <summary>Requests a file, by its path below <c>/bayou</c>. Returns either a stream of the download or the server's refusal.</summary>
     public async Task<(Stream? File, AdminAnswer? Refusal)> DownloadAsync(string path, CancellationToken cancellation)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, $"/bayou/{path}");

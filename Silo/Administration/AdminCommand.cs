@@ -4,8 +4,8 @@ using Bayou.Silo.Commands;
 namespace Bayou.Silo.Administration;
 
 /// <summary>
-/// The commands for running servers: those that look at them and change what they do, over the monitoring port of any of them, and those that send and receive
-/// messages, as clients.
+/// The commands for running servers: those that inspect and change a cluster over the monitoring port of any server, and those that send and receive messages
+/// as clients.
 /// </summary>
 internal static class AdminCommand
 {
@@ -25,7 +25,7 @@ internal static class AdminCommand
             : await parsed.InvokeAsync(new InvocationConfiguration { Output = output, Error = errors });
     }
 
-    /// <summary>All of them, with their options.</summary>
+    /// <summary>Creates all commands, with their options.</summary>
     internal static RootCommand Create(TextWriter output, TextWriter errors)
     {
         var console = new AdminConsole(output, errors);

@@ -5,7 +5,7 @@ using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 
-/// <summary>Common part of the commands for a running server: which server, how its answer is written, and what that makes of the exit code.</summary>
+/// <summary>Common part of the commands for a running server: choice of the server, output of its answer, and the exit code.</summary>
 internal sealed class AdminConsole(TextWriter output, TextWriter errors)
 {
     private const string DefaultServer = "http://127.0.0.1:8222";
@@ -23,7 +23,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
 
     public TextWriter Errors => errors;
 
-    /// <summary>Gives a command, and those below it, the options that all have.</summary>
+    /// <summary>Adds the common options to a command and its subcommands.</summary>
     public Command Extend(Command command)
     {
         command.Options.Add(_server);
@@ -31,12 +31,12 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
         return command;
     }
 
-    /// <summary>Speaks to the server that the command line names.</summary>
+    /// <summary>Creates a client for the server that the command line names.</summary>
     public AdminClient Connect(ParseResult parse) => new(parse.GetValue(_server)!);
 
     /// <summary>
-    /// Asks for a page that shows channels, as the other method does. Of a name without wildcards it would show nothing where there is no such channel; that is
-    /// said, and is a failure.
+    /// Like the other overload, for a page that lists channels. If a name without wildcards matches no channel, reports that and fails instead of showing an
+    /// empty page.
     /// </summary>
     public async Task<int> ExecuteAsync(ParseResult parse, string? name, Func<AdminClient, Task<AdminAnswer>> ask, Func<JsonElement, string> format)
     {
@@ -60,7 +60,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
         return AdminExitCode.Refused;
     }
 
-    /// <summary>Asks, and writes the answer: as it came, or by <paramref name="format"/>.</summary>
+    /// <summary>Sends a request and prints the answer, as JSON or through <paramref name="format"/>.</summary>
     public async Task<int> ExecuteAsync(ParseResult parse, Func<AdminClient, Task<AdminAnswer>> ask, Func<JsonElement, string> format)
     {
         try
@@ -84,7 +84,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
         }
     }
 
-    /// <summary>Asks for a file, and has <paramref name="save"/> read it, which returns what is said about it.</summary>
+    /// <summary>Requests a file and passes it to <paramref name="save"/>, which returns the text to print.</summary>
     public async Task<int> DownloadAsync(ParseResult parse, string path, Func<Stream, string> save, CancellationToken cancellation)
     {
         try
@@ -115,7 +115,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
         }
     }
 
-    /// <summary>A server that was started without a word about its monitoring port has none.</summary>
+    /// <summary>Reports an unreachable server, with hints: a server has a monitoring port only if it was started with one.</summary>
     private async Task<int> ReportUnavailableAsync(ParseResult parse, HttpRequestException exception)
     {
         await errors.WriteLineAsync($"{parse.GetValue(_server)}: {exception.GetBaseException().Message}");

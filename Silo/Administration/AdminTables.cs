@@ -5,7 +5,7 @@ using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 
-/// <summary>Writes what a server answered for people.</summary>
+/// <summary>Formats a server's answers as readable text and tables.</summary>
 internal static class AdminTables
 {
     public static string Cluster(JsonElement cluster)
@@ -80,7 +80,9 @@ internal static class AdminTables
         return text.Append('\n').Append(moves).ToString();
     }
 
-    /// <summary>A property that a request may have is an option here. Where something was not found, what is allowed are names.</summary>
+    /// <summary>
+    /// Translates a request property into its command line option. In a "not found" answer the allowed values are names, and stay as they are.
+    /// </summary>
     private static string OptionOf(string property, HttpStatusCode status) => status == HttpStatusCode.NotFound ? property : property switch
     {
         "force" or "before" or "keep" or "to" => $"--{property}",
@@ -92,7 +94,7 @@ internal static class AdminTables
     private static string MetadataRole(JsonElement silo) =>
         silo.GetProperty("metadata_leader").GetBoolean() ? "leader" : silo.GetProperty("metadata_voter").GetBoolean() ? "voter" : "learner";
 
-    /// <summary>The leader has a star.</summary>
+    /// <summary>Formats a replica; the leader is marked with a star.</summary>
     private static string Replica(JsonElement replica)
     {
         var remarks = new List<string>();
@@ -119,6 +121,6 @@ internal static class AdminTables
     /// <summary>A property as text; a dash where it is missing.</summary>
     public static string Text(JsonElement owner, string name) => owner.TryGetProperty(name, out var value) ? TextOf(value) : "-";
 
-    /// <summary>Names are those that clients have given.</summary>
+    /// <summary>A value as escaped text, since clients choose the names.</summary>
     private static string TextOf(JsonElement value) => PayloadText.Escape(value.ToString());
 }

@@ -3,7 +3,7 @@ using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 
-/// <summary>Writes what a server answered about channels for people.</summary>
+/// <summary>Formats a server's answers about channels as tables.</summary>
 internal static class ChannelTables
 {
     public static string Channels(JsonElement page)

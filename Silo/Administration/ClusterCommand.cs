@@ -97,7 +97,7 @@ internal sealed class ClusterCommand(AdminConsole console)
         return command;
     }
 
-    /// <summary>Looks again and again until what was begun is done. A server that is removed stops, and answers no more.</summary>
+    /// <summary>Polls until the action is done. A removed server stops, and so no longer answers.</summary>
     private async Task<int> WaitAsync(ParseResult parse, string node, Func<JsonElement, string, bool> isDone, CancellationToken cancellation)
     {
         using var client = console.Connect(parse);
@@ -121,7 +121,7 @@ internal sealed class ClusterCommand(AdminConsole console)
             }
             catch (HttpRequestException)
             {
-                // It may be busy, or on its way back.
+                // The server may be busy or restarting.
             }
 
             await Task.Delay(Pause, cancellation);

@@ -4,7 +4,7 @@ using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 
-/// <summary><c>bayou mirror</c>: looks at the copies of another server's channels, and has clients go on here.</summary>
+/// <summary><c>bayou mirror</c>: shows the channels that are copied from another server, and takes them over for clients.</summary>
 internal sealed class MirrorCommand(AdminConsole console)
 {
     public const string Name = "mirror";

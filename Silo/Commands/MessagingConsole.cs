@@ -5,10 +5,10 @@ using NATS.Client.JetStream;
 
 namespace Bayou.Silo.Commands;
 
-/// <summary>Common part of the commands that send and receive messages: which server, how to get there, and what a failure makes of the exit code.</summary>
+/// <summary>Common part of the commands that send and receive messages: choice of the server, the connection, and the exit code of a failure.</summary>
 internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
 {
-    /// <summary>As other tools for NATS know it.</summary>
+    /// <summary>The variable that other NATS tools use, too.</summary>
     private const string UrlVariable = "NATS_URL";
     private const string DefaultUrl = "nats://127.0.0.1:4222";
 
@@ -17,10 +17,10 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
 
     private static readonly TimeSpan ReconnectWait = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Time to wait for a refusal of the server, which comes beside the answers to requests; this is for those that are on their way.</summary>
+    /// <summary>Time to wait after a command for a server error that may still be on its way; errors arrive apart from the answers to requests.</summary>
     private static readonly TimeSpan RefusalWait = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A busy machine may take a while to say hello.</summary>
+    /// <summary>Connect timeout; long, since a busy server may be slow to greet.</summary>
     private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
 
     private readonly Option<string?> _server = new("--server", "-s")
@@ -52,7 +52,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
             new ChannelConnectionOptions { ClusterId = parse.GetValue(Cluster)!, ClientId = clientId, RequestTimeout = TimeSpan.FromSeconds(30) },
             cancellation);
 
-    /// <summary>Gives a command the options that all have.</summary>
+    /// <summary>Adds the common options to a command.</summary>
     public Command Extend(Command command)
     {
         foreach (var option in (Option[])[_server, _certificate, _key, _authorities])
@@ -63,7 +63,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
         return command;
     }
 
-    /// <summary>Connects, and does something with the connection; what goes wrong is one line.</summary>
+    /// <summary>Connects and runs an action on the connection; a failure is reported in one line.</summary>
     public async Task<int> ExecuteAsync(ParseResult parse, Func<NatsConnection, CancellationToken, Task<int>> act, CancellationToken cancellation)
     {
         var url = parse.GetValue(_server) ?? (Environment.GetEnvironmentVariable(UrlVariable) is { Length: > 0 } usual ? usual : DefaultUrl);
@@ -128,7 +128,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
         }
     }
 
-    /// <summary>Does something with a bucket or a store; one that does not exist is called by its name.</summary>
+    /// <summary>Awaits an action on a bucket or object store, and reports by name a store that does not exist.</summary>
     public async Task<int> ExecuteOnAsync(string store, Task<int> acting)
     {
         try
@@ -153,15 +153,15 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
     }
 }
 
-/// <summary>Exit codes of <c>bayou cluster</c> and <c>bayou channel</c>.</summary>
+/// <summary>Exit codes of the commands for running servers.</summary>
 internal static class AdminExitCode
 {
     public const int Done = 0;
 
-    /// <summary>The cluster refused, or what was begun did not end in time.</summary>
+    /// <summary>The cluster refused, or the action did not finish in time.</summary>
     public const int Refused = 1;
 
-    /// <summary>The command line makes no sense.</summary>
+    /// <summary>The command line is invalid.</summary>
     public const int Usage = 2;
 
     /// <summary>The server does not answer, or cannot decide now.</summary>

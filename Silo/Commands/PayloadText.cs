@@ -16,7 +16,7 @@ internal static class PayloadText
     public static string Of(ReadOnlySpan<byte> payload) =>
         TextPayload.TryRead(payload, out var text) ? Escape(text) : $"0x{Convert.ToHexStringLower(payload)}";
 
-    /// <summary>Names come from others, too.</summary>
+    /// <summary>Escapes unsafe characters. Also used for names, which come from other clients, too.</summary>
     public static string Escape(string text)
     {
         if (!text.Any(IsUnsafe))

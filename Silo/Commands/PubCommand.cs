@@ -28,7 +28,7 @@ internal sealed class PubCommand(MessagingConsole console)
         return command;
     }
 
-    /// <summary>The message as it was given, or all that comes by standard input.</summary>
+    /// <summary>The message from the command line, or else all of standard input.</summary>
     public static async Task<byte[]> ReadMessageAsync(string? message, CancellationToken cancellation)
     {
         if (message is not null)

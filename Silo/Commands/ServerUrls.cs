@@ -5,14 +5,14 @@ using NATS.Client.Core;
 namespace Bayou.Silo.Commands;
 
 /// <summary>
-/// Where servers are, and who logs in there, as people write it: <c>localhost</c>, <c>nats://user:password@host:4222</c>, separated by commas. A
-/// password may have any character as it is, or percent-encoded.
+/// Server addresses and login as users write them: <c>localhost</c>, <c>nats://user:password@host:4222</c>, separated by commas. A password may have any
+/// character, plain or percent-encoded.
 /// </summary>
 internal sealed partial record ServerUrls(string Addresses, NatsAuthOpts Login)
 {
     private const int DefaultPort = 4222;
 
-    /// <summary>Null where a part is no address.</summary>
+    /// <summary>Parses the list; null if a part is not a valid address.</summary>
     public static ServerUrls? Parse(string text)
     {
         var login = NatsAuthOpts.Default;
@@ -41,7 +41,7 @@ internal sealed partial record ServerUrls(string Addresses, NatsAuthOpts Login)
         return new ServerUrls(string.Join(',', addresses), login);
     }
 
-    /// <summary>A comma in a password is followed by no scheme, and by the host's <c>@</c> later on.</summary>
+    /// <summary>Matches the commas between URLs. A comma in a password is not followed by a scheme, and has the host's <c>@</c> after it.</summary>
     [GeneratedRegex(@",(?=\s*[A-Za-z]+://)|,(?!.*@)", RegexOptions.None, 1000)]
     private static partial Regex BetweenUrls();
 }

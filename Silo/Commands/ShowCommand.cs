@@ -8,11 +8,11 @@ using NATS.Client.Core;
 
 namespace Bayou.Silo.Commands;
 
-/// <summary><c>bayou channel show</c>: messages that are stored, read as any client reads them. Nothing changes for others.</summary>
+/// <summary><c>bayou channel show</c>: shows stored messages, reading them as any client does. Other subscribers are not affected.</summary>
 internal sealed class ShowCommand
 {
     /// <summary>
-    /// A server sends what it has at once, and no protocol says that there is nothing; who is sent nothing for so long takes a channel for empty.
+    /// Silence after which a channel is taken for empty. A server sends stored messages at once, and the protocol has no way to say that there are none.
     /// </summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
 
@@ -68,7 +68,7 @@ internal sealed class ShowCommand
             return AdminExitCode.Done;
         }
 
-        // A start behind the end would be taken for what is yet to come.
+        // A start after the newest message would wait for future messages.
         if (Choose(parse, newest) is not { } start)
         {
             await _console.Errors.WriteLineAsync("There are no such messages.");
@@ -91,7 +91,7 @@ internal sealed class ShowCommand
         return AdminExitCode.Done;
     }
 
-    /// <summary>Where to begin; null behind the newest message.</summary>
+    /// <summary>The start position; null if it would lie after the newest message.</summary>
     private StartPosition? Choose(ParseResult parse, ChannelMessage<byte[]> newest)
     {
         if (parse.GetValue(_from) is { } first)
@@ -108,7 +108,7 @@ internal sealed class ShowCommand
         return last == 0 ? null : StartPosition.AtSequence(newest.Sequence > last ? newest.Sequence - last + 1 : 1);
     }
 
-    /// <summary>Messages that come without a pause.</summary>
+    /// <summary>Reads messages until none comes for the time of <c>Silence</c>.</summary>
     private static async IAsyncEnumerable<ChannelMessage<byte[]>> ReadAsync(
         ChannelConnection channels, string name, StartPosition start, [EnumeratorCancellation] CancellationToken cancellation)
     {

@@ -71,7 +71,7 @@ internal sealed class SubCommand
         return $"[{PayloadText.Escape(message.Channel)} {place}] {PayloadText.Of(message.Payload.Span)}";
     }
 
-    /// <summary>A client id that is the same the next time; what such ids cannot have becomes a hyphen.</summary>
+    /// <summary>A client id that is the same on every run; characters not allowed in an id become hyphens.</summary>
     internal static string ClientIdFor(string durable) =>
         $"bayou-{string.Concat(durable.Select(static character => char.IsAsciiLetterOrDigit(character) || character == '_' ? character : '-'))}";
 
@@ -128,6 +128,6 @@ internal sealed class SubCommand
         return AdminExitCode.Done;
     }
 
-    /// <summary>Beside the messages, so that only these go into a file or a pipe.</summary>
+    /// <summary>Prints the notice to standard error, so that only messages go into a file or a pipe.</summary>
     private Task ListenAsync(string subject) => _console.Errors.WriteLineAsync($"Listening to {PayloadText.Escape(subject)}; Ctrl+C ends it.");
 }

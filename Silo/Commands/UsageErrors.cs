@@ -4,13 +4,13 @@ using System.CommandLine.Parsing;
 
 namespace Bayou.Silo.Commands;
 
-/// <summary>Says what is wrong with a command line: the usage first, so that the mistake stands where people look, above the prompt.</summary>
+/// <summary>Reports a wrong command line: the usage first, so that the error comes last, just above the prompt, where people look.</summary>
 internal static class UsageErrors
 {
-    /// <summary>Writes both, if anything is wrong.</summary>
+    /// <summary>Writes the usage and the error, if the command line has one.</summary>
     public static bool TryWrite(ParseResult parsed, TextWriter errors)
     {
-        // A misspelt option would be taken for a name, or published, and what follows it for the mistake.
+        // A misspelt option would be taken for a name or be published, and the argument after it would be blamed.
         var stray = parsed.Tokens.TakeWhile(static token => token.Type != TokenType.DoubleDash)
             .FirstOrDefault(static token =>
                 token.Type == TokenType.Argument && token.Value is ['-', var next, ..] && (next == '-' || char.IsAsciiLetter(next)));
@@ -30,7 +30,7 @@ internal static class UsageErrors
         return true;
     }
 
-    /// <summary>Writes both.</summary>
+    /// <summary>Writes the usage and the errors.</summary>
     public static void Write(ParseResult parsed, TextWriter errors)
     {
         WriteHelp(parsed, errors);

@@ -21,7 +21,7 @@ using Orleans.Messaging;
 namespace Bayou.Silo.Gateways;
 
 /// <summary>
-/// Puts a gateway together that is a process of its own: clients connect to it, and it calls the grains of the silos behind it. It keeps nothing.
+/// Builds the host of a standalone gateway process: clients connect to it, and it calls the grains of the silos behind it. It stores nothing.
 /// </summary>
 internal static class GatewayHost
 {
@@ -65,7 +65,7 @@ internal static class GatewayHost
         client.Services.AddExceptionSerialization();
         client.UseConnectionRetryFilter(static async (_, cancellation) =>
         {
-            // It waits for its servers like any other that starts.
+            // A starting gateway waits for its servers, as a starting server waits for its cluster.
             await Task.Delay(RefreshPeriod / 10, cancellation);
             return true;
         });
@@ -73,7 +73,7 @@ internal static class GatewayHost
             cluster => (cluster.ClusterId, cluster.ServiceId) = (options.Streaming.ClusterId, ServerHost.ServiceId));
         client.Configure<Orleans.Configuration.GatewayOptions>(static gateways => gateways.GatewayListRefreshPeriod = RefreshPeriod);
 
-        // A silo that is asked while it joins its cluster knows of no grains yet, and is asked again only after this.
+        // A silo that is still joining its cluster reports no grain types, and is asked again only after this interval.
         client.Configure<TypeManagementOptions>(static types => types.TypeMapRefreshInterval = RefreshPeriod);
         client.Configure<ClientMessagingOptions>(static messaging => messaging.ResponseTimeout = ResponseTimeout);
         if (options.Gateway.Cluster?.Tls is not null)
@@ -82,7 +82,7 @@ internal static class GatewayHost
         }
     }
 
-    /// <summary>While the silos do not answer, clients find no responders, as where a server has lost the majority of its cluster.</summary>
+    /// <summary>Creates the watch that gives clients "no responders" while the silos do not answer, as on a server that has lost its majority.</summary>
     private static MajorityWatch CreateWatch(IServiceProvider provider)
     {
         var gateway = provider.GetRequiredService<StanGateway>();

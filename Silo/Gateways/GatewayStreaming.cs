@@ -7,7 +7,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Silo.Gateways;
 
-/// <summary>Brings up the streaming side of a gateway once silos can be called, and takes it down before they cannot. Core NATS does not wait for it.</summary>
+/// <summary>
+/// Starts the streaming side of a gateway once silos can be called, and stops it before the Orleans client stops. Core NATS does not wait for it.
+/// </summary>
 internal sealed class GatewayStreaming(
     StanGateway gateway, EncryptionGuard encryption, IGrainFactory grains, SiloFinder silos, StreamingOptions streaming, ILoggerFactory loggers,
     TimeProvider time, JetStreamGateway? jetStream = null) : ILifecycleParticipant<IClusterClientLifecycle>

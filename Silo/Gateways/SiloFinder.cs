@@ -12,14 +12,14 @@ using Orleans.Messaging;
 namespace Bayou.Silo.Gateways;
 
 /// <summary>
-/// Tells Orleans and the links where the silos are that a gateway may call: those to which there are routes, as they say on them. So a gateway needs no
-/// addresses but those of its routes.
+/// Tells Orleans and the links which silos a gateway may call: those that announce their addresses over its routes. So a gateway needs only the addresses of
+/// its routes.
 /// </summary>
 internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels links, SiloAddresses addresses) : IRouteInfoExtension, IGatewayListProvider
 {
     private readonly ConcurrentDictionary<string, IPEndPoint> _silos = new(StringComparer.Ordinal);
 
-    /// <summary>Names of those that answer over links.</summary>
+    /// <summary>Node names of the silos that answer over links, by server id.</summary>
     private readonly Dictionary<string, string> _nodes = new(StringComparer.Ordinal);
     private volatile IList<Uri> _last = [];
 
@@ -65,12 +65,12 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
         }
     }
 
-    /// <summary>For the log: where they are.</summary>
+    /// <summary>The addresses of the silos, for the log.</summary>
     public override string ToString() => _silos.IsEmpty ? "no route to one" : string.Join(", ", _silos.Values.Select(silo => addresses.Find(silo)));
 
     public Task InitializeGatewayListProvider() => Task.CompletedTask;
 
-    /// <summary>Where there is none left, the last ones are as good a guess as any: Orleans gives up without one.</summary>
+    /// <summary>Lists the known silos. If none is left, returns the last list, since Orleans gives up on an empty one.</summary>
     public Task<IList<Uri>> GetGateways()
     {
         IList<Uri> found = [.. _silos.Values.Select(static silo => silo.ToGatewayUri())];

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Silo.Hosting;
 
 /// <summary>
-/// The server of an application that references this program instead of the library: with dashboard, PostgreSQL and exporters. <c>AddBayou</c> finds it by its
-/// name, and what it has by <see cref="Features"/>.
+/// The server of an application that references this program instead of the library: with dashboard, PostgreSQL and exporters. <c>AddBayou</c> finds this type
+/// and its <see cref="Features"/> by name.
 /// </summary>
 public sealed class BayouServer : Bayou.Hosting.BayouServer
 {

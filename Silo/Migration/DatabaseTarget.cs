@@ -4,7 +4,7 @@ using Bayou.Storage;
 
 namespace Bayou.Silo.Migration;
 
-/// <summary>The tables that an import fills. What they hold counts for nothing before the last transaction, which a failure leaves out.</summary>
+/// <summary>The tables that an import fills. Their content counts only after the last transaction, which a failed import never commits.</summary>
 internal sealed class DatabaseTarget : IImportTarget
 {
     private readonly DatabasePlace _place;
@@ -13,7 +13,7 @@ internal sealed class DatabaseTarget : IImportTarget
 
     public ISiloStore Store { get; }
 
-    /// <exception cref="IOException">Something is there already, or the database cannot be used.</exception>
+    /// <exception cref="IOException">The store is not empty, or the database cannot be used.</exception>
     public static async Task<DatabaseTarget> CreateAsync(ServerOptions options)
     {
         // An import has no standby server.

@@ -4,8 +4,8 @@ using Bayou.Storage.Disk;
 namespace Bayou.Silo.Migration;
 
 /// <summary>
-/// The directory that an import creates: filled under another name beside its own, which it gets when it is complete. A failure leaves
-/// nothing behind, and a crash only the other name.
+/// The directory that an import creates: filled under a temporary name, and renamed when complete. A failure leaves nothing behind, and a crash only the
+/// temporary directory.
 /// </summary>
 internal sealed class DirectoryTarget : IImportTarget
 {
@@ -16,10 +16,10 @@ internal sealed class DirectoryTarget : IImportTarget
 
     private DirectoryTarget(string path, string staging) => (_path, _staging) = (path, staging);
 
-    /// <summary>Made when it is needed, which many an import that is refused never gets to. A write that fails throws, and the directory goes.</summary>
+    /// <summary>The store, created on first use, since a refused import often never needs it. A failed write throws, and the directory is deleted.</summary>
     public ISiloStore Store => _store ??= SiloStore.Open(new RealDisk(_staging), new StorageOptions(), static _ => { });
 
-    /// <exception cref="IOException">Something is there already.</exception>
+    /// <exception cref="IOException">The directory is not empty, or the temporary directory exists.</exception>
     public static DirectoryTarget Create(string directory)
     {
         var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
@@ -38,7 +38,7 @@ internal sealed class DirectoryTarget : IImportTarget
         return new DirectoryTarget(path, staging);
     }
 
-    /// <summary>Puts what was written in its place.</summary>
+    /// <summary>Renames the temporary directory to its final name.</summary>
     public Task CompleteAsync()
     {
         CloseStore();
@@ -76,6 +76,6 @@ internal interface IImportTarget : IAsyncDisposable
     /// <summary>An empty store to write to.</summary>
     ISiloStore Store { get; }
 
-    /// <summary>Everything has been written: from now on a server may start on it.</summary>
+    /// <summary>Marks the store as completely written, so that a server may start on it.</summary>
     Task CompleteAsync();
 }

@@ -76,7 +76,7 @@ internal sealed record ImportArguments
     /// <summary>Command line of the server: its configuration file, directory, cluster id and so on.</summary>
     public required IReadOnlyList<string> ServerArguments { get; init; }
 
-    /// <summary>The arguments; null after help was printed, and where they are wrong, which is printed, too.</summary>
+    /// <summary>Parses the arguments; null after help or errors were printed.</summary>
     public static ImportArguments? Read(IReadOnlyList<string> arguments, TextWriter output, TextWriter error, out int exitCode)
     {
         var parsed = Root.Parse([ImportCommand.Name, .. arguments], new ParserConfiguration { EnablePosixBundling = false, ResponseFileTokenReplacer = null });

@@ -8,8 +8,8 @@ using Bayou.Postgres.Migration;
 namespace Bayou.Silo.Migration;
 
 /// <summary>
-/// <c>bayou import</c>: reads all of a nats-streaming-server's store, says what is in it, and only then creates the data directory on
-/// which a server goes on from there.
+/// <c>bayou import</c>: reads the whole store of a nats-streaming-server, reports its content, and only then creates the store on which a Bayou server
+/// continues.
 /// </summary>
 internal static class ImportCommand
 {
@@ -52,7 +52,7 @@ internal static class ImportCommand
         return Refused;
     }
 
-    /// <summary>Why nothing was, or would be, imported; null if all is well.</summary>
+    /// <summary>Runs the import. Returns the reason why it is refused, also in a dry run; null on success.</summary>
     private static async Task<string?> RunAsync(
         ImportArguments import, ServerOptions options, ConfigurationEnvironment environment, TextWriter output)
     {
@@ -118,7 +118,7 @@ internal static class ImportCommand
 
         foreach (var (channel, extent) in plan.Channels)
         {
-            // What cannot be read has been reported.
+            // Damage was reported when the plan was made.
             writer.AddChannel(channel, extent, static _ => { });
         }
     }

@@ -6,7 +6,7 @@ using Bayou.Records;
 
 namespace Bayou.Silo.Migration;
 
-/// <summary>All that an import is going to do, found out by reading the whole source once, without writing anything.</summary>
+/// <summary>The plan of an import, made by reading the whole source once without writing anything.</summary>
 internal sealed class ImportPlan
 {
     private ImportPlan(SourceStore source, IReadOnlyList<(SourceChannel Channel, ChannelExtent Extent)> channels, IReadOnlyList<Damage> damage)
@@ -23,9 +23,9 @@ internal sealed class ImportPlan
     /// <summary>Damage that was found.</summary>
     public IReadOnlyList<Damage> Damage { get; }
 
-    /// <param name="open">Opens the source; takes what is told of damage.</param>
+    /// <param name="open">Opens the source; takes a callback for damage.</param>
     /// <param name="target">The options of the server that is to run on the result.</param>
-    /// <param name="now">By which the limits on age are measured.</param>
+    /// <param name="now">The time against which age limits are applied.</param>
     /// <exception cref="SourceException">The source cannot be read at all.</exception>
     public static ImportPlan Make(Func<Action<Damage>, SourceStore> open, StreamingOptions target, DateTimeOffset now)
     {

@@ -54,7 +54,7 @@ internal static class ImportReport
         Text(channel.Subscriptions.Sum(subscription => subscription.Pending.Count(sequence => sequence >= extent.FirstSequence))),
     ];
 
-    /// <summary>Names to the left, numbers to the right.</summary>
+    /// <summary>Writes a table with names aligned left and numbers right.</summary>
     private static void WriteTable(IReadOnlyList<string[]> rows, TextWriter output)
     {
         var widths = Enumerable.Range(0, Columns.Length).Select(column => rows.Max(row => row[column].Length)).ToArray();

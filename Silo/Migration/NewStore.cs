@@ -12,10 +12,10 @@ using Orleans.Storage;
 
 namespace Bayou.Silo.Migration;
 
-/// <summary>The store on which a server is to start with what it did not take in itself.</summary>
+/// <summary>Creates and fills the store for an import or a restore.</summary>
 internal static class NewStore
 {
-    /// <exception cref="IOException">Something is there already, or it cannot be made.</exception>
+    /// <exception cref="IOException">The store is not empty, or cannot be created.</exception>
     public static async Task<IImportTarget> CreateAsync(ServerOptions options) => options.Streaming.Store switch
     {
         StoreKind.Memory => throw new IOException("An import or a restore needs a store on disk or in PostgreSQL, not in memory."),
@@ -23,7 +23,7 @@ internal static class NewStore
         _ => DirectoryTarget.Create(options.Streaming.Directory),
     };
 
-    /// <summary>Has <paramref name="write"/> fill it, and puts it in its place.</summary>
+    /// <summary>Fills the store through <paramref name="write"/>, and completes it.</summary>
     public static async Task FillAsync(IImportTarget target, ServerOptions options, Action<ImportWriter> write)
     {
         await using (var silo = SiloContainer.BuildSerializers())

@@ -6,7 +6,7 @@ using Bayou.Hosting.Configuration;
 
 namespace Bayou.Silo.Migration;
 
-/// <summary><c>bayou restore</c>: creates the store on which a server goes on with what a backup holds.</summary>
+/// <summary><c>bayou restore</c>: creates a server's store from a backup.</summary>
 internal static class RestoreCommand
 {
     public const string Name = "restore";

@@ -5,8 +5,8 @@ using Orleans.Storage;
 namespace Bayou.Silo.Postgres;
 
 /// <summary>
-/// Keeps the states of one streaming cluster apart from those of others in the same database. Orleans' provider takes keys that look like numbers for numbers,
-/// so that <c>1</c> and <c>01</c> would be one client; behind the prefix none does.
+/// Prefixes grain keys, to keep the state of one streaming cluster apart from others in the same database. The prefix also stops Orleans' provider from parsing
+/// keys as numbers, which would make <c>1</c> and <c>01</c> the same client.
 /// </summary>
 internal sealed class ClusterStorage(IGrainStorage database, string clusterId) : IGrainStorage
 {

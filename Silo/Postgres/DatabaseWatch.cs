@@ -20,8 +20,8 @@ internal sealed class DatabaseWatch(NpgsqlDataSource database, string connection
     private volatile string? _failure;
     private volatile bool _isPrepared;
 
-    /// <summary>Completes once the tables are there. A server waits for its database as for its cluster.</summary>
-    /// <exception cref="IOException">It cannot be used like this.</exception>
+    /// <summary>Completes once the tables exist. A server waits for its database as it waits for its cluster.</summary>
+    /// <exception cref="IOException">A connection pool in front of the database hides the tables.</exception>
     public async Task PrepareAsync(ILocalSiloDetails own, CancellationToken cancellation)
     {
         var areKept = false;
@@ -55,8 +55,8 @@ internal sealed class DatabaseWatch(NpgsqlDataSource database, string connection
     }
 
     /// <summary>
-    /// To Orleans the silo that started last, by its clock, is the newest one at an address, and older ones are dead. Earlier ones, whose clock was ahead, must
-    /// not stand in the way of this one.
+    /// Deletes the members at this silo's address with the same or a later generation. Orleans takes the latest start time at an address for the live silo and
+    /// the rest for dead, so an earlier silo whose clock was ahead would block this one.
     /// </summary>
     private async Task ForgetSuccessorsAsync(ILocalSiloDetails own, CancellationToken cancellation)
     {
@@ -92,7 +92,7 @@ internal sealed class DatabaseWatch(NpgsqlDataSource database, string connection
 
     private static DatabaseOutage OutageIn(ILogger logger) => new(reason => ServerLog.DatabaseLost(logger, reason), () => ServerLog.DatabaseFound(logger));
 
-    /// <summary>Passwords stand in no message of the driver.</summary>
+    /// <summary>Runs a request and records whether the database answered. The driver's messages contain no passwords, so they may be shown.</summary>
     private async Task<bool> TryAsync(Func<CancellationToken, Task> ask, CancellationToken cancellation)
     {
         try
@@ -100,7 +100,7 @@ internal sealed class DatabaseWatch(NpgsqlDataSource database, string connection
             await ask(cancellation);
             if (_failure is not null)
             {
-                // Sessions that began meanwhile may be able to do less than new ones.
+                // Sessions that were opened during the outage may be able to do less than new ones.
                 database.Clear();
             }
 

@@ -15,7 +15,7 @@ internal static class PostgresQueries
         FROM Cluster LEFT JOIN Member ON Member.DeploymentId = Cluster.DeploymentId
         """;
 
-    /// <summary>Statement that changes the members for those who know the current version; where that is over, nothing changes, and the answer is 0.</summary>
+    /// <summary>Raises the membership version if the caller knows the current one. With an outdated version nothing changes, and the result is 0.</summary>
     private const string NextVersion = "UPDATE Cluster SET Version = Version + 1 WHERE DeploymentId = @DeploymentId AND Version = @Version";
 
     public static IReadOnlyDictionary<string, string> ByKey { get; } = new Dictionary<string, string>(StringComparer.Ordinal)
@@ -56,7 +56,7 @@ internal static class PostgresQueries
             """,
         ["ReadFromStorageKey"] = $"SELECT PayloadBinary, ModifiedOn, Version FROM GrainState WHERE {State}",
 
-        // The version that was known, or none, comes back where another one has written since.
+        // If another writer came first, this returns the caller's own version unchanged (or null).
         ["WriteToStorageKey"] = $"""
             WITH changed AS (
                 UPDATE GrainState SET PayloadBinary = @PayloadBinary, ModifiedOn = now(), Version = Version + 1

@@ -4,15 +4,15 @@ using Npgsql;
 namespace Bayou.Silo.Postgres;
 
 /// <summary>
-/// The tables that Orleans' database providers work with, in a schema of their own. The providers issue no statement but those that stand in
-/// <c>OrleansQuery</c>; which keys, parameters and columns they expect is Orleans' contract, and what stands behind them is ours.
+/// The tables of Orleans' database providers, in a schema of their own. The providers issue only the statements in <c>OrleansQuery</c>. Keys, parameters and
+/// result columns are Orleans' contract; the tables behind them are ours.
 /// </summary>
 internal static class PostgresSchema
 {
-    /// <summary>The schema, so that a database may have other tables, and other applications with Orleans.</summary>
+    /// <summary>Name of the schema, which lets the database hold other tables and other Orleans applications, too.</summary>
     public const string Name = "bayou";
 
-    /// <summary>Each brings the tables from one version to the next. What was released is never changed.</summary>
+    /// <summary>Migration steps, each from one version of the tables to the next. A released step is never changed.</summary>
     private static readonly string[] Steps =
     [
         """

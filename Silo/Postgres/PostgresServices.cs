@@ -13,14 +13,14 @@ using Orleans.Storage;
 namespace Bayou.Silo.Postgres;
 
 /// <summary>
-/// Has Orleans keep its membership and the clients' sessions in PostgreSQL, with its own providers, where that is wanted. Which channels there are, and
-/// everything in them, stays with the replicas.
+/// Makes Orleans keep its membership and the clients' sessions in PostgreSQL, with its own providers, if configured. The list of channels and their content
+/// stay with the replicas.
 /// </summary>
 internal static class PostgresServices
 {
     private const string Invariant = "Npgsql";
 
-    /// <summary>Adds to the server what the options ask for.</summary>
+    /// <summary>Adds the database services to the server, if the options ask for PostgreSQL.</summary>
     public static void AddPostgres(WebApplicationBuilder builder, ServerOptions options)
     {
         if (options.UsesPostgres)
@@ -29,7 +29,7 @@ internal static class PostgresServices
         }
     }
 
-    /// <summary>The same for a silo.</summary>
+    /// <summary>Sets up a silo for the database, if the options ask for PostgreSQL.</summary>
     public static void AddToSilo(ISiloBuilder silo, IServiceProvider server, ServerOptions options)
     {
         if (options.UsesPostgres)
@@ -37,19 +37,19 @@ internal static class PostgresServices
             var watch = server.GetRequiredService<DatabaseWatch>();
             silo.Services.AddSingleton(server.GetRequiredService<NpgsqlDataSource>()).AddSingleton<ISessionRows, PostgresSessions>();
 
-            // Orleans reads its membership early on.
+            // In the first stage, since Orleans reads its membership early.
             silo.AddStartupTask((own, token) => watch.PrepareAsync(own.GetRequiredService<ILocalSiloDetails>(), token), ServiceLifecycleStage.First);
             UsePostgres(silo, options);
         }
     }
 
-    /// <summary>Adds the database, and what watches it.</summary>
+    /// <summary>Adds the data source and its watch.</summary>
     private static void AddDatabase(IServiceCollection services, ServerOptions options)
     {
         services.AddSingleton(_ => DatabaseSessions.Open(
             new NpgsqlConnectionStringBuilder(options.Postgres) { ApplicationName = "bayou" }, PostgresSchema.Name));
 
-        // While the database is away they report every try with its whole stack, several times; the watch says it once, and the gateway whose request failed.
+        // During an outage these categories log every attempt several times, with stacks. The watch reports it once, as does the gateway whose request failed.
         services.AddLogging(static logging => logging.AddFilter("Orleans.Storage.AdoNetGrainStorage", LogLevel.Critical)
             .AddFilter("Orleans.Grain", LogLevel.Critical));
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<DatabaseWatch>(provider, options.Postgres));
@@ -58,7 +58,7 @@ internal static class PostgresServices
             .Add(new("database", static provider => provider.GetRequiredService<DatabaseWatch>(), failureStatus: null, tags: [HealthPages.Readiness]));
     }
 
-    /// <summary>Has the providers use it.</summary>
+    /// <summary>Points Orleans' clustering and storage providers at the database.</summary>
     private static void UsePostgres(ISiloBuilder silo, ServerOptions options)
     {
         silo.UseAdoNetClustering(builder => builder.Configure<NpgsqlDataSource>(

@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace Bayou.Silo.Signals;
 
-/// <summary>The servers on this machine, for a signal that names none.</summary>
+/// <summary>Finds the servers on this machine, for a signal that names no process.</summary>
 internal static class RunningServers
 {
     private const string Program = "bayou";
@@ -27,10 +27,10 @@ internal static class RunningServers
         return servers;
     }
 
-    /// <summary>Whether a process is a server: not any program that .NET runs, and none of this program's commands, whose first argument is a word.</summary>
+    /// <summary>Whether a process is a Bayou server, rather than another .NET program or a Bayou command, whose first argument is a word.</summary>
     /// <param name="own">The name of the present process, which may be a copy under another name.</param>
-    /// <param name="name">That of the other one.</param>
-    /// <param name="arguments">What the other one was started with.</param>
+    /// <param name="name">The name of the other process.</param>
+    /// <param name="arguments">The arguments of the other process.</param>
     public static bool IsServer(string own, string name, IReadOnlyList<string> arguments)
     {
         if (name == Runtime)
@@ -44,7 +44,7 @@ internal static class RunningServers
 
     private static bool HasFlagsOnly(IReadOnlyList<string> arguments) => arguments is [] or [['-', ..], ..];
 
-    /// <summary>None where the system does not tell, or the process has ended.</summary>
+    /// <summary>The arguments of a process; empty if the system does not tell, or the process has ended.</summary>
     private static string[] ReadArguments(int processId)
     {
         try
@@ -58,7 +58,7 @@ internal static class RunningServers
         }
     }
 
-    /// <summary>By the program of macOS that shows processes. It tells nothing of blanks within arguments, which do not matter here.</summary>
+    /// <summary>Reads the arguments with <c>ps</c>, as on macOS. Arguments with blanks get split, which does not matter here.</summary>
     private static string[] AskForArguments(int processId)
     {
         var start = new ProcessStartInfo("ps", ["-ww", "-o", "args=", "-p", $"{processId}"]) { RedirectStandardOutput = true, UseShellExecute = false };

@@ -7,16 +7,16 @@ internal static class ServerSignal
 {
     public const PosixSignal Quit = PosixSignal.SIGINT;
     public const PosixSignal Terminate = PosixSignal.SIGTERM;
-    /// <summary>Has the configuration read again.</summary>
+    /// <summary>Reloads the configuration.</summary>
     public const PosixSignal Reload = PosixSignal.SIGHUP;
 
-    /// <summary>Opens the log file again. The two user signals have numbers of their own on each system.</summary>
+    /// <summary>Opens the log file again. The numbers of the two user signals differ between systems.</summary>
     public static PosixSignal Reopen => (PosixSignal)(OperatingSystem.IsLinux() ? 10 : 30);
 
     /// <summary>Sends the clients away and stops.</summary>
     public static PosixSignal LameDuck => (PosixSignal)(OperatingSystem.IsLinux() ? 12 : 31);
 
-    /// <summary>The number of a signal by nats-server's name for what it does; null where there is none.</summary>
+    /// <summary>The number of the signal for a command name of nats-server; null for an unknown command.</summary>
     public static int? NumberOf(string command) => command switch
     {
         "stop" => 9,
@@ -28,7 +28,7 @@ internal static class ServerSignal
         _ => null,
     };
 
-    /// <summary>The system's own number, which .NET has names for instead.</summary>
+    /// <summary>The system's number for a signal that .NET has a name for.</summary>
     public static int NumberOf(PosixSignal signal) => signal switch
     {
         PosixSignal.SIGHUP => 1,

@@ -3,18 +3,18 @@ using System.Runtime.InteropServices;
 namespace Bayou.Silo.Signals;
 
 /// <summary>
-/// Signal dispositions that a process inherits. Shells have what a script starts with <c>&amp;</c> ignore SIGINT and SIGQUIT, nohup has it ignore SIGHUP, and
-/// .NET leaves it at that; but by these signals a server is asked to stop and to reload, wherever it was started.
+/// Resets inherited signal dispositions. Shells make a process that a script starts with <c>&amp;</c> ignore SIGINT and SIGQUIT, nohup makes it ignore SIGHUP,
+/// and .NET keeps that. But these signals must stop and reload a server however it was started.
 /// </summary>
 internal static partial class SignalDisposition
 {
     private const nint Default = 0;
     private const nint Ignored = 1;
 
-    /// <summary>More than any system's description of an action has; its first field is the handler.</summary>
+    /// <summary>Enough fields for the <c>sigaction</c> structure of any system; the first is the handler.</summary>
     private const int ActionFieldCount = 64;
 
-    /// <summary>Lets a signal that is ignored have its effect again; before .NET is told to handle it.</summary>
+    /// <summary>Resets an ignored signal to its default. Call before registering a .NET handler for it.</summary>
     public static void Heed(int signal)
     {
         Span<nint> action = stackalloc nint[ActionFieldCount];

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Silo.Signals;
 
-/// <summary>Lets signals rule the life of the server, as they do nats-server's.</summary>
+/// <summary>Controls the server by signals, as nats-server is controlled.</summary>
 internal sealed partial class SignalLifetime(
     IHostApplicationLifetime application, LameDuck lameDuck, ConfigReloader reloader, IEnumerable<ILoggerProvider> logs, ILoggerFactory loggers)
         : IHostLifetime, IDisposable
@@ -55,7 +55,9 @@ internal sealed partial class SignalLifetime(
         }));
     }
 
-    /// <summary>Supervisors ask a server to leave and soon after tell it to; it stops when its clients are gone.</summary>
+    /// <summary>
+    /// Stops the server, except in lame duck mode: supervisors send SIGTERM soon after asking for that mode, which ends when the clients are gone.
+    /// </summary>
     private void OnTerminate()
     {
         if (lameDuck.IsActive)

@@ -9,7 +9,7 @@ internal static partial class SignalSender
     private const int Sent = 0;
     private const int NotSent = 1;
 
-    /// <summary>Sends it, and says why not where that fails.</summary>
+    /// <summary>Sends the signal, or writes the reason for a failure.</summary>
     /// <param name="request">The command, perhaps with <c>=</c> and the number of a process or a file that holds it.</param>
     /// <param name="errors">Takes the reason of a failure.</param>
     /// <returns>The code to exit with.</returns>

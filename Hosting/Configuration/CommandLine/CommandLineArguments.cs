@@ -2,7 +2,7 @@ using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.CommandLine;
 
-/// <summary>The command line, read: what was asked for, and the settings among the flags as one more configuration tree.</summary>
+/// <summary>The parsed command line: the requested actions, and the settings from flags as one more configuration tree.</summary>
 internal sealed class CommandLineArguments
 {
     private readonly List<FlagUse> _uses;
@@ -14,7 +14,7 @@ internal sealed class CommandLineArguments
         Settings = ToSettings(uses);
     }
 
-    /// <summary>Flags that do not exist, lack their argument, or are no flags.</summary>
+    /// <summary>Errors for unknown flags, missing arguments, and arguments that are not flags.</summary>
     public IReadOnlyList<string> Errors { get; }
 
     /// <summary>The settings that flags set.</summary>
@@ -37,7 +37,7 @@ internal sealed class CommandLineArguments
     /// <summary>Whether a switch is on.</summary>
     public bool IsOn(string flag) => ValueOf(flag) == "true";
 
-    /// <summary>Flags in the order given, a later one over an earlier.</summary>
+    /// <summary>Turns flags into a configuration tree; a later flag overrides an earlier one.</summary>
     private static ConfigMap ToSettings(IEnumerable<FlagUse> uses)
     {
         var root = new ConfigMap();

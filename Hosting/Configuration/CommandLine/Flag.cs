@@ -9,10 +9,10 @@ namespace Bayou.Hosting.Configuration.CommandLine;
 /// <param name="Settings">The settings it sets, as paths such as <c>streaming:cluster_id</c>.</param>
 internal sealed record Flag(string[] Names, string? Argument, string Help, params string[] Settings)
 {
-    /// <summary>Where it stands in the help.</summary>
+    /// <summary>The heading under which the help lists the flag.</summary>
     public FlagGroup Group { get; init; }
 
-    /// <summary>Takes an argument apart that sets more than one thing; null where the argument is the value of every setting.</summary>
+    /// <summary>Splits an argument that sets several settings; null if every setting gets the whole argument.</summary>
     public Func<string, IEnumerable<(string Setting, string Value)>>? Expand { get; init; }
 
     /// <summary>Whether it stands alone (<c>-D</c>), with <c>=false</c> to turn it off.</summary>

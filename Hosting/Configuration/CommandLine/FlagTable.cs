@@ -186,7 +186,7 @@ internal static class FlagTable
     /// <summary>The flag of this name, without dashes; null where there is none.</summary>
     public static Flag? Find(string name) => ByName.GetValueOrDefault(name);
 
-    /// <summary>Takes a URL apart. Anything else is left as it is, for the setting to take or to refuse.</summary>
+    /// <summary>Splits a cluster URL into address and credentials. Other text is passed on unchanged, for the setting to accept or refuse.</summary>
     private static IEnumerable<(string Setting, string Value)> ExpandClusterUrl(string text)
     {
         if (!text.Contains("://", StringComparison.Ordinal))
@@ -194,7 +194,7 @@ internal static class FlagTable
             return [("cluster:listen", text)];
         }
 
-        // A port of -1, for any, is more than a URI can hold.
+        // Parsed by hand, since a URI cannot hold port -1 (any port).
         var login = text[(text.IndexOf("://", StringComparison.Ordinal) + 3)..].TrimEnd('/');
         var at = login.LastIndexOf('@');
         var listen = ("cluster:listen", login[(at + 1)..]);

@@ -6,7 +6,7 @@ namespace Bayou.Hosting.Configuration.CommandLine;
 /// </summary>
 internal static class GoFlagSyntax
 {
-    /// <summary>Rewrites the arguments; what cannot be read as a flag goes to <paramref name="errors"/>.</summary>
+    /// <summary>Parses the arguments; those that are not valid flags are reported in <paramref name="errors"/>.</summary>
     public static List<FlagUse> Read(IReadOnlyList<string> arguments, List<string> errors)
     {
         var uses = new List<FlagUse>();
@@ -53,7 +53,7 @@ internal static class GoFlagSyntax
         return uses;
     }
 
-    /// <summary>Web pages and word processors make a longer dash of the one or two before a flag.</summary>
+    /// <summary>Restores a plain dash, since web pages and word processors turn the dashes before a flag into a longer one.</summary>
     private static string WithPlainDash(string argument) => argument is ['–' or '—' or '−', .. var rest] ? "-" + rest : argument;
 
     private static (string Spelling, string? Value) Split(string argument)
@@ -82,7 +82,7 @@ internal static class GoFlagSyntax
 }
 
 /// <summary>A flag as it was given.</summary>
-/// <param name="Flag">Which one.</param>
+/// <param name="Flag">The flag's definition.</param>
 /// <param name="Spelling">How it was written, with its dashes.</param>
 /// <param name="Value">Its argument; <c>true</c> or <c>false</c> for a switch.</param>
 internal sealed record FlagUse(Flag Flag, string Spelling, string Value);

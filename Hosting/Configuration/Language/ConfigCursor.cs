@@ -8,7 +8,7 @@ internal sealed class ConfigCursor(string text, string source)
     /// <summary>Stands for the end of the text. A NUL in a file ends it too.</summary>
     public const char End = '\0';
 
-    /// <summary>Characters that mean nothing to the language within a value. Long ones, such as a JWT, have hardly any other.</summary>
+    /// <summary>Characters without special meaning inside a value. Long values, such as a JWT, consist almost entirely of them.</summary>
     private static readonly SearchValues<char> Plain = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.");
 
     private int _index;
@@ -23,7 +23,7 @@ internal sealed class ConfigCursor(string text, string source)
 
     public bool IsAtLineEnd => IsLineEnd(Current);
 
-    /// <summary>White space within a line. A no-break space, as web pages have it, looks like any other and is one.</summary>
+    /// <summary>Whether the cursor is at white space within a line, including the no-break space that web pages use.</summary>
     public bool IsAtBlank => IsAtSpace && !IsAtLineEnd;
 
     public bool IsAtSpace => char.IsWhiteSpace(Current);

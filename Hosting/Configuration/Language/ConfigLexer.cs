@@ -99,7 +99,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
         }
     }
 
-    /// <summary>End of a string that begins with this; empty where none does. Languages differ in which curved quote ends one.</summary>
+    /// <summary>The characters that close a string opened by this quote; empty if it is no quote. Languages differ in which curved quote closes.</summary>
     private static string Closing(char quote) => quote switch
     {
         '"' or '\'' => quote.ToString(),

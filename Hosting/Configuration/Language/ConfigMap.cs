@@ -13,10 +13,10 @@ internal sealed record ConfigMap : ConfigValue
 
     public IReadOnlyList<ConfigEntry> Entries => _entries;
 
-    /// <summary>Adds an entry in place of one with the same spelling.</summary>
+    /// <summary>Adds an entry, replacing one whose key has the same spelling.</summary>
     public void Set(ConfigEntry entry)
     {
-        // There may be thousands, of accounts or users.
+        // The set avoids a search: a map may have thousands of accounts or users.
         if (!_keys.Add(entry.Key))
         {
             _entries.RemoveAll(existing => string.Equals(existing.Key, entry.Key, StringComparison.Ordinal));
@@ -50,7 +50,7 @@ internal sealed class ConfigEntry(string key, ConfigOrigin origin, ConfigValue v
     public bool IsUsedAsVariable { get; set; }
 
     /// <summary>
-    /// Whether the key stands on the line of a secret without quotes, behind it: where the secret has a comma in it, the key is the rest of it.
+    /// Whether the key follows an unquoted secret on the same line. If the secret contains a comma, the key is really the rest of the secret.
     /// </summary>
     public bool MayBeSecret { get; init; }
 

@@ -31,7 +31,7 @@ internal sealed class ConfigSyntaxException : Exception
 /// </summary>
 internal readonly record struct ConfigOrigin(string Source, int Line = 0, int Column = 0)
 {
-    /// <summary>Nowhere in particular: a default.</summary>
+    /// <summary>The origin of a default value.</summary>
     public static readonly ConfigOrigin None = new("");
 
     public override string ToString() => Line == 0 ? Source : $"{Source}:{Line}:{Column}";

@@ -63,10 +63,10 @@ internal sealed record ConfigArray(IReadOnlyList<ConfigValue> Items) : ConfigVal
 /// by the option that receives it, so that <c>--user 007</c> is a name and <c>--port 007</c> a number.
 /// </summary>
 /// <param name="Text">The text.</param>
-/// <param name="Meaning">What it is in the language, if that is known already; null for what it is by itself.</param>
+/// <param name="Meaning">The text parsed as a value of the language, if known already; null to parse it when needed.</param>
 internal sealed record ConfigText(string Text, ConfigValue? Meaning = null) : ConfigValue
 {
-    /// <summary>Text that was given for a key. A file of variables may have left a line end at its end; only a secret is taken as it is.</summary>
+    /// <summary>Wraps the text given for a key. Trims it, since a file of variables may leave a trailing line end; a secret is not trimmed.</summary>
     public static ConfigText For(string key, string text) => new(SecretKeys.Contain(key) ? text : text.Trim());
 
     public override string Kind => "a string";

@@ -12,7 +12,7 @@ internal static partial class InvisibleCharacters
 
     public static string RemoveFrom(string text) => text.AsSpan().ContainsAny(All) ? QuotedOrInvisible().Replace(text, "${quoted}") : text;
 
-    /// <summary>A quote in a comment begins nothing.</summary>
+    /// <summary>Matches quoted text, comments and invisible characters. A quote inside a comment starts no string.</summary>
     [GeneratedRegex("""(?<quoted>"(\\.|[^"\\])*"|'[^']*'|(?<!\S)(\#|//).*)|[\u00AD\u200B\u200E\u200F\u2060\uFEFF]""", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex QuotedOrInvisible();
 }

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Bayou.Hosting.Configuration.Language;
 
-/// <summary>Gives a simple value its meaning.</summary>
+/// <summary>Converts a scalar's text into a typed value.</summary>
 internal static class ScalarConverter
 {
     public static ConfigValue Convert(ConfigScalar scalar) => scalar.Kind switch

@@ -3,8 +3,8 @@ using Bayou.Hosting.Configuration.Schema;
 namespace Bayou.Hosting.Configuration.Language;
 
 /// <summary>
-/// Keys whose values are secrets by the schema. No message repeats such a value or a part of it, and a variable that stands for one must not be empty:
-/// what it was to protect would be open.
+/// Keys that the schema marks as secret. No message repeats such a value or a part of it, and a variable that supplies one must not be empty, which would leave
+/// the server unprotected.
 /// </summary>
 internal static class SecretKeys
 {

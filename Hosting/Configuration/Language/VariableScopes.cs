@@ -1,8 +1,8 @@
 namespace Bayou.Hosting.Configuration.Language;
 
 /// <summary>
-/// Finds what a <c>$reference</c> stands for: the nearest enclosing map that already has such a key, else an
-/// environment variable. Its text may be any, as passwords are; where an option takes no text, it is read as a value of the language.
+/// Resolves a <c>$reference</c>: from the nearest enclosing map that already has such a key, else from an environment variable. A variable may hold any text,
+/// such as a password; for an option that takes no text, it is parsed as a value of the language.
 /// </summary>
 internal sealed class VariableScopes(ConfigReadContext context, IReadOnlyList<string> resolving)
 {
@@ -14,12 +14,12 @@ internal sealed class VariableScopes(ConfigReadContext context, IReadOnlyList<st
         return new Scope(_scopes);
     }
 
-    /// <summary>The value of a reference; one that stands for a secret may be the secret itself, and is not repeated in messages.</summary>
+    /// <summary>Resolves a reference. In place of a secret the reference may be the secret itself, so messages do not repeat it.</summary>
     public ConfigValue Resolve(ConfigScalar reference, bool isSecret)
     {
         var name = reference.Text;
 
-        // The hash of a password begins like a reference; it may stand unquoted.
+        // A bcrypt hash begins like a reference, and may be written without quotes.
         if (name.Length > 3 && name[0] == '2' && name[1] is 'a' or 'b' or 'x' or 'y' && name[2] == '$')
         {
             return new ConfigString("$" + name);
@@ -47,7 +47,7 @@ internal sealed class VariableScopes(ConfigReadContext context, IReadOnlyList<st
             : ToValue(text, name);
     }
 
-    /// <summary>The text of an environment variable, or of the one that it refers to, without white space about it; null where it is not set.</summary>
+    /// <summary>The trimmed text of an environment variable, following references to other variables; null if it is not set.</summary>
     private string? ReadEnvironment(ConfigScalar reference)
     {
         var seen = resolving.ToList();
@@ -76,7 +76,7 @@ internal sealed class VariableScopes(ConfigReadContext context, IReadOnlyList<st
         {
             var meaning = ConfigParser.ParseValue(text, "$" + name, context, [.. resolving, name]);
 
-            // A text in quotes is what they hold, as it is to nats-server.
+            // Quotes around the text are dropped, as nats-server does.
             return text is ['"' or '\'' or '(', ..] && meaning is ConfigString quoted ? new ConfigText(quoted.Text, quoted) : new ConfigText(text, meaning);
         }
         catch (ConfigSyntaxException)

@@ -76,7 +76,7 @@ internal static class AccountSchema
             reader.AddError(entry, $"authorization cannot have a {(options.Gateway.User is null ? "token" : "user")} beside accounts with users");
         }
 
-        // What an earlier layer said of accounts is replaced; the users of authorization stay, who are in none of them.
+        // Accounts of an earlier layer are replaced; the users of authorization stay, since they belong to none of those accounts.
         var known = options.Gateway.Users.Where(static user => user.Account == AccountNames.Global);
         var users = tenants.SelectMany(static tenant => tenant.Users.Select(user => user.ToUser(tenant.Default) with { Account = tenant.Options.Name }));
         List<AccountOptions> accounts = [.. tenants.Select(static tenant => tenant.Options)];
@@ -109,7 +109,7 @@ internal static class AccountSchema
         return [];
     }
 
-    /// <summary>Checks the key by which operators know the account. Here they are known by name.</summary>
+    /// <summary>Validates an account's nkey. The key is not kept, since configured accounts are known by name.</summary>
     private static Tenant CheckKey(Tenant tenant, object value, ConfigEntry entry, SchemaReader reader)
     {
         if (UserKey.TryParse((string)value, PrefixByte.Account) is null)

@@ -6,9 +6,9 @@ using Bayou.Hosting.Configuration.Language;
 namespace Bayou.Hosting.Configuration.Schema;
 
 /// <summary>
-/// <c>authorization { }</c>: one user with a password, several users with permissions, or a token. Whom a later layer names may come beside the
-/// several users of an earlier one: with <c>--user</c> and <c>--pass</c> NATS Streaming logs in at the server whose users are in the file.
-/// One user and a token take each other's place.
+/// <c>authorization { }</c>: one user with a password, several users with permissions, or a token. A user or token from a later layer is added to the user list
+/// of an earlier layer: with <c>--user</c> and <c>--pass</c> NATS Streaming logs in at the server whose users are in the file. A single user and a token
+/// replace each other.
 /// </summary>
 internal static class AuthorizationSchema
 {
@@ -95,7 +95,7 @@ internal static class AuthorizationSchema
         return options with { Gateway = gateway };
     }
 
-    /// <summary>The users with one more, who may do everything. One of them who is named again stays who he is, with the password that was given now.</summary>
+    /// <summary>Adds an unrestricted user to the list. A user who is in the list already keeps their settings, and gets the new password.</summary>
     private static IReadOnlyList<GatewayUser> Join(IReadOnlyList<GatewayUser> users, Credentials given)
     {
         if (given.User is not { } name)
@@ -114,7 +114,7 @@ internal static class AuthorizationSchema
             reader.AddError(entry, "authorization can have a user or a token, not both");
         }
 
-        // A password alone is none of a user: files have their variables here, and one that is called PASS.
+        // A password alone does not count as a user: files define variables in this block, and one may be called PASS.
         if (given.User is not null && given.Users is not null)
         {
             reader.AddError(entry, "authorization can have user or users, not both");

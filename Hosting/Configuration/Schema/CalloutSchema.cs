@@ -27,7 +27,6 @@ internal static class CalloutSchema
             .Means("Accounts whose configured users need the service. Those of other accounts log in without it. Default: all.")
             .Reloads("Gateway.Callout.AllowedAccounts", "auth_callout allowed_accounts"));
 
-    /// <summary>Reads the block.</summary>
     public static CalloutOptions Read(ConfigEntry entry, SchemaReader reader)
     {
         var callout = reader.ReadBlock(Keys, entry, "auth_callout", new CalloutOptions());
@@ -44,7 +43,7 @@ internal static class CalloutSchema
         return callout;
     }
 
-    /// <summary>A wrong key stays, so that it is not reported as missing as well.</summary>
+    /// <summary>Validates a key. Returns it even if it is wrong, so that it is not reported as missing as well.</summary>
     private static string CheckKey(string key, PrefixByte kind, string allowed, ConfigEntry entry, SchemaReader reader)
     {
         if (UserKey.TryParse(key, kind) is null)

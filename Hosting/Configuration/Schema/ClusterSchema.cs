@@ -5,7 +5,7 @@ using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;
 
-/// <summary><c>cluster { }</c>: how the server joins others. It does so where a port is given; the rest alone switches nothing on.</summary>
+/// <summary><c>cluster { }</c>: how the server joins others. Only a port turns clustering on; the other keys alone do not.</summary>
 internal static class ClusterSchema
 {
     private sealed record Credentials(string? User = null, string? Password = null, TimeSpan? Timeout = null);
@@ -20,7 +20,6 @@ internal static class ClusterSchema
         Wrong("token", "cluster.authorization has no token: use user and password"),
         Wrong("users", "cluster.authorization has no users: use user and password"));
 
-    /// <summary>The keys.</summary>
     public static readonly OptionSchema<ServerOptions> Keys = new(
         Cluster<string>("name", Option.String, (c, value) => c with { Name = value.Length == 0 ? null : value })
             .Means("Name of the cluster, the same on all of its servers. Default: one that the servers agree on."),
@@ -85,7 +84,7 @@ internal static class ClusterSchema
             }
             else
             {
-                // Not the URL itself: there may be a password in it.
+                // The message omits the URL, which may contain a password.
                 reader.AddError(entry, $"URL number {index + 1} in routes is invalid: it must be nats://host:port or nats://user:password@host:port");
             }
         }

@@ -32,7 +32,7 @@ internal sealed record ConfigOption<T> : IOptionName
 
     public IReadOnlyList<ReloadedProperty> ReloadedProperties { get; init; } = [];
 
-    /// <summary>Lays the value of an entry over what is set so far.</summary>
+    /// <summary>Applies the value of an entry to the options set so far.</summary>
     public required Func<T, ConfigEntry, SchemaReader, T> Apply { get; init; }
 
     /// <summary>The same option under more names.</summary>
@@ -41,18 +41,20 @@ internal sealed record ConfigOption<T> : IOptionName
     /// <summary>The same option with a range.</summary>
     public ConfigOption<T> Within(long minimum, long maximum) => this with { Minimum = minimum, Maximum = maximum };
 
-    /// <summary>The same option with its text in docs/CONFIGURATION.md, and the value that holds without it.</summary>
+    /// <summary>The same option with its text in docs/CONFIGURATION.md, and its default value.</summary>
     public ConfigOption<T> Means(string meaning, string byDefault = "") => this with { Meaning = meaning, Default = byDefault };
 
-    /// <summary>The same option, which a reload applies. <paramref name="shownAs"/> is its name in the log where that is another one.</summary>
+    /// <summary>The same option, marked as reloadable. <paramref name="shownAs"/> is its name in the log, if that differs.</summary>
     public ConfigOption<T> Reloads(string property, string? shownAs = null) =>
         this with { ReloadedProperties = [.. ReloadedProperties, new ReloadedProperty(property, shownAs ?? Name)] };
 
-    /// <summary>The same option, whose value no message shows. It is kept in these properties of <see cref="ServerOptions"/>.</summary>
+    /// <summary>
+    /// The same option, marked as secret, so that no message shows its value. These properties of <see cref="ServerOptions"/> hold the value.
+    /// </summary>
     public ConfigOption<T> Secret(params string[] properties) => this with { IsSecret = true, SecretProperties = properties };
 }
 
 /// <summary>A property that a reload of the configuration can change.</summary>
-/// <param name="Path">The way to it from <see cref="ServerOptions"/>, with dots between them; in a block of TLS from there on.</param>
+/// <param name="Path">Dotted property path from <see cref="ServerOptions"/>; for a TLS option, from its TLS block.</param>
 /// <param name="ShownAs">Its name in the log, which is that of nats-server.</param>
 internal sealed record ReloadedProperty(string Path, string ShownAs);

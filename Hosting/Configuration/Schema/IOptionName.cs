@@ -1,12 +1,12 @@
 namespace Bayou.Hosting.Configuration.Schema;
 
-/// <summary>An option's name, whatever it sets.</summary>
+/// <summary>Describes an option, regardless of the type that it sets.</summary>
 internal interface IOptionName
 {
     /// <summary>The name that documentation and messages use.</summary>
     string Name { get; }
 
-    /// <summary>Other names for the same.</summary>
+    /// <summary>Other names of the option.</summary>
     IReadOnlyList<string> Aliases { get; }
 
     /// <summary>Kind of value that it takes.</summary>
@@ -27,7 +27,7 @@ internal interface IOptionName
     /// <summary>The text of docs/CONFIGURATION.md; empty for an option without effect.</summary>
     string Meaning { get; }
 
-    /// <summary>The value that holds without the option, as a configuration file has it; empty where there is none.</summary>
+    /// <summary>The default value as a configuration file would write it; empty if there is none.</summary>
     string Default { get; }
 
     /// <summary>Whether no message may show its value.</summary>
@@ -40,7 +40,7 @@ internal interface IOptionName
     IReadOnlyList<ReloadedProperty> ReloadedProperties { get; }
 }
 
-/// <summary>The names of a block's options, whatever they set.</summary>
+/// <summary>Describes the options of a block, regardless of the type that they set.</summary>
 internal interface IOptionNames
 {
     /// <summary>Every option of the block.</summary>

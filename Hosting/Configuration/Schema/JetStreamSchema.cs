@@ -46,7 +46,7 @@ internal static class JetStreamSchema
         Option.Block<JetStreamOptions>("limits", Limits, (j, entry, reader) => j with { Limits = reader.ReadBlock(Limits, entry, "limits", j.Limits) })
             .Means("Limits for the settings of streams and consumers."),
 
-        // Whatever it asks for is done: a message is on disk before it is acknowledged.
+        // Any interval is satisfied: a message is on disk before it is acknowledged.
         Option.Checked<JetStreamOptions>("sync_interval", OptionType.Any, (j, _, _, _) => j).Or("sync")
             .Means("No effect: every message is synced before it is acknowledged."),
         Option.String<JetStreamOptions>("encryption_key", (j, value) => j with { EncryptionKey = value }).Or("key", "ek")
@@ -58,7 +58,7 @@ internal static class JetStreamSchema
         .. TuningOfNatsServer.Select(static name => Option.NotYet<JetStreamOptions>(name)),
     ]);
 
-    /// <summary>Both as nats-server takes them.</summary>
+    /// <summary>The options <c>jetstream</c> and <c>store_dir</c>, as nats-server takes them.</summary>
     public static IReadOnlyList<ConfigOption<ServerOptions>> Options { get; } =
     [
         new ConfigOption<ServerOptions>
@@ -71,7 +71,7 @@ internal static class JetStreamSchema
             .Means("The same as `jetstream.store_dir`."),
     ];
 
-    /// <summary>A block turns it on, unless it says otherwise.</summary>
+    /// <summary>Reads the switch or the block. A block enables JetStream unless it says otherwise.</summary>
     private static JetStreamOptions ReadJetStream(JetStreamOptions options, ConfigEntry entry, SchemaReader reader)
     {
         switch (OptionValue.Typed(entry.Value))
@@ -117,7 +117,7 @@ internal static class JetStreamSchema
         return options with { EncryptionCipher = cipher };
     }
 
-    /// <summary>A number, or in quotes one of units of 1024; negative for no limit.</summary>
+    /// <summary>Reads a number of bytes, or a quoted number with K, M, G or T (powers of 1024). A negative number gives null: no limit.</summary>
     private static long? ReadSize(object value, ConfigEntry entry, SchemaReader reader)
     {
         var size = value is ConfigValue typed ? OptionValue.Typed(typed) : null;

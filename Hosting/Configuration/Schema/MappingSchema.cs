@@ -20,7 +20,7 @@ internal static class MappingSchema
         Option.String<MappingDestination>("cluster", (d, value) => d with { Cluster = value })
             .Means("Name of the cluster whose servers use it."));
 
-    /// <summary>Those of clients without an account.</summary>
+    /// <summary>The mappings for clients without an account.</summary>
     public static readonly ConfigOption<ServerOptions> Mappings = new ConfigOption<ServerOptions>
     {
         Name = "mappings", Aliases = ["maps"], Type = OptionType.Block, Children = DestinationKeys,

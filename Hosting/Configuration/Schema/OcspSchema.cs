@@ -3,12 +3,12 @@ using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;
 
-/// <summary>Statements of authorities about certificates: the server's (<c>ocsp</c>), and those of others (<c>tls { ocsp_peer }</c>).</summary>
+/// <summary>OCSP options: for the server's own certificate (<c>ocsp</c>), and for the certificates of others (<c>tls { ocsp_peer }</c>).</summary>
 internal static class OcspSchema
 {
     private sealed record PeerCheck(bool IsOn, TimeSpan Timeout, bool IsUnknownGood = false, bool IsSilenceGood = false);
 
-    /// <summary>A handshake waits no longer in any case.</summary>
+    /// <summary>Upper limit of <c>ca_timeout</c>, since a handshake never waits longer.</summary>
     private static readonly TimeSpan LongestTimeout = TimeSpan.FromMinutes(1);
 
     private static readonly OptionSchema<ServerOptions> Keys = new(
@@ -32,7 +32,7 @@ internal static class OcspSchema
         Option.NotYet<PeerCheck>("allowed_clockskew"),
         Option.NotYet<PeerCheck>("cache_ttl_when_next_update_unset"));
 
-    /// <summary>Both options at the top.</summary>
+    /// <summary>The top-level options <c>ocsp</c> and <c>ocsp_cache</c>.</summary>
     public static readonly ConfigOption<ServerOptions>[] Options =
     [
         new ConfigOption<ServerOptions>
@@ -44,7 +44,7 @@ internal static class OcspSchema
         Option.NotYet<ServerOptions>("ocsp_cache", OptionType.Any, "answers of authorities are kept until they expire"),
     ];
 
-    /// <summary>The option of a <c>tls</c> block.</summary>
+    /// <summary>The option <c>ocsp_peer</c> of a <c>tls</c> block.</summary>
     public static ConfigOption<ServerOptions> Peer(Func<ServerOptions, Func<TlsOptions, TlsOptions>, ServerOptions> change) => new ConfigOption<ServerOptions>
     {
         Name = "ocsp_peer", Type = OptionType.Any, Children = PeerKeys,
@@ -100,7 +100,7 @@ internal static class OcspSchema
         check = reader.ReadBlock(PeerKeys, entry, "ocsp_peer", check);
         if (check.IsUnknownGood != check.IsSilenceGood)
         {
-            // .NET does not tell one from the other.
+            // .NET does not tell an unknown certificate from an unreachable authority.
             reader.AddError(entry, "ocsp_peer can have unknown_is_good and allow_when_ca_unreachable together, or neither of them");
         }
 

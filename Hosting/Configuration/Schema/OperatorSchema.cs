@@ -34,7 +34,7 @@ internal static partial class OperatorSchema
                 + "`cache` 1000.")
             .Reloads("Gateway.Operator.MaxAccounts"));
 
-    /// <summary>Keys that mean nothing for a directory with all accounts, and for one with some.</summary>
+    /// <summary>Resolver keys that apply only to type <c>cache</c>, and below, only to type <c>full</c>.</summary>
     private static readonly string[] KeysOfCaches = ["ttl"];
     private static readonly string[] KeysOfFullOnes = ["interval", "hard_delete"];
 
@@ -173,7 +173,7 @@ internal static partial class OperatorSchema
         return options;
     }
 
-    /// <summary>Refuses what would have no effect, as nats-server does.</summary>
+    /// <summary>Refuses values that would have no effect, as nats-server does.</summary>
     private static void CheckValues(OperatorOptions options, ConfigEntry entry, SchemaReader reader)
     {
         if (options is { IsCache: true, AllowDelete: true })

@@ -36,7 +36,7 @@ internal static partial class Option
 
     public static ConfigOption<T> Address<T>(string name, Func<T, ListenAddress, T> set) => Scalar(name, OptionType.Address, set);
 
-    /// <summary>A value whose meaning is checked by more than its type.</summary>
+    /// <summary>An option whose value needs checks beyond its type.</summary>
     public static ConfigOption<T> Checked<T>(string name, OptionType type, Func<T, object, ConfigEntry, SchemaReader, T> set) => new()
     {
         Name = name,
@@ -44,15 +44,15 @@ internal static partial class Option
         Apply = (target, entry, reader) => reader.TryConvert(entry, type, out var value) ? set(target, value, entry, reader) : target,
     };
 
-    /// <summary>A map of options that set the same thing.</summary>
+    /// <summary>A block whose options set the same target as the enclosing block.</summary>
     public static ConfigOption<T> Block<T>(string name, OptionSchema<T> schema) =>
         Block<T>(name, schema, (target, entry, reader) => reader.ReadBlock(schema, entry, name, target));
 
-    /// <summary>A map of options that set something else first.</summary>
+    /// <summary>A block with its own reading function, for options that set another object first.</summary>
     public static ConfigOption<T> Block<T>(string name, IOptionNames children, Func<T, ConfigEntry, SchemaReader, T> apply) =>
         new() { Name = name, Type = OptionType.Block, Children = children, Apply = apply };
 
-    /// <summary>Known, checked for its type, and without effect today. The warning can say <paramref name="because"/> of what.</summary>
+    /// <summary>An option that is known and type-checked but has no effect today. The warning gives <paramref name="because"/> as the reason.</summary>
     public static ConfigOption<T> NotYet<T>(string name, OptionType type = OptionType.Any, string because = "") => new()
     {
         Name = name,
@@ -60,7 +60,7 @@ internal static partial class Option
         Effect = OptionEffect.NotYet,
         Apply = (target, entry, reader) =>
         {
-            // A switch that is off asks for nothing.
+            // A switch that is off needs no warning.
             if (reader.TryConvert(entry, type, out var value) && value is not false)
             {
                 reader.AddWithoutEffect(entry, because);
@@ -70,7 +70,7 @@ internal static partial class Option
         },
     };
 
-    /// <summary>Known, and refused while there is nothing behind it. The message says what to do <paramref name="instead"/>.</summary>
+    /// <summary>An option that is known but refused, since it is not implemented. The message says what to do <paramref name="instead"/>.</summary>
     public static ConfigOption<T> Refused<T>(string name, string instead, OptionType type = OptionType.Any) => new()
     {
         Name = name,
@@ -122,6 +122,6 @@ internal enum OptionType
     /// <summary>A map of options.</summary>
     Block,
 
-    /// <summary>Whatever stands there; not looked into.</summary>
+    /// <summary>Any value; not checked.</summary>
     Any,
 }

@@ -12,6 +12,6 @@ internal enum OptionEffect
     /// <summary>The option asks for protection that is not there: refused unless <c>bayou { allow_unprotected: true }</c>.</summary>
     Refused,
 
-    /// <summary>The option asks for another kind of server than there is: always refused.</summary>
+    /// <summary>The option asks for a kind of server that Bayou is not: always refused.</summary>
     Unavailable,
 }

@@ -6,7 +6,7 @@ internal sealed class OptionSchema<T> : IOptionNames
 {
     private readonly Dictionary<string, ConfigOption<T>> _byName = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>A block of these options. Where two share a name, the earlier one has it.</summary>
+    /// <summary>Creates a block of these options. If two share a name, the earlier one wins.</summary>
     public OptionSchema(params IEnumerable<ConfigOption<T>> options)
     {
         Options = [.. options];
@@ -28,6 +28,6 @@ internal sealed class OptionSchema<T> : IOptionNames
 
     public IOptionName? FindName(string key) => Find(key);
 
-    /// <summary>These options and, under names not taken, those of another block.</summary>
+    /// <summary>These options plus those of another block whose names are not taken.</summary>
     public OptionSchema<T> With(OptionSchema<T> other) => new(Options.Concat(other.Options));
 }

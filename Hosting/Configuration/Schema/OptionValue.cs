@@ -27,7 +27,7 @@ internal static class OptionValue
         return attempt.Result is not null;
     }
 
-    /// <summary>How to mend a value whose quotes alone keep it from being what the option takes; empty for any other.</summary>
+    /// <summary>A hint to add or remove quotes, if that alone would make the value fit the option; else empty.</summary>
     public static string HintAtQuotes(ConfigValue value, OptionType type) => value switch
     {
         ConfigInteger or ConfigFloat or ConfigBoolean or ConfigDate when type == OptionType.String => "; put it in quotes",

@@ -29,7 +29,6 @@ internal static class PermissionSchema
         Option.Duration<ResponsePermission>("expires", (r, value) => value == TimeSpan.Zero ? r : r with { Expires = value }).Or("expiration", "ttl")
             .Means("Time to answer; a negative duration is no limit.", "2m"));
 
-    /// <summary>The keys.</summary>
     public static readonly OptionSchema<UserPermissions> Keys = new(
         Option.Block<UserPermissions>("publish", Subjects, ReadPublish).Or("pub", "import")
             .Means("Subjects that the user may publish to: one, a list, or a block."),
@@ -59,7 +58,7 @@ internal static class PermissionSchema
     private static UserPermissions ReadSubscribe(UserPermissions permissions, ConfigEntry entry, SchemaReader reader) =>
         permissions with { Subscribe = ReadSide(entry, "subscribe", reader) };
 
-    /// <summary>A subject or a list of them is what is allowed.</summary>
+    /// <summary>Reads publish or subscribe permissions. A plain subject or list means <c>allow</c>.</summary>
     private static SubjectPermissions ReadSide(ConfigEntry entry, string name, SchemaReader reader) => OptionValue.Typed(entry.Value) is ConfigMap
         ? reader.ReadBlock(Subjects, entry, name, new SubjectPermissions())
         : new SubjectPermissions { Allow = ReadSubjects(entry, reader) };

@@ -64,7 +64,7 @@ internal static class RootSchema
         Option.Block("bayou", Bayou)
             .Means("Settings that nats-server and NATS Streaming do not have."));
 
-    /// <summary>The usual top: streaming settings stand in their block.</summary>
+    /// <summary>The usual top level, with the streaming settings in their own block.</summary>
     public static readonly OptionSchema<ServerOptions> Root = NatsSchema.Create(ClusterSchema.Keys, TlsSchema.Clients).With(Blocks);
 
     /// <summary>
@@ -79,7 +79,7 @@ internal static class RootSchema
     /// <summary>A streaming configuration file without a <c>streaming</c> block.</summary>
     public static readonly OptionSchema<ServerOptions> StreamingOnly = StreamingSchema.Root;
 
-    /// <summary>A port alone is one of this machine: the pages are not for everybody.</summary>
+    /// <summary>Sets the dashboard's address. A port alone means loopback, since the pages are not for everybody.</summary>
     private static ServerOptions SetDashboard(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         var address = (ListenAddress)value;

@@ -4,8 +4,8 @@ using Bayou.Hosting.Configuration.Language;
 namespace Bayou.Hosting.Configuration.Schema;
 
 /// <summary>
-/// Lays a tree of keys and values over options by a schema, and reports what does not fit. One reader serves one layer:
-/// a file, the environment, the command line.
+/// Applies a tree of keys and values to options by a schema, and reports entries that do not fit. Each tree is one layer: a file, the environment, the command
+/// line.
 /// </summary>
 internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment environment)
 {
@@ -27,7 +27,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
         return target;
     }
 
-    /// <summary>Reads the map under a key, which <paramref name="name"/> calls by its documented name.</summary>
+    /// <summary>Reads the map under a key; <paramref name="name"/> is the key's documented name.</summary>
     public T ReadBlock<T>(OptionSchema<T> schema, ConfigEntry entry, string name, T target)
     {
         if (!TryConvert(entry, OptionType.Block, out var map))
@@ -42,7 +42,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
         return target;
     }
 
-    /// <summary>Reads a map of blocks that have names of their own, over those that there are already. <paramref name="name"/> is what it is called.</summary>
+    /// <summary>Reads a map of named blocks, merging them into the existing ones. <paramref name="name"/> is the name of the map.</summary>
     public IReadOnlyDictionary<string, T> ReadNamed<T>(OptionSchema<T> schema, ConfigEntry entry, string name, IReadOnlyDictionary<string, T> before, T fresh)
     {
         if (!TryConvert(entry, OptionType.Block, out var map))
@@ -60,7 +60,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
         return blocks;
     }
 
-    /// <summary>Reads a list of maps. <paramref name="content"/> is what each has to have, for the message about one that is none.</summary>
+    /// <summary>Reads a list of maps. <paramref name="content"/> describes what each map must contain, for the error about an invalid item.</summary>
     public IEnumerable<T> ReadList<T>(OptionSchema<T> schema, ConfigEntry entry, T fresh, string content)
     {
         if (OptionValue.Typed(entry.Value) is not ConfigArray list)
@@ -82,7 +82,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
         }
     }
 
-    /// <summary>The value of an entry as an option of this type takes it; false where it is none, which is reported.</summary>
+    /// <summary>Converts the value of an entry to this option type; reports an error and returns false if it does not fit.</summary>
     public bool TryConvert(ConfigEntry entry, OptionType type, out object value)
     {
         if (OptionValue.TryConvert(entry.Value, type, out value, out var expected))
@@ -97,7 +97,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
 
         if (type == OptionType.Block)
         {
-            // A password may stand there: "authorization: secret".
+            // The value is not shown, since it may be a password: "authorization: secret".
             Report.AddError(entry.Origin, $"{entry.Key} must be {expected}, not {entry.Value.Kind}");
         }
         else
@@ -128,10 +128,10 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
 
     public void AddUnprotected(ConfigEntry entry, string instead) => Report.AddUnprotected(entry.Origin, PathOf(entry), instead);
 
-    /// <summary>The text of a file; throws what reading files throws.</summary>
+    /// <summary>The text of a file; throws the usual file exceptions.</summary>
     public string ReadFile(string path) => environment.ReadFile(path);
 
-    /// <summary>The address of a host, by name or number; the error is reported.</summary>
+    /// <summary>Resolves a host name or IP address; reports an error and returns null on failure.</summary>
     public IPAddress? ResolveHost(ConfigEntry entry, string host)
     {
         if (host is "" or "*")
@@ -244,7 +244,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
 
     private string PathOf(ConfigEntry entry) => _path + entry.Key;
 
-    /// <summary>The value as it was written; of what may be or contain a password only the kind.</summary>
+    /// <summary>The value as written, for messages; only its kind if it may be or contain a password.</summary>
     private static string Shown(ConfigEntry entry)
     {
         var shown = entry.Value.Shown;

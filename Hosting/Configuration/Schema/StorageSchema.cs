@@ -29,7 +29,7 @@ internal static class StorageSchema
 
     public static IOptionNames Keys => Limits;
 
-    /// <summary>Null where the account has no JetStream.</summary>
+    /// <summary>Reads an account's storage limits; null if the account has no JetStream.</summary>
     public static IReadOnlyList<StorageLimits>? Read(ConfigEntry entry, SchemaReader reader)
     {
         switch (OptionValue.Typed(entry.Value))

@@ -139,7 +139,7 @@ internal static class StreamingSchema
         }
     }
 
-    /// <summary>Warns that the script is not run. It got files of messages that were too old to keep, and those of one server.</summary>
+    /// <summary>Warns that the archive script is not run. NATS Streaming passed it the files of expired messages, of one server only.</summary>
     private static ServerOptions RefuseScript(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         if (value is not "")
@@ -169,7 +169,7 @@ internal static class StreamingSchema
         return options;
     }
 
-    /// <summary>The block alone, even an empty one, makes the server one of a cluster.</summary>
+    /// <summary>Reads the cluster block. Even an empty block makes the server part of a cluster.</summary>
     private static ServerOptions ReadCluster(ServerOptions options, ConfigEntry entry, SchemaReader reader) =>
         reader.ReadBlock(Cluster, entry, "cluster", SetPeers(options, static peers => peers));
 

@@ -15,7 +15,7 @@ internal static class TelemetrySchema
         Option.Duration<ServerOptions>("interval", (o, value) => o with { Telemetry = o.Telemetry with { Interval = value } })
             .Means("Time between two exports of metrics.", "15s"));
 
-    /// <summary>An empty text takes back what an earlier layer said.</summary>
+    /// <summary>Sets the collector's URL. An empty text clears the URL of an earlier layer.</summary>
     private static ServerOptions SetOtlp(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         var text = (string)value;

@@ -9,12 +9,12 @@ using static Bayou.Hosting.Configuration.Schema.OptionType;
 
 namespace Bayou.Hosting.Configuration.Schema;
 
-/// <summary><c>tls { }</c>: of clients, and of other servers.</summary>
+/// <summary><c>tls { }</c> blocks, for clients and for other servers.</summary>
 internal static class TlsSchema
 {
     private const string KnownUrls = "verify_cert_and_check_known_urls";
 
-    /// <summary>Changes the options of one kind of connection, from the defaults on where there are none yet.</summary>
+    /// <summary>Changes the TLS options of one kind of connection, starting from the defaults if there are none yet.</summary>
     private delegate ServerOptions Change(ServerOptions options, Func<TlsOptions, TlsOptions> change);
 
     private static readonly Dictionary<string, StoreLocation> StoreLocations = new(StringComparer.OrdinalIgnoreCase)
@@ -43,7 +43,7 @@ internal static class TlsSchema
             .Means("Send INFO after the handshake: `true`, or `auto` and a duration for clients that begin the handshake within 50ms or that time; "
                 + "others get INFO then.", "false").Reloads("HandshakeFirst"));
 
-    /// <summary>Such as <c>handshake_first: auto</c>, as nats-server has it.</summary>
+    /// <summary>The wait for <c>handshake_first: auto</c>, as in nats-server.</summary>
     private static readonly TimeSpan ShortPatience = TimeSpan.FromMilliseconds(50);
 
     private static readonly OptionSchema<ServerOptions> RouteKeys = MakeKeys(
@@ -69,14 +69,14 @@ internal static class TlsSchema
     private static ConfigOption<ServerOptions> ForServersAlone =>
         Option.Refused<ServerOptions>(KnownUrls, "it is for cluster.tls; limit clients by verify or pinned_certs", OptionType.Boolean);
 
-    /// <summary>The handshake comes first in any case there.</summary>
+    /// <summary>Accepts <c>handshake_first</c> without effect, for connections where the handshake always comes first.</summary>
     private static ConfigOption<ServerOptions> WithoutHandshakeFirst => NotYet("handshake_first").Or("first", "immediate");
 
     /// <summary>The block for connections of clients.</summary>
     public static ConfigOption<ServerOptions> Block(OptionSchema<ServerOptions> keys) => MakeBlock(keys, ChangeClients)
         .Means("TLS for clients. INFO comes in the clear, as from nats-server, then the handshake.");
 
-    /// <summary>A block asks for TLS by itself, be there nothing in it that is understood: then a certificate is missing.</summary>
+    /// <summary>Makes a <c>tls</c> block. The block alone turns TLS on, even without any known key; the missing certificate is then reported.</summary>
     private static ConfigOption<ServerOptions> MakeBlock(OptionSchema<ServerOptions> keys, Change change) =>
         Option.Block<ServerOptions>("tls", keys, (options, entry, reader) => reader.ReadBlock(keys, entry, "tls", change(options, static tls => tls)));
 
@@ -87,7 +87,7 @@ internal static class TlsSchema
 
     private static OptionSchema<ServerOptions> MakeKeys(Change change, params ConfigOption<ServerOptions>[] more) => new(
     [
-        // What --tls sets; that there is the block is what asks for TLS.
+        // Set by --tls, only to create the block: its presence turns TLS on.
         Option.Boolean<ServerOptions>("enabled", static (options, _) => options)
             .Means("Set by `--tls`. The block alone turns TLS on.", "true"),
         Option.File<ServerOptions>("cert_file", (options, value) => change(options, tls => tls with { CertificateFile = value }))
@@ -234,7 +234,7 @@ internal static class TlsSchema
 
         return suites;
 
-        // Go calls some by less than their whole name.
+        // Go's names for some suites omit the _SHA256.
         static bool TryParse(string name, out TlsCipherSuite suite) =>
             Enum.TryParse(name, out suite) && string.Equals(suite.ToString(), name, StringComparison.Ordinal);
     }

@@ -4,7 +4,7 @@ using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;
 
-/// <summary>How this server is a client of a NATS system, as it stands in <c>streaming { }</c>.</summary>
+/// <summary>Options in <c>streaming { }</c> with which this server connects to a NATS system as a client.</summary>
 internal static class UplinkSchema
 {
     public static readonly ConfigOption<ServerOptions> Url = Option.Checked<ServerOptions>("nats_server_url", OptionType.String, SetUrls)
@@ -43,7 +43,7 @@ internal static class UplinkSchema
         Option.Boolean<ServerOptions>("skip_verify", (o, value) => Change(o, u => u with { SkipVerify = value, IsTlsRequired = true })).Or("insecure")
             .Means("Accept any certificate."));
 
-    /// <summary>One URL, or several with commas between them. One that begins with <c>tls</c> asks for TLS to all of them.</summary>
+    /// <summary>Sets one URL, or several separated by commas. A single <c>tls</c> URL requires TLS for all of them.</summary>
     private static ServerOptions SetUrls(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         var urls = new List<RouteUrl>();

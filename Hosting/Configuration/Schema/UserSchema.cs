@@ -6,10 +6,10 @@ namespace Bayou.Hosting.Configuration.Schema;
 /// <summary>The list of <c>users</c>, a map for each.</summary>
 internal static class UserSchema
 {
-    /// <summary>Advice for clients that are to come through a proxy alone.</summary>
+    /// <summary>Advice for operators who want clients to connect only through a proxy.</summary>
     public const string WithoutProxies = "let a firewall accept the proxy alone";
 
-    /// <summary>Ways to connect of which nats-server knows; here there is the first one.</summary>
+    /// <summary>Connection types that nats-server knows; only the first two exist here.</summary>
     private static readonly string[] ConnectionTypes = ["STANDARD", "WEBSOCKET", "LEAFNODE", "LEAFNODE_WS", "MQTT", "MQTT_WS", "IN_PROCESS"];
 
     private static readonly OptionSchema<ConfiguredUser> UserKeys = new(
@@ -29,7 +29,6 @@ internal static class UserSchema
     /// <summary>The keys of a user.</summary>
     public static IOptionNames Keys => UserKeys;
 
-    /// <summary>Reads the list.</summary>
     public static IReadOnlyList<ConfiguredUser> Read(ConfigEntry entry, SchemaReader reader)
     {
         if (OptionValue.Typed(entry.Value) is not ConfigArray list)

@@ -3,10 +3,10 @@ using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;
 
-/// <summary><c>websocket { }</c>: how clients in browsers connect. They do so where a port is given.</summary>
+/// <summary><c>websocket { }</c>: how clients in browsers connect. Only a port turns WebSocket on.</summary>
 internal static class WebSocketSchema
 {
-    /// <summary>Headers that make the answer one of WebSocket.</summary>
+    /// <summary>Headers that the WebSocket handshake needs for itself.</summary>
     private static readonly string[] OwnHeaders = ["host", "content-length", "connection", "upgrade", "nats-no-masking"];
 
     private static readonly OptionSchema<ServerOptions> LoginKeys = new(
@@ -57,7 +57,6 @@ internal static class WebSocketSchema
         Set<TimeSpan>("ping_interval", Option.Duration, (w, value) => w with { PingInterval = NullIfZero(value) })
             .Means("Time between PINGs to a silent WebSocket client. Default: `ping_interval` at the top."));
 
-    /// <summary>The block.</summary>
     public static readonly ConfigOption<ServerOptions> Block = Option.Block("websocket", Keys).Or("ws")
         .Means("Clients that speak WebSocket, such as those in browsers, on a port of their own.");
 
