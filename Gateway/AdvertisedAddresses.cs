@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace Bayou.Gateway;
 
-/// <summary>Where this server tells others that it is reached: as the configuration says, or where it listens.</summary>
+/// <summary>The addresses that this server advertises: the configured ones, or else the listening addresses.</summary>
 internal sealed class AdvertisedAddresses(CurrentSettings settings, Func<int> clientPort, Func<int> clusterPort)
 {
     public AdvertisedAddresses(CurrentSettings settings, GatewayEndpoints endpoints)
@@ -13,20 +13,20 @@ internal sealed class AdvertisedAddresses(CurrentSettings settings, Func<int> cl
     /// <summary>The port for clients that speak WebSocket.</summary>
     public Func<int> WebSocketPort { private get; init; } = static () => 0;
 
-    /// <summary>For clients.</summary>
+    /// <summary>The address advertised to clients.</summary>
     public HostPort Client => Find(settings.Options.ClientAdvertise, clientPort()) ?? new HostPort(settings.Options.Host.ToString(), clientPort());
 
-    /// <summary>For clients that speak WebSocket.</summary>
+    /// <summary>The address advertised to WebSocket clients.</summary>
     public HostPort WebSocket =>
         Find(settings.Options.WebSocket.Advertise, WebSocketPort()) ?? new HostPort(settings.Options.WebSocket.Host.ToString(), WebSocketPort());
 
-    /// <summary>For other servers.</summary>
+    /// <summary>The address advertised to other servers.</summary>
     public HostPort Cluster => ClusterAdvertise ?? new HostPort(settings.Options.Cluster!.Host.ToString(), clusterPort());
 
-    /// <summary>For other servers, if that is not where it listens; else null.</summary>
+    /// <summary>The configured advertise address for other servers; null if the listening address is used.</summary>
     public HostPort? ClusterAdvertise => Find(settings.Options.Cluster?.Advertise, clusterPort());
 
-    /// <summary>Every address for clients; more than one where the server listens on all of the machine's, none where it has no clients.</summary>
+    /// <summary>All URLs for clients: several if the server listens on every address of the machine, none if it accepts no clients.</summary>
     public IReadOnlyList<string> FindClientUrls()
     {
         var options = settings.Options;
@@ -38,7 +38,7 @@ internal sealed class AdvertisedAddresses(CurrentSettings settings, Func<int> cl
         return !string.IsNullOrEmpty(options.ClientAdvertise) || !IsAny(options.Host) ? [Client.ToString()] : FindAll(clientPort());
     }
 
-    /// <summary>The same for clients that speak WebSocket.</summary>
+    /// <summary>All URLs for WebSocket clients: several if the server listens on every address of the machine.</summary>
     public IReadOnlyList<string> FindWebSocketUrls()
     {
         var options = settings.Options.WebSocket;

@@ -20,7 +20,7 @@ internal sealed class ClientFarewell(GatewayListeners listeners, InProcessClient
 
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        // Else they would come back.
+        // Stop accepting clients first, or the dismissed ones would reconnect.
         inProcess.Close();
         await listeners.CloseToClientsAsync(cancellationToken);
         await Task.WhenAll(registry.Open.Select(SendAwayAsync)).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

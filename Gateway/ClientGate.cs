@@ -1,8 +1,8 @@
 namespace Bayou.Gateway;
 
 /// <summary>
-/// Keeps new clients waiting until the server knows which subjects are stored: what they publish before that would be lost. Not for long, since core NATS
-/// needs no cluster.
+/// Keeps new clients waiting until the server knows which subjects are stored, because messages published earlier would be lost. The wait is short,
+/// since core NATS needs no cluster.
 /// </summary>
 public sealed class ClientGate(TimeSpan patience, TimeProvider time)
 {
@@ -10,7 +10,7 @@ public sealed class ClientGate(TimeSpan patience, TimeProvider time)
 
     public void Open() => _opened.TrySetResult();
 
-    /// <summary>Ends early, and without an exception, when it is cancelled.</summary>
+    /// <summary>Waits until the gate opens or the wait times out. Returns early, without an exception, when cancelled.</summary>
     public async ValueTask PassAsync(CancellationToken cancellation)
     {
         if (_opened.Task.IsCompleted)

@@ -10,7 +10,7 @@ public sealed record ClusterOptions
 {
     private readonly TimeSpan? _authTimeout;
 
-    /// <summary>Name that all servers of the cluster share; null for one that they agree upon.</summary>
+    /// <summary>Name that all servers of the cluster share; null to let the servers agree on one.</summary>
     public string? Name { get; init; }
 
     /// <summary>Address to listen on for routes. Default: every address of the machine, those of IPv6 among them.</summary>
@@ -19,31 +19,30 @@ public sealed record ClusterOptions
     /// <summary>Port for routes; 0 lets the system choose one.</summary>
     public int Port { get; init; }
 
-    /// <summary>Servers to connect to, for ever. The others are learnt from them.</summary>
+    /// <summary>Servers to connect to, with endless retries. The rest of the cluster is discovered through them.</summary>
     public IReadOnlyList<RouteUrl> Routes { get; init; } = [];
 
-    /// <summary><c>host:port</c> that other servers are told to dial instead of the listening address; null for that.</summary>
+    /// <summary><c>host:port</c> that other servers are told to dial; null to use the listening address.</summary>
     public string? Advertise { get; init; }
 
-    /// <summary>Whether clients are told of no server but this one, and other servers not where this one's clients connect.</summary>
+    /// <summary>Whether to hide the other servers' URLs from clients, and this server's client URLs from other servers.</summary>
     public bool NoAdvertise { get; init; }
 
-    /// <summary>User that a server must give that dials this one; null for none.</summary>
+    /// <summary>User name required of servers that dial this one; null for none.</summary>
     public string? User { get; init; }
 
     /// <summary>Password of <see cref="User"/>, plain or bcrypt.</summary>
     public string? Password { get; init; }
 
     /// <summary>
-    /// How routes are encrypted (<c>tls</c>), and with them the links between the replicas and the connections of Orleans; null for not at all. The
-    /// handshake comes before anything else, each side must have a certificate of <see cref="TlsOptions.CaFile"/>, and that of the server which was dialed
-    /// must be for the host of its URL.
+    /// TLS for routes (<c>tls</c>), replica links and Orleans connections; null for no encryption. The handshake comes first, each side needs a
+    /// certificate issued by <see cref="TlsOptions.CaFile"/>, and the dialed server's certificate must match the host of its URL.
     /// </summary>
     public TlsOptions? Tls { get; init; }
 
     /// <summary>
-    /// Subjects that go over routes (<c>permissions</c>): this server takes messages from others where they may be published (<c>import</c>), and gives them
-    /// messages that may be subscribed to (<c>export</c>). Null for all.
+    /// Subjects allowed on routes (<c>permissions</c>): the publish rules limit messages from other servers (<c>import</c>), the subscribe rules
+    /// limit messages to them (<c>export</c>). Null allows all.
     /// </summary>
     public UserPermissions? Permissions { get; init; }
 
@@ -54,9 +53,9 @@ public sealed record ClusterOptions
         init => _authTimeout = value == TimeSpan.Zero ? null : value;
     }
 
-    /// <summary>How often a server that was only heard of is tried again. Default 0: once is enough, it will dial itself.</summary>
+    /// <summary>Retries when dialing a discovered server. Default 0: one attempt is enough, since that server dials too.</summary>
     public int ConnectRetries { get; init; }
 
-    /// <summary>The name alone: there are secrets among the rest.</summary>
+    /// <summary>Returns only the type name, because the options contain secrets.</summary>
     public override string ToString() => nameof(ClusterOptions);
 }

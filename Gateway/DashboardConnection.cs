@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Bayou.Gateway;
 
-/// <summary>The feature of a connection that came to the dashboard's port. Its pages are nowhere else, and nothing else is there.</summary>
+/// <summary>Marks a connection accepted on the dashboard's port. The dashboard is served only on that port, and that port serves nothing else.</summary>
 public sealed class DashboardConnection
 {
     private static readonly DashboardConnection Instance = new();

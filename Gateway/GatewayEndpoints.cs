@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Bayou.Gateway;
 
-/// <summary>Where the server really listens, which matters where the system chose a port. Known once the host has started.</summary>
+/// <summary>The actual listening addresses, including ports chosen by the system. Known once the host has started.</summary>
 public sealed class GatewayEndpoints
 {
     private readonly GatewayListeners _listeners;
@@ -12,22 +12,22 @@ public sealed class GatewayEndpoints
 
     internal GatewayEndpoints(GatewayListeners listeners, ConfiguredEndpoints configured) => (_listeners, _configured) = (listeners, configured);
 
-    /// <summary>For clients.</summary>
+    /// <summary>The endpoint for clients.</summary>
     public IPEndPoint Client => Find(_listeners.Client) ?? throw new InvalidOperationException("The host has not started.");
 
-    /// <summary>For clients that speak WebSocket; null where it is not configured.</summary>
+    /// <summary>The endpoint for WebSocket clients; null if not configured.</summary>
     public IPEndPoint? WebSocket => Find(_listeners.WebSocket);
 
-    /// <summary>For monitoring; null where it is not configured.</summary>
+    /// <summary>The monitoring endpoint; null if not configured.</summary>
     public IPEndPoint? Monitoring => Find(_listeners.Monitoring);
 
-    /// <summary>For other servers of the cluster; null where there is none.</summary>
+    /// <summary>The endpoint for routes; null without a cluster.</summary>
     public IPEndPoint? Cluster => Find(_listeners.Cluster);
 
-    /// <summary>For Orleans' dashboard; null where it is not configured.</summary>
+    /// <summary>The endpoint of Orleans' dashboard; null if not configured.</summary>
     public IPEndPoint? Dashboard => Find(_listeners.Dashboard);
 
-    /// <summary>Ends when every configured listener is open.</summary>
+    /// <summary>Completes when every configured listener is open.</summary>
     public Task ListeningAsync() => Task.WhenAll(
         _listeners.Client,
         _configured.WebSocket is null ? Task.CompletedTask : _listeners.WebSocket,
@@ -39,13 +39,13 @@ public sealed class GatewayEndpoints
         listener.IsCompletedSuccessfully ? listener.Result.EndPoint as IPEndPoint : null;
 }
 
-/// <summary>Where the server is to listen; a listener is recognised by the object, not by its value.</summary>
+/// <summary>The configured listening addresses. Listeners are told apart by the endpoint's reference, not by its value.</summary>
 internal sealed record ConfiguredEndpoints(IPEndPoint Client, IPEndPoint? Monitoring, IPEndPoint? Cluster, IPEndPoint? Dashboard)
 {
     /// <summary>Whether clients connect to this server.</summary>
     public bool TakesClients { get; private init; } = true;
 
-    /// <summary>For clients that speak WebSocket.</summary>
+    /// <summary>The endpoint for WebSocket clients.</summary>
     public IPEndPoint? WebSocket { get; private init; }
 
     public static ConfiguredEndpoints Of(GatewayOptions options) => new(

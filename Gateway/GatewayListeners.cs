@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway;
 
 /// <summary>
-/// The sockets on which the server listens. Kestrel accepts from them; this opens them, so that it is known where they really are, and
-/// that one can be closed while the others stay.
+/// The server's listening sockets. Kestrel accepts from them, but this class opens them, so that their actual addresses are known and one can be
+/// closed while the others stay open.
 /// </summary>
 internal sealed class GatewayListeners(
     ConfiguredEndpoints configured, SocketTransportFactory sockets, ConnectionRoom room, TimeProvider time, ILogger<PatientListener> logger,
@@ -88,7 +88,7 @@ internal sealed class GatewayListeners(
         }
     }
 
-    /// <summary>All addresses of a machine are those of both families, as to nats-server, where it has both.</summary>
+    /// <summary>Opens a listener. As in nats-server, the any address covers both IPv4 and IPv6 if the machine has both.</summary>
     private async ValueTask<IConnectionListener> OpenAsync(EndPoint endpoint, CancellationToken cancellationToken)
     {
         if (endpoint is IPEndPoint { Port: var port } ip && ip.Address.Equals(IPAddress.Any) && Socket.OSSupportsIPv6)
@@ -99,7 +99,7 @@ internal sealed class GatewayListeners(
             }
             catch (SocketException)
             {
-                // The system knows IPv6 and does not let anybody use it.
+                // The system supports IPv6 but forbids its use, so fall back to IPv4.
             }
         }
 
@@ -118,7 +118,7 @@ internal sealed class GatewayListeners(
         : ReferenceEquals(endpoint, configured.Dashboard) ? _dashboard
         : null;
 
-    /// <summary>As nats-server's log calls those who connect there.</summary>
+    /// <summary>The name that nats-server's log uses for connections to this endpoint.</summary>
     private string KindOf(EndPoint endpoint) =>
         ReferenceEquals(endpoint, configured.Monitoring) ? "Monitoring"
         : ReferenceEquals(endpoint, configured.Cluster) ? "Route"

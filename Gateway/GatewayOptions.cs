@@ -32,21 +32,21 @@ public sealed record GatewayOptions
     public string? ClientAdvertise { get; init; }
 
     /// <summary>
-    /// The NATS system that the clients of the streaming side are connected to, if that is not this server (<c>streaming { nats_server_url }</c>). Then
-    /// this server does not listen for clients.
+    /// The external NATS system that streaming clients connect to (<c>streaming { nats_server_url }</c>). If one is set, this server does not listen
+    /// for clients.
     /// </summary>
     public UplinkOptions Uplink { get; init; } = new();
 
     /// <summary>Port of the monitoring pages; null for none, 0 lets the system choose one.</summary>
     public int? MonitoringPort { get; init; }
 
-    /// <summary>Whether these pages are encrypted, with the certificates of <see cref="Tls"/> (<c>https_port</c>). Default false.</summary>
+    /// <summary>Whether the monitoring pages are encrypted, with the certificates of <see cref="Tls"/> (<c>https_port</c>). Default false.</summary>
     public bool IsMonitoringEncrypted { get; init; }
 
     /// <summary>
-    /// The cluster may be changed over the monitoring port from other machines, by those who give <see cref="User"/> and
-    /// <see cref="Password"/>, <see cref="AuthToken"/>, or one of <see cref="Users"/> that may do everything
-    /// (<c>bayou { remote_admin: true }</c>). Default false: from this machine only.
+    /// Whether other machines may change the cluster over the monitoring port (<c>bayou { remote_admin: true }</c>). Callers must give
+    /// <see cref="User"/> and <see cref="Password"/>, <see cref="AuthToken"/>, or an unrestricted user of <see cref="Users"/>. Default false: from
+    /// this machine only.
     /// </summary>
     public bool AllowRemoteAdministration { get; init; }
 
@@ -54,8 +54,8 @@ public sealed record GatewayOptions
     public IPAddress? MonitoringHost { get; init; }
 
     /// <summary>
-    /// Where Orleans' dashboard is (<c>bayou { dashboard }</c>); null for none, the default. Anywhere but on a loopback address it needs
-    /// <see cref="User"/>, <see cref="AuthToken"/>, or one of <see cref="Users"/> that may do everything. Port 0 lets the system choose one.
+    /// Address of Orleans' dashboard (<c>bayou { dashboard }</c>); null for none, the default. A non-loopback address requires <see cref="User"/>,
+    /// <see cref="AuthToken"/>, or an unrestricted user of <see cref="Users"/>. Port 0 lets the system choose one.
     /// </summary>
     public IPEndPoint? Dashboard { get; init; }
 
@@ -113,35 +113,36 @@ public sealed record GatewayOptions
     /// <summary>Password of <see cref="User"/>, plain or bcrypt.</summary>
     public string? Password { get; init; }
 
-    /// <summary>Token that clients must give, or may give instead of being one of <see cref="Users"/>; null for none.</summary>
+    /// <summary>Token that clients must give, or may give instead of logging in as one of <see cref="Users"/>; null for none.</summary>
     public string? AuthToken { get; init; }
 
     /// <summary>
-    /// The users that clients may be, each with what it may do; empty for one user, a token, or no authorization. Excludes <see cref="User"/>.
+    /// Users that clients may log in as, each with its permissions; empty for a single user, a token, or no authorization. Excludes
+    /// <see cref="User"/>.
     /// </summary>
     public IReadOnlyList<GatewayUser> Users { get; init; } = [];
 
-    /// <summary>Which of <see cref="Users"/> a client is that says nothing of itself (<c>no_auth_user</c>); null to refuse it.</summary>
+    /// <summary>The user of <see cref="Users"/> assigned to clients without credentials (<c>no_auth_user</c>); null to refuse such clients.</summary>
     public string? NoAuthUser { get; init; }
 
-    /// <summary>Service that decides who may log in, apart from its own users (<c>auth_callout</c>); null for none.</summary>
+    /// <summary>Service that decides on logins, except those of its own users (<c>auth_callout</c>); null for none.</summary>
     public CalloutOptions? Callout { get; init; }
 
     /// <summary>Tenants, whose clients see nothing of each other; empty for none, where all clients share their subjects.</summary>
     public IReadOnlyList<AccountOptions> Accounts { get; init; } = [];
 
-    /// <summary>Operators who say which accounts there are, instead of <see cref="Accounts"/> and <see cref="Users"/>.</summary>
+    /// <summary>Operators whose JWTs define the accounts, instead of <see cref="Accounts"/> and <see cref="Users"/>.</summary>
     public OperatorOptions Operator { get; init; } = new();
 
-    /// <summary>Other subjects for what clients without an account publish (<c>mappings</c>).</summary>
+    /// <summary>Subject mappings for messages of clients without an account (<c>mappings</c>).</summary>
     public IReadOnlyList<MappingOptions> Mappings { get; init; } = [];
 
-    /// <summary>The account of those who look after the server (<c>system_account</c>). Default <c>$SYS</c>.</summary>
+    /// <summary>The account of the server's administrators (<c>system_account</c>). Default <c>$SYS</c>.</summary>
     public string SystemAccount { get; init; } = AccountNames.System;
 
     /// <summary>
-    /// Whether clients that say nothing of themselves are let in although there are users, since these are there to look after the server only. As with
-    /// nats-server, where the system account alone is configured.
+    /// Whether clients without credentials are admitted although users are configured. As in nats-server, this is so when the system account is the
+    /// only account, since its users only administer the server.
     /// </summary>
     internal bool IsOpen => !Operator.IsUsed && Callout is null && (User ?? NoAuthUser ?? AuthToken) is null
         && Accounts is [{ Name: var only }] && only == SystemAccount && Users.All(user => user.Account == only);
@@ -149,35 +150,33 @@ public sealed record GatewayOptions
     /// <summary>Whether clients must give credentials.</summary>
     public bool IsLoginRequired => User is not null || AuthToken is not null || Users.Count > 0 || Operator.IsUsed || Callout is not null;
 
-    /// <summary>How clients' connections are encrypted; null for not at all.</summary>
+    /// <summary>TLS for client connections; null for no encryption.</summary>
     public TlsOptions? Tls { get; init; }
 
-    /// <summary>
-    /// Which certificates of the server come with a statement of their authority that they are still good (<c>ocsp</c>). Default: none, and no authority is
-    /// asked.
-    /// </summary>
+    /// <summary>Which server certificates are stapled with an OCSP response (<c>ocsp</c>). Default: none, and no certificate authority is contacted.</summary>
     public OcspMode Ocsp { get; init; }
 
-    /// <summary>Whether clients may do without <see cref="Tls"/> where there is TLS (<c>allow_non_tls</c>). Default false.</summary>
+    /// <summary>Whether clients may connect unencrypted although <see cref="Tls"/> is configured (<c>allow_non_tls</c>). Default false.</summary>
     public bool AllowNonTls { get; init; }
 
-    /// <summary>Clients that speak WebSocket, as those in browsers do.</summary>
+    /// <summary>Options for WebSocket clients, such as browsers.</summary>
     public WebSocketOptions WebSocket { get; init; } = new();
 
-    /// <summary>Headers of messages reach no client, and none may send them (<c>no_header_support</c>). Default false.</summary>
+    /// <summary>Whether clients can neither send nor receive message headers (<c>no_header_support</c>). Default false.</summary>
     public bool NoHeaderSupport { get; init; }
 
-    /// <summary>How it joins other servers; null for a server that is alone.</summary>
+    /// <summary>Cluster options; null for a standalone server.</summary>
     public ClusterOptions? Cluster { get; init; }
 
     /// <summary>Streams, and the API that serves them.</summary>
     public JetStreamOptions JetStream { get; init; } = new();
 
-    /// <summary>Time over which clients are sent away when the server is told to leave. Default 2 minutes.</summary>
+    /// <summary>Time over which clients are disconnected in lame duck mode. Default 2 minutes.</summary>
     public TimeSpan LameDuckDuration { get; init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// Time before the first is sent away, for other servers to be told to leave as well; part of <see cref="LameDuckDuration"/>. Default 10 seconds.
+    /// Delay before the first client is disconnected, so that other servers can enter lame duck mode too; part of <see cref="LameDuckDuration"/>.
+    /// Default 10 seconds.
     /// </summary>
     public TimeSpan LameDuckGracePeriod { get; init; } = TimeSpan.FromSeconds(10);
 
@@ -187,9 +186,9 @@ public sealed record GatewayOptions
     /// <summary>Bytes of a payload that are logged where <see cref="Trace"/> is on; 0 for all of them.</summary>
     public int MaxTracedMessageBytes { get; init; }
 
-    /// <summary>Log the headers of messages, and not what else is in them (<c>trace_headers</c>). Default false.</summary>
+    /// <summary>Log only the headers of messages, not their payloads (<c>trace_headers</c>). Default false.</summary>
     public bool TracesHeadersOnly { get; init; }
 
-    /// <summary>The name alone: there are secrets among the rest.</summary>
+    /// <summary>Returns only the type name, because the options contain secrets.</summary>
     public override string ToString() => nameof(GatewayOptions);
 }

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway;
 
-/// <summary>Has the server go by other options while clients are connected. What it listens on, and its cluster, stay as they are.</summary>
+/// <summary>Applies new options while clients stay connected. The listeners and the cluster do not change.</summary>
 public sealed partial class GatewayReload
 {
     private readonly Lock _gate = new();
@@ -41,11 +41,11 @@ public sealed partial class GatewayReload
         _logger = logger;
     }
 
-    /// <summary>Makes ready all that can fail; nothing has changed yet.</summary>
+    /// <summary>Builds the new settings without applying them; every step that can fail happens here.</summary>
     /// <inheritdoc cref="GatewaySettings.Of" path="/exception"/>
     public GatewaySettings Prepare(GatewayOptions options) => _current.Now.Next(options, _time);
 
-    /// <summary>From here on these settings hold, for clients that are connected, too. Whose user is gone is sent away.</summary>
+    /// <summary>Applies the settings, also to connected clients. Clients whose user no longer exists are disconnected.</summary>
     public void Apply(GatewaySettings settings)
     {
         lock (_gate)
@@ -57,7 +57,7 @@ public sealed partial class GatewayReload
         }
     }
 
-    /// <summary>The same for the accounts of an operator alone.</summary>
+    /// <summary>Applies a change to the operator's accounts only.</summary>
     internal void Apply(Func<OperatorAccounts, OperatorAccounts> change)
     {
         lock (_gate)
@@ -79,7 +79,7 @@ public sealed partial class GatewayReload
     }
 
     /// <param name="settings">The settings.</param>
-    /// <param name="isOfAccounts">Whether only the accounts of the operator are others.</param>
+    /// <param name="isOfAccounts">Whether only the operator's accounts have changed.</param>
     private void Follow(GatewaySettings settings, bool isOfAccounts = false)
     {
         var advertised = _current.Options.ClientAdvertise;
@@ -112,7 +112,9 @@ public sealed partial class GatewayReload
         }
     }
 
-    /// <summary>A client that cannot be told does not keep what it could do before, and does not keep others from being told.</summary>
+    /// <summary>
+    /// Applies the settings to one client. On failure the client is closed, so it keeps no old permissions, and the others are still updated.
+    /// </summary>
     private void Tell(ClientConnection client)
     {
         try

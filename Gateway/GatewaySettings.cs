@@ -5,7 +5,7 @@ using Bayou.Gateway.Tls;
 
 namespace Bayou.Gateway;
 
-/// <summary>Settings of the server at one time: its options, and what was made of them. It is replaced as a whole and never changed.</summary>
+/// <summary>An immutable snapshot of the server's options and the objects built from them. Replaced as a whole.</summary>
 public sealed record GatewaySettings
 {
     private GatewaySettings(GatewayOptions options, ClientAuthenticators authenticators, OperatorAccounts? accounts = null)
@@ -19,36 +19,36 @@ public sealed record GatewaySettings
         RouteTls = options.Cluster is { Tls: { } routes } cluster ? new TlsHandshake(routes with { VerifyClients = true }, cluster, options.Ocsp) : null;
     }
 
-    /// <summary>The options. Where there is an operator, <see cref="Accounts"/> are those that it has signed.</summary>
+    /// <summary>The options. In operator mode, <see cref="Accounts"/> are the accounts that the operator has signed.</summary>
     public GatewayOptions Options { get; private init; }
 
-    /// <summary>Authenticators of the current users. The same ones for as long as the users are the same.</summary>
+    /// <summary>Authenticators of the current users; reused while the users do not change.</summary>
     internal ClientAuthenticators Authenticators { get; private init; }
 
     /// <summary>Accounts that operators have signed; null where there is no operator.</summary>
     internal OperatorAccounts? Accounts { get; private init; }
 
-    /// <summary>How many there were before them.</summary>
+    /// <summary>How many times the settings have been replaced.</summary>
     internal int Version { get; private init; }
 
-    /// <summary>How connections of clients are encrypted; null for not at all.</summary>
+    /// <summary>TLS for client connections; null for no encryption.</summary>
     internal TlsHandshake? Tls { get; }
 
-    /// <summary>How WebSockets are encrypted; null for not at all.</summary>
+    /// <summary>TLS for WebSocket connections; null for no encryption.</summary>
     internal TlsHandshake? WebSocketTls { get; }
 
-    /// <summary>How readers of the monitoring pages are connected; null for not encrypted.</summary>
+    /// <summary>TLS for the monitoring pages; null for no encryption.</summary>
     internal TlsHandshake? MonitoringTls { get; }
 
-    /// <summary>How connections between the servers of the cluster are encrypted; null for not at all.</summary>
+    /// <summary>TLS between the servers of the cluster; null for no encryption.</summary>
     public TlsHandshake? RouteTls { get; }
 
-    /// <summary>When they took the place of others; null for those of the start.</summary>
+    /// <summary>When these settings were reloaded; null for the settings from startup.</summary>
     internal DateTimeOffset? LoadTime { get; init; }
 
-    /// <summary>The settings that these options make.</summary>
+    /// <summary>Builds the settings from the options.</summary>
     /// <param name="options">The options.</param>
-    /// <param name="time">Tells which of the accounts' imports have expired.</param>
+    /// <param name="time">Clock that decides which account imports have expired.</param>
     /// <exception cref="InvalidDataException">A certificate or an account cannot be read; the message is for an operator.</exception>
     public static GatewaySettings Of(GatewayOptions options, TimeProvider? time = null) => Make(options, time, before: null);
 
@@ -64,7 +64,7 @@ public sealed record GatewaySettings
         return new GatewaySettings(options, new ClientAuthenticators(options, accounts), accounts);
     }
 
-    /// <summary>The settings that follow these ones.</summary>
+    /// <summary>Builds the next version of the settings from new options.</summary>
     /// <inheritdoc cref="Of" path="/param"/>
     /// <inheritdoc cref="Of" path="/exception"/>
     internal GatewaySettings Next(GatewayOptions options, TimeProvider? time = null) =>
@@ -73,7 +73,7 @@ public sealed record GatewaySettings
             Version = Version + 1,
         };
 
-    /// <summary>The same settings with other accounts of the operator.</summary>
+    /// <summary>A copy of these settings with new operator accounts.</summary>
     internal GatewaySettings With(OperatorAccounts accounts)
     {
         var options = accounts.ApplyTo(Options);
@@ -90,8 +90,8 @@ public sealed record GatewaySettings
 }
 
 /// <summary>
-/// The settings as they are now. Who may see them change asks here each time; what is on the way of each message keeps a copy and is told
-/// by <see cref="GatewayReload"/>.
+/// Holds the current settings. Code that must see reloads reads them here each time; code on the per-message path keeps a copy, which
+/// <see cref="GatewayReload"/> updates.
 /// </summary>
 public sealed class CurrentSettings(GatewayOptions options, TimeProvider? time = null)
 {
@@ -100,7 +100,7 @@ public sealed class CurrentSettings(GatewayOptions options, TimeProvider? time =
     /// <summary>The options as they are now.</summary>
     public GatewayOptions Options => Now.Options;
 
-    /// <summary>All of them.</summary>
+    /// <summary>The current settings.</summary>
     public GatewaySettings Now => Volatile.Read(ref _now);
 
     /// <summary>

@@ -2,14 +2,14 @@ using System.Globalization;
 
 namespace Bayou.Gateway;
 
-/// <summary>A host and a port, as clients and servers are told them.</summary>
+/// <summary>A host and a port, as advertised to clients and servers.</summary>
 /// <param name="Host">Name or address; an IPv6 address without brackets.</param>
 /// <param name="Port">Port.</param>
 public readonly record struct HostPort(string Host, int Port)
 {
     /// <summary>Reads <c>host:port</c> or <c>host</c>; IPv6 addresses stand in brackets where a port follows.</summary>
-    /// <param name="text">What to read.</param>
-    /// <param name="defaultPort">The port where none is given, or 0 or -1.</param>
+    /// <param name="text">The text to parse.</param>
+    /// <param name="defaultPort">The port to use if the text has none, or has port 0 or -1.</param>
     /// <param name="hostPort">The result.</param>
     public static bool TryParse(string text, int defaultPort, out HostPort hostPort)
     {

@@ -8,7 +8,7 @@ public sealed record JetStreamOptions
     /// <summary>Whether <c>$JS.API</c> is answered (<c>jetstream</c>, <c>-js</c>). Default false.</summary>
     public bool IsEnabled { get; init; }
 
-    /// <summary>Directory of the streams (<c>store_dir</c>, <c>-sd</c>); null for that of the channels.</summary>
+    /// <summary>Directory of the streams (<c>store_dir</c>, <c>-sd</c>); null to use the channels' directory.</summary>
     public string? StoreDirectory { get; init; }
 
     /// <summary>Bytes that streams with memory storage may take (<c>max_mem</c>); null for no limit.</summary>
@@ -17,18 +17,18 @@ public sealed record JetStreamOptions
     /// <summary>Bytes that all other streams may take (<c>max_file</c>); null for no limit.</summary>
     public long? MaxFileBytes { get; init; }
 
-    /// <summary>A second name for the API, <c>$JS.domain.API</c>, which publishers are told, too (<c>domain</c>); null for none.</summary>
+    /// <summary>Domain that gives the API a second prefix, <c>$JS.domain.API</c>, and is reported to publishers (<c>domain</c>); null for none.</summary>
     public string? Domain { get; init; }
 
-    /// <summary>Key that payloads are encrypted with, those of channels too (<c>encryption_key</c>); empty for none.</summary>
+    /// <summary>Key that encrypts the payloads of streams and channels (<c>encryption_key</c>); empty for none.</summary>
     public string EncryptionKey { get; init; } = "";
 
-    /// <summary>Cipher for that (<c>cipher</c>); null for the usual one.</summary>
+    /// <summary>Cipher for payload encryption (<c>cipher</c>); null for the default.</summary>
     public CipherKind? EncryptionCipher { get; init; }
 
     public JetStreamLimits Limits { get; init; } = new();
 
-    /// <summary>The name alone: there are secrets among the rest.</summary>
+    /// <summary>Returns only the type name, because the options contain secrets.</summary>
     public override string ToString() => nameof(JetStreamOptions);
 }
 
@@ -44,6 +44,6 @@ public sealed record JetStreamLimits
     /// <summary>How long ids of messages may be remembered (<c>duplicate_window</c>).</summary>
     public TimeSpan DuplicateWindow { get; init; }
 
-    /// <summary>Replicas that there are servers for. Not a setting; 1 for a server alone.</summary>
+    /// <summary>The most replicas that the cluster has servers for. Not a setting; 1 for a standalone server.</summary>
     public int MaxReplicas { get; init; } = 1;
 }

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway;
 
 /// <summary>
-/// Takes the server out of service without a shock: no new clients, word to those that are there and to other servers, then, spread
-/// over time so that the others are not overrun, an end to each connection, and at last the end of the process.
+/// Takes the server out of service gracefully: stops accepting clients, notifies connected clients and other servers, closes the connections one by
+/// one so that the other servers are not overrun, and finally stops the process.
 /// </summary>
 public sealed partial class LameDuck
 {
@@ -47,10 +47,10 @@ public sealed partial class LameDuck
         _logger = logger;
     }
 
-    /// <summary>Whether the server is on its way out.</summary>
+    /// <summary>Whether the server is in lame duck mode.</summary>
     public bool IsActive => Volatile.Read(ref _isActive) != 0;
 
-    /// <summary>Begins; the host stops when the last client is gone. Called again, it does nothing.</summary>
+    /// <summary>Enters lame duck mode; the host stops when the last client is gone. Further calls do nothing.</summary>
     public void Enter()
     {
         if (Interlocked.Exchange(ref _isActive, 1) == 0)
@@ -91,7 +91,7 @@ public sealed partial class LameDuck
         }
     }
 
-    /// <summary>Pauses are at least half as long as they would be if all were alike, and never so long that few clients make it last.</summary>
+    /// <summary>Closes the clients one by one. Each pause is 50 to 100% of an even share of the time, capped so that a few clients go quickly.</summary>
     private async Task CloseAsync(ClientConnection[] clients, CancellationToken stopping)
     {
         var options = _settings.Options;

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway;
 
 /// <summary>
-/// Accepts while there is room, and otherwise looks again after growing pauses, as nats-server does. Who calls meanwhile waits in the
-/// system's queue.
+/// Accepts connections while a slot is free, and otherwise retries after growing pauses, as nats-server does. Meanwhile new connections wait in the
+/// system's backlog.
 /// </summary>
 /// <remarks>
 /// The listener never lets the process run out of descriptors: Kestrel would retry the accept without a pause, on the thread that handles socket events, and so
@@ -24,7 +24,7 @@ internal sealed partial class PatientListener(
     private readonly CancellationTokenSource _unbound = new();
     private bool _isDisposed;
 
-    /// <summary>The address that was configured, with the port that it is: a socket for both families has another address.</summary>
+    /// <summary>The configured address with the bound port. A dual-stack socket would report a different address.</summary>
     public EndPoint EndPoint => inner.EndPoint is IPEndPoint bound ? new IPEndPoint(configured.Address, bound.Port) : inner.EndPoint;
 
     public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
@@ -49,7 +49,7 @@ internal sealed partial class PatientListener(
             accepted.RemoteEndPoint = new IPEndPoint(caller.Address.MapToIPv4(), caller.Port);
         }
 
-        // Many may have called at once, and the thread that hears of sockets is for all of them.
+        // Many connections may arrive at once, and the socket event thread serves all sockets, so leave it.
         if (!Thread.CurrentThread.IsThreadPoolThread)
         {
             await Task.Yield();
@@ -62,7 +62,7 @@ internal sealed partial class PatientListener(
     {
         if (_isDisposed)
         {
-            // A server that could not take all its ports has closed those that it had.
+            // A server that failed to bind one of its ports has already disposed the other listeners.
             return;
         }
 
@@ -87,7 +87,7 @@ internal sealed partial class PatientListener(
         }
     }
 
-    /// <summary>Takes room, though maybe more than there is when nothing is listened for any more.</summary>
+    /// <summary>Takes a connection slot, waiting for one if necessary. Once the listener is unbound, takes it even beyond the limit.</summary>
     private async ValueTask WaitForRoomAsync(CancellationToken cancellationToken)
     {
         for (var pause = FirstPause; !room.TryTake(); pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)

@@ -7,7 +7,7 @@ using Bayou.Gateway.Routes;
 
 namespace Bayou.Gateway;
 
-/// <summary>Description of this server and its cluster for clients: when they connect, and again when it has changed.</summary>
+/// <summary>Builds the INFO that clients get when they connect, and again when the server or its cluster changes.</summary>
 internal sealed class ServerDescription
 {
     private const int NonceBytes = 11;
@@ -45,10 +45,10 @@ internal sealed class ServerDescription
     /// <summary>Grows with each change.</summary>
     public long Version => Interlocked.Read(ref _version);
 
-    /// <summary>The first INFO line for a client at this address, and what is to be remembered of it.</summary>
-    /// <param name="address">The client's.</param>
-    /// <param name="isEncrypted">Whether it has done with its handshake already.</param>
-    /// <param name="isWebSocket">Whether it speaks WebSocket, and so has other addresses to go to.</param>
+    /// <summary>Builds the first INFO line for a client, with the values that its connection must remember.</summary>
+    /// <param name="address">The client's address.</param>
+    /// <param name="isEncrypted">Whether the client has already completed its TLS handshake.</param>
+    /// <param name="isWebSocket">Whether the client uses WebSocket, and so gets the WebSocket URLs.</param>
     public Greeting Greet(IPEndPoint? address, bool isEncrypted = false, bool isWebSocket = false)
     {
         var id = _registry.NextId();
@@ -92,7 +92,7 @@ internal sealed class ServerDescription
         }.ToLine();
     }
 
-    /// <summary>Tells every client that can take it, and those that have just connected as soon as they can.</summary>
+    /// <summary>Sends the new INFO to every client that accepts updates. Clients that have just connected get it as soon as they do.</summary>
     public void Announce()
     {
         Interlocked.Increment(ref _version);
@@ -102,7 +102,7 @@ internal sealed class ServerDescription
         }
     }
 
-    /// <summary>Tells one client if it can take it and does not know yet.</summary>
+    /// <summary>Sends INFO to one client, if it accepts updates and lacks the current version.</summary>
     public void Update(ClientConnection client)
     {
         if (client.TryLearn(Version))
@@ -111,7 +111,7 @@ internal sealed class ServerDescription
         }
     }
 
-    /// <summary>Asks one client to go elsewhere. False where it does not understand that, or cannot be told yet.</summary>
+    /// <summary>Asks one client to move to another server. False if the client does not support INFO updates, or cannot take one yet.</summary>
     public bool SendAway(ClientConnection client)
     {
         if (!client.TakesInfo)
@@ -123,7 +123,7 @@ internal sealed class ServerDescription
         return true;
     }
 
-    /// <summary>Asks clients to go elsewhere.</summary>
+    /// <summary>Asks all clients to move to other servers.</summary>
     public void EnterLameDuck()
     {
         _isLameDuck = true;

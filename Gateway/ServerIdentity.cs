@@ -14,7 +14,7 @@ public sealed class ServerIdentity
     /// <summary>A new identity.</summary>
     /// <param name="name">The configured name; the id where there is none.</param>
     /// <param name="start">When the server started.</param>
-    /// <param name="key">Signs in the name of the server; null for one that signs nothing, since a key takes tens of milliseconds of a start.</param>
+    /// <param name="key">The server's signing key; null if the server signs nothing, since creating a key adds tens of milliseconds to startup.</param>
     public ServerIdentity(string? name, Moment start, KeyPair? key = null)
     {
         Key = key;
@@ -42,7 +42,7 @@ public sealed class ServerIdentity
     public static string BayouVersion { get; } =
         typeof(ServerIdentity).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
 
-    /// <summary>The runtime, where a NATS server names its Go version.</summary>
+    /// <summary>The .NET runtime, reported where a NATS server reports its Go version.</summary>
     public static string Runtime { get; } = RuntimeInformation.FrameworkDescription;
 
     /// <summary>A random unique name, for inboxes, event ids and a cluster without a configured name.</summary>

@@ -12,7 +12,7 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
 
     public void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments)
     {
-        // Nothing to watch here.
+        // Only the tracing handler looks at control lines.
     }
 
     public ProtocolError OnConnect(ReadOnlySpan<byte> json)
@@ -46,7 +46,7 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
         return ProtocolError.None;
     }
 
-    /// <summary>Clients have nothing to tell about themselves here; an object is ignored, anything else is an error.</summary>
+    /// <summary>INFO from a client has no meaning: a JSON object is ignored, anything else is an error.</summary>
     public ProtocolError OnInfo(ReadOnlySpan<byte> json)
     {
         var ignored = new ConnectOptions();
@@ -160,7 +160,7 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
         return ProtocolError.None;
     }
 
-    /// <summary>Whether the message goes where the client may not publish, or wants its answer at a subject that belongs to servers.</summary>
+    /// <summary>Refuses the message, and returns true, if the client may not publish to its subject or its reply subject is reserved for servers.</summary>
     private bool RefusePublish(in PublishCommand command)
     {
         var isForbidden = SubjectRules.IsReservedForServers(command.Subject)

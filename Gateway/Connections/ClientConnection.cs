@@ -26,10 +26,10 @@ public sealed class ClientConnection : Connection
     /// <summary>The name that the client gave itself in CONNECT; null where it gave none.</summary>
     public string? ClientName => Options.Name;
 
-    /// <summary>Whether it speaks WebSocket.</summary>
+    /// <summary>Whether the client uses WebSocket.</summary>
     internal bool IsWebSocket => Options.IsWebSocket;
 
-    /// <summary>Whether its client is in this process, and so has no other server to go to.</summary>
+    /// <summary>Whether the client runs in this process, and so has no other server to move to.</summary>
     internal bool IsInProcess { get; init; }
 
     /// <summary>Credentials in cookies, for a client that sends none itself; null without a WebSocket.</summary>
@@ -38,13 +38,13 @@ public sealed class ClientConnection : Connection
     /// <summary>The client's address according to a proxy (X-Forwarded-For), which the server cannot verify; null for none.</summary>
     internal IPAddress? ForwardedFor { get; init; }
 
-    /// <summary>How it is encrypted; null for not at all.</summary>
+    /// <summary>The connection's TLS protocol and cipher suite; null if unencrypted.</summary>
     internal ConnectionEncryption? Encryption { get; init; }
 
     /// <summary>Names in the client's certificate; null without a valid one.</summary>
     internal CertificateNames? Certificate { get; init; }
 
-    /// <summary>The client's certificate, whatever it is worth; null without one.</summary>
+    /// <summary>The client's certificate, valid or not; null without one.</summary>
     internal X509Certificate2? PeerCertificate { get; init; }
 
     /// <summary>Nonce that the client was told to sign; null where no client has a key.</summary>
@@ -57,13 +57,13 @@ public sealed class ClientConnection : Connection
     /// <summary>The account whose subjects the client uses; the global account until it has logged in.</summary>
     internal Account Account { get; private set; }
 
-    /// <summary>Session that serves the connection; null where nothing does.</summary>
+    /// <summary>Session that serves the connection; null if there is none.</summary>
     internal ClientSession? Session { get; set; }
 
     /// <summary>Reader of the connection, which can hold the client back; null where no session serves it.</summary>
     public ConnectionReader? Reader => Session?.Reader;
 
-    /// <summary>Limits of its user beside those of the account; null for none.</summary>
+    /// <summary>Limits of the client's user, in addition to the account's; null for none.</summary>
     internal AccountLimits? UserLimits
     {
         get;
@@ -71,7 +71,7 @@ public sealed class ClientConnection : Connection
         {
             if (value?.MaxPayloadBytes is not null && value != field)
             {
-                // It was told what the server takes.
+                // The client was told the server's max_payload, so it needs a new INFO.
                 _infoVersion = -1;
             }
 
@@ -83,8 +83,8 @@ public sealed class ClientConnection : Connection
     public ConnectionPermissions? Permissions { get; set; }
 
     /// <summary>
-    /// Whether it may be told at any time what has changed about the server: its first PING is answered, before which clients
-    /// expect nothing else, and it said that it understands.
+    /// Whether the client accepts INFO updates at any time: it has declared support for them, and its first PING is answered. Clients expect nothing
+    /// else before that PONG.
     /// </summary>
     internal bool TakesInfo
     {
@@ -92,12 +92,10 @@ public sealed class ClientConnection : Connection
         set => Volatile.Write(ref _takesInfo, value);
     }
 
-    /// <summary>The description of the server that it has got.</summary>
+    /// <summary>Version of the server description that the client has received.</summary>
     internal long InfoVersion { init => _infoVersion = value; }
 
-    /// <summary>
-    /// Has it use the subjects of another account; false if that has no room. What it subscribed to before ends. Its read loop alone does that.
-    /// </summary>
+    /// <summary>Moves the client to another account and ends its subscriptions; false if that account is full. Called only by the client's read loop.</summary>
     internal bool TryJoin(Account account)
     {
         if (ReferenceEquals(account, Account))
@@ -121,14 +119,14 @@ public sealed class ClientConnection : Connection
         Account = account;
         if (account.Limits.MaxPayloadBytes is not null)
         {
-            // It was told what the server takes.
+            // The client was told the server's max_payload, so it needs a new INFO.
             _infoVersion = -1;
         }
 
         return true;
     }
 
-    /// <summary>The largest payload that it may send to a server that takes this much.</summary>
+    /// <summary>The largest payload that the client may send, given the server's limit.</summary>
     internal int LimitPayload(int serverBytes) => Math.Min(Account.LimitPayload(serverBytes), UserLimits?.MaxPayloadBytes ?? int.MaxValue);
 
     internal override TimeSpan Pace(long messages, long bytes) => Account.Pace(messages, bytes);
@@ -140,7 +138,7 @@ public sealed class ClientConnection : Connection
         Subscriptions.Remove(subscription);
     }
 
-    /// <summary>Whether it can and should be told the description of that version, which the caller then does.</summary>
+    /// <summary>Records that the client gets this version of INFO. True if the caller must send it: the client accepts updates and has an older one.</summary>
     internal bool TryLearn(long version)
     {
         if (!TakesInfo)
@@ -163,7 +161,7 @@ public sealed class ClientConnection : Connection
         return false;
     }
 
-    /// <summary>How log lines name it: its address and number, and what the client said about itself.</summary>
+    /// <summary>The connection's name in log lines: address, id, and the client's version, language and name.</summary>
     public override string ToString()
     {
         var version = string.IsNullOrEmpty(Options.Version) ? "" : "v" + Options.Version;

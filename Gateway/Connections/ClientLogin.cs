@@ -7,8 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Connections;
 
 /// <summary>
-/// Whether a client is let in, and what it may do then. A client may send CONNECT again, as another user, and is judged again when the users
-/// have changed.
+/// Authenticates a client and sets its permissions. A client may send CONNECT again as another user, and is checked again when the users change.
 /// </summary>
 internal sealed partial class ClientLogin(ClientConnection connection, ConnectionReader reader, LivenessTimer liveness, ConnectionServices services)
     : IDisposable
@@ -18,7 +17,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
     private bool _verdict;
     private LoginTimer? _timer;
 
-    /// <summary>Answer of the service that has decided about the client; null where the server has.</summary>
+    /// <summary>The auth callout's answer about the client; null if the server decided itself.</summary>
     private CalloutAnswer? _answer;
 
     public bool IsAccepted { get; private set; }
@@ -26,10 +25,10 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
     /// <summary>Authenticator of the current users.</summary>
     private Authenticator Users => services.Settings.Now.Authenticators.For(connection.IsWebSocket);
 
-    /// <summary>Held while what the client may do changes. Who asks for it and acts on the answer holds it as well.</summary>
+    /// <summary>Held while the client's permissions change, and by callers that check a permission and act on the result.</summary>
     public Lock Gate { get; } = new();
 
-    /// <summary>Called once, when the client is registered: from there on it hears of changes.</summary>
+    /// <summary>Called once, when the client is registered; from then on the client is notified of changed settings.</summary>
     public void Begin()
     {
         lock (Gate)
@@ -39,7 +38,8 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
     }
 
     /// <summary>
-    /// Judges what the client gave. Where comparing takes long, or a service decides, the reader waits, and has CONNECT judged again when there is a verdict.
+    /// Checks the client's credentials. For a slow comparison or an auth callout, the reader is suspended, and offers CONNECT again once there is a
+    /// verdict.
     /// </summary>
     public ProtocolError Judge(ConnectOptions options)
     {
@@ -89,8 +89,8 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
     }
 
     /// <summary>
-    /// Judges a client that was let in by those who may be clients now. As from nats-server, one whose user is no more, or in another account, goes without a
-    /// word. The rules of its user hold at once, even where comparing its password takes long. Any thread.
+    /// Checks an accepted client against the current users. As in nats-server, a client whose user was removed or moved to another account is closed
+    /// without an error line. The user's rules apply at once, even if comparing the password is slow. Any thread.
     /// </summary>
     public void JudgeAgain()
     {
@@ -167,11 +167,11 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
         return attempt;
     }
 
-    /// <summary>Whether a client about which no service was asked would not be let in without that any more.</summary>
+    /// <summary>Whether a client that was admitted without the auth callout would now need the callout's approval.</summary>
     private bool IsToBeAsked(Authenticator authenticator, LoginAttempt attempt) => _answer is null && attempt is not RefusedAttempt
         && authenticator.FindQuestion(connection.Options, connection.Options, attempt) is not null;
 
-    /// <summary>Whether there is something to find out first, which it begins.</summary>
+    /// <summary>Starts a slow password check or an account lookup if one is needed, and suspends the reader. True if it did.</summary>
     private bool HasToWait(LoginAttempt? attempt)
     {
         if (attempt is not null && IsUndecided(attempt))
@@ -242,7 +242,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
         }
     }
 
-    /// <summary>The login ends by itself.</summary>
+    /// <summary>Disconnects the client when its login expires.</summary>
     private void End(ProtocolError notice)
     {
         lock (Gate)
@@ -254,7 +254,9 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
         }
     }
 
-    /// <summary>Closes the client, which may do nothing any more, nor have done what it has sent already. With no notice it goes without a word.</summary>
+    /// <summary>
+    /// Closes the client, which may do nothing more; operations that it has already sent are ignored. Without a notice, no error line is sent.
+    /// </summary>
     private void SendAway(ProtocolError notice)
     {
         IsAccepted = false;
@@ -274,7 +276,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
         }
     }
 
-    /// <summary>From here on the rules of this user hold. Subscriptions that they forbid end; the others go on.</summary>
+    /// <summary>Applies this user's rules from now on. Subscriptions that the rules forbid end; the others continue.</summary>
     private void Become(LoginAttempt attempt, Authenticator authenticator)
     {
         (_judged, _verdict) = (attempt, true);

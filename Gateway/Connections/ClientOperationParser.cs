@@ -6,7 +6,7 @@ namespace Bayou.Gateway.Connections;
 internal sealed class ClientOperationParser<THandler>(GatewayOptions options, THandler handler) : IClientOperationParser
     where THandler : struct, IClientCommandHandler
 {
-    /// <summary>Two numbers, each written at once: a message is judged by the old limits or by the new ones.</summary>
+    /// <summary>Holds only two limits, each written atomically, so a message is checked against the old limits or the new ones.</summary>
     private ClientParser<THandler> _parser = new(options.MaxControlLineBytes, options.MaxPayloadBytes);
     private THandler _handler = handler;
 
@@ -19,6 +19,6 @@ internal sealed class ClientOperationParser<THandler>(GatewayOptions options, TH
 /// <summary>A parser of what clients send, whose limits can be changed while it is used.</summary>
 internal interface IClientOperationParser : IOperationParser
 {
-    /// <summary>Has these limits hold from one of the next operations on. Any thread.</summary>
+    /// <summary>Sets new limits, which apply from one of the next operations on. Any thread.</summary>
     void Limit(int maxControlLineBytes, int maxPayloadBytes);
 }

@@ -6,10 +6,10 @@ namespace Bayou.Gateway.Connections;
 /// <summary>One client from INFO to the last byte: admits it, serves it, and ends the connection in order.</summary>
 internal sealed partial class ClientSession : IDisposable
 {
-    /// <summary>How long a client may take to go to another server, and to listen there: the usual pause before that is two seconds.</summary>
+    /// <summary>Time a client gets to reconnect and resubscribe at another server. Clients usually pause two seconds before they reconnect.</summary>
     public static readonly TimeSpan MovePatience = TimeSpan.FromSeconds(3);
 
-    /// <summary>How long a connection whose end is near waits for answers that are due, and for a client that has heard of the end.</summary>
+    /// <summary>How long a closing connection waits for outstanding answers, and for the client to close its side.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -43,13 +43,13 @@ internal sealed partial class ClientSession : IDisposable
 
     private string UserName => string.IsNullOrEmpty(Connection.Options.Login) ? "N/A" : Connection.Options.Login;
 
-    /// <summary>Serves the client until it or the server ends the connection. Without an INFO line it was told already.</summary>
+    /// <summary>Serves the client until either side ends the connection. An empty INFO line means that the client was greeted already.</summary>
     public async Task RunAsync(ReadOnlyMemory<byte> infoLine)
     {
         var writing = Connection.RunWriterAsync();
         var isAdmitted = await _services.Registry.TryAddAsync(Connection, _services.Options.MaxClients, _services.Time);
 
-        // Only now, so that of two settings it does not begin with the old ones and miss the change.
+        // Read the settings only after registering, or the client could start with the old settings and miss a reload.
         _login.Begin();
         TakeSettings();
         if (!infoLine.IsEmpty)
@@ -74,7 +74,7 @@ internal sealed partial class ClientSession : IDisposable
         await EndAsync(writing);
     }
 
-    /// <summary>Ends the connection because this server stops, and leaves nothing unanswered that the client has sent. Any thread.</summary>
+    /// <summary>Ends the connection for a server shutdown, leaving none of the client's requests unanswered. Any thread.</summary>
     /// <param name="hasOthers">Whether the client can go to another server.</param>
     public async Task DismissAsync(bool hasOthers)
     {
@@ -84,7 +84,7 @@ internal sealed partial class ClientSession : IDisposable
         }
         else if (Connection.StreamingState is IOpenRequests requests)
         {
-            // Most clients wait for an answer before they send more. So the end comes right behind it.
+            // Most clients wait for an answer before they send more, so close right after the answer.
             await GiveTimeAsync(requests.WhenAnsweredAsync(), Patience);
         }
 
@@ -99,7 +99,7 @@ internal sealed partial class ClientSession : IDisposable
         _ended.TrySetResult();
     }
 
-    /// <summary>Goes by the settings as they are now. Any thread.</summary>
+    /// <summary>Applies the current settings to the client. Any thread.</summary>
     public void TakeSettings()
     {
         _login.JudgeAgain();
@@ -121,7 +121,7 @@ internal sealed partial class ClientSession : IDisposable
 
     public void OnPong() => _liveness.OnPong();
 
-    /// <summary>From here on the client hears of changes, of those that it has just missed first.</summary>
+    /// <summary>Starts sending INFO updates to the client, beginning with any change that it has missed.</summary>
     public void BeginUpdates()
     {
         Connection.TakesInfo = true;
@@ -159,21 +159,21 @@ internal sealed partial class ClientSession : IDisposable
         return SubjectRules.IsValid(subject) || Connection.Subscriptions.Contains(sid) ? ProtocolError.None : ProtocolError.InvalidSubject;
     }
 
-    /// <summary>Tells a client that it may not publish there, and the log.</summary>
+    /// <summary>Sends the client a permissions violation for publishing to the subject, and logs it.</summary>
     public void RefusePublish(ReadOnlySpan<byte> subject)
     {
         Connection.Dispatcher.Append(Connection, ProtocolErrors.PublishViolationLine(subject));
         LogPublishViolation(_services.Logger, Connection, UserName, "Subject", GoQuote.Quote(subject));
     }
 
-    /// <summary>Tells a client that it may not ask for answers there, and the log.</summary>
+    /// <summary>Sends the client a permissions violation for using the reply subject, and logs it.</summary>
     public void RefuseReply(ReadOnlySpan<byte> replyTo)
     {
         Connection.Dispatcher.Append(Connection, ProtocolErrors.ReplyViolationLine(replyTo));
         LogPublishViolation(_services.Logger, Connection, UserName, "Reply", GoQuote.Quote(replyTo));
     }
 
-    /// <summary>Tells a client that it may not subscribe to that, and the log.</summary>
+    /// <summary>Sends the client a permissions violation for the subscription, and logs it.</summary>
     public void RefuseSubscribe(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, ReadOnlySpan<byte> sid)
     {
         Connection.Dispatcher.Append(Connection, ProtocolErrors.SubscriptionViolationLine(subject, queueGroup));
@@ -242,7 +242,8 @@ internal sealed partial class ClientSession : IDisposable
     }
 
     /// <summary>
-    /// A client that waits for an answer sends nothing that could get lost when its connection ends. So it gets the answer only at the next server.
+    /// Moves the client to another server. A client that waits for an answer sends nothing that the disconnect could lose, so the answer is held back
+    /// until the client is at the next server.
     /// </summary>
     private async Task SendElsewhereAsync()
     {
@@ -265,9 +266,9 @@ internal sealed partial class ClientSession : IDisposable
 /// <summary>Requests of one connection that are answered by another part of this server.</summary>
 public interface IOpenRequests
 {
-    /// <summary>Completes once everything that came so far is answered, or given up.</summary>
+    /// <summary>Completes once every request received so far is answered or abandoned.</summary>
     Task WhenAnsweredAsync();
 
-    /// <summary>Completes when the client waits for an answer and sends nothing, or seems not to ask for any; at the latest when time is up.</summary>
+    /// <summary>Completes when the client is idle waiting for an answer, or seems to make no requests; at the latest when the time is up.</summary>
     Task WhenWaitingAsync(TimeSpan patience, TimeProvider time);
 }

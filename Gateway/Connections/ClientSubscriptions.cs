@@ -4,8 +4,8 @@ using Bayou.Gateway.Routing;
 namespace Bayou.Gateway.Connections;
 
 /// <summary>
-/// The subscriptions of one connection by sid. Its own read loop adds and removes; publishers remove those that reached their
-/// last message.
+/// The subscriptions of one connection by sid. The connection's read loop adds and removes them; publishers remove subscriptions that have reached
+/// their delivery limit.
 /// </summary>
 internal sealed class ClientSubscriptions(Account account)
 {
@@ -65,7 +65,7 @@ internal sealed class ClientSubscriptions(Account account)
         }
     }
 
-    /// <summary>Ends them all; none can be added any more.</summary>
+    /// <summary>Ends all subscriptions and refuses new ones.</summary>
     public void Close()
     {
         lock (_gate)
@@ -80,7 +80,7 @@ internal sealed class ClientSubscriptions(Account account)
         }
     }
 
-    /// <summary>Has those to come be in another account. There are none then.</summary>
+    /// <summary>Sets the account of future subscriptions. The connection has no subscriptions at that point.</summary>
     public void Move(Account account)
     {
         lock (_gate)
@@ -89,7 +89,7 @@ internal sealed class ClientSubscriptions(Account account)
         }
     }
 
-    /// <summary>Has them hear of other accounts what their own one imports now.</summary>
+    /// <summary>Updates the subscriptions' shadows in other accounts to match the account's current imports.</summary>
     public void RefreshImports()
     {
         lock (_gate)
@@ -109,7 +109,7 @@ internal sealed class ClientSubscriptions(Account account)
         }
     }
 
-    /// <summary>Shadows of imports that stay are left as they are, so that no message comes twice or gets lost.</summary>
+    /// <summary>Updates a subscription's shadows. Shadows of unchanged imports are kept, so that no message is duplicated or lost.</summary>
     private void Import(ClientSubscription subscription)
     {
         var (imports, before) = (_account.StreamImports, subscription.Shadows);

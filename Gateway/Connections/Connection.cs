@@ -9,9 +9,9 @@ namespace Bayou.Gateway.Connections;
 
 /// <summary>One TCP connection, as the rest of the server sees it: a client, or the route to another server.</summary>
 /// <remarks>
-/// It ends in one of two ways. <see cref="Close"/> is for peers that cannot or must not get another byte: what is pending is
-/// dropped and the socket aborted. <see cref="CloseAfterFlush"/> says goodbye: the reason is noted, the read loop stops, and the
-/// loop's owner writes what is pending before it closes. The first reason given is the one that is remembered.
+/// A connection ends in one of two ways. <see cref="Close"/> is for peers that cannot or must not get another byte: pending bytes are dropped and the
+/// socket is aborted. <see cref="CloseAfterFlush"/> is graceful: the reason is recorded, the read loop stops, and the loop's owner writes the pending
+/// bytes before it closes. Only the first reason is kept.
 /// </remarks>
 public abstract class Connection
 {
@@ -33,19 +33,19 @@ public abstract class Connection
         Dispatcher = router.CreateDispatcher(isOfClient: this is ClientConnection);
     }
 
-    /// <summary>Its number, unique in this process.</summary>
+    /// <summary>The connection's id, unique in this process.</summary>
     public ConnectionId Id { get; }
 
-    /// <summary>A slot that the streaming side owns; null until it sets it.</summary>
+    /// <summary>State owned by the streaming side; null until that side sets it.</summary>
     public object? StreamingState { get; set; }
 
     /// <summary>Bytes that wait to be written to the peer.</summary>
     public long PendingBytes => Outbound.PendingBytes;
 
-    /// <summary>Whether it has ended or is about to.</summary>
+    /// <summary>Whether the connection has ended or is about to.</summary>
     public bool IsClosed => Volatile.Read(ref _closedReason) != StillOpen;
 
-    /// <summary>Why it ended; null while it is open.</summary>
+    /// <summary>Why the connection ended; null while it is open.</summary>
     public ClosedReason? ClosedReason => Volatile.Read(ref _closedReason) is var reason && reason == StillOpen ? null : (ClosedReason)reason;
 
     /// <summary>Completes when there is a <see cref="ClosedReason"/>.</summary>
@@ -66,10 +66,10 @@ public abstract class Connection
     /// <summary>The peer's address.</summary>
     public IPEndPoint? RemoteEndPoint => _transport.RemoteEndPoint;
 
-    /// <summary>When a message went either way, or a subscription changed. Pings are no activity.</summary>
+    /// <summary>When a message last went either way, or a subscription last changed. Pings do not count.</summary>
     internal Moment LastActivity => Statistics.Start.At(Outbound.LastDelivery > Statistics.LastUse ? Outbound.LastDelivery : Statistics.LastUse);
 
-    /// <summary>Whether it leads to another server of the cluster.</summary>
+    /// <summary>Whether the peer is another server of the cluster.</summary>
     internal virtual bool IsRoute => false;
 
     /// <summary>Logs what goes in and out; null if tracing is off for this connection.</summary>
@@ -86,8 +86,8 @@ public abstract class Connection
         PendingBytes < belowBytes ? ValueTask.CompletedTask : new ValueTask(Outbound.WaitUntilDrainedAsync(belowBytes, cancellationToken));
 
     /// <summary>
-    /// Has a callback called once when the connection has ended and its subscriptions are gone; at once if that is so already.
-    /// It must neither block nor throw.
+    /// Registers a callback that runs once, when the connection has ended and its subscriptions are gone; at once if that has already happened. The
+    /// callback must neither block nor throw.
     /// </summary>
     public void RegisterClosed(Action<Connection> callback)
     {
@@ -111,7 +111,7 @@ public abstract class Connection
         _transport.Abort();
     }
 
-    /// <summary>Ends the connection when what is pending has been written. Any thread.</summary>
+    /// <summary>Ends the connection after the pending bytes have been written. Any thread.</summary>
     internal void CloseAfterFlush(ClosedReason reason)
     {
         if (NoteReason(reason))
@@ -120,13 +120,13 @@ public abstract class Connection
         }
     }
 
-    /// <summary>Completes when the other side has passed on all that it was sent, where it is a server with clients of its own. Any thread.</summary>
+    /// <summary>Completes when the peer, if it is a server, has passed on to its clients everything sent to it so far. Any thread.</summary>
     public virtual Task SettleAsync() => Task.CompletedTask;
 
-    /// <summary>Counts what it has published, and says how long nothing more is to be read from it.</summary>
+    /// <summary>Counts published messages against the rate limits, and returns how long reading must pause.</summary>
     internal virtual TimeSpan Pace(long messages, long bytes) => TimeSpan.Zero;
 
-    /// <summary>Asks the other side whether it is there. Any thread.</summary>
+    /// <summary>Sends a PING to the peer. Any thread.</summary>
     internal virtual void Ping() => Send(ServerWriter.Ping);
 
     /// <summary>Sends a control line at once. Any thread.</summary>
@@ -139,7 +139,7 @@ public abstract class Connection
         }
     }
 
-    /// <summary>Sends an error's line, and closes the connection if the error does.</summary>
+    /// <summary>Sends the error's line, and closes the connection if the error is fatal.</summary>
     internal void Fail(ProtocolError error)
     {
         var line = ProtocolErrors.Line(error);
@@ -154,7 +154,7 @@ public abstract class Connection
         }
     }
 
-    /// <summary>Notes why it ends, if no reason was noted before.</summary>
+    /// <summary>Records why the connection ends, unless a reason is already recorded.</summary>
     internal bool NoteReason(ClosedReason reason)
     {
         var isFirst = Interlocked.CompareExchange(ref _closedReason, (int)reason, StillOpen) == StillOpen;
@@ -176,8 +176,8 @@ public abstract class Connection
     }
 
     /// <summary>
-    /// Ends in the order that others rely on: no more deliveries, then the last bytes written, within the budget. Called once by the
-    /// owner of the read loop, after the last read.
+    /// Ends the connection in the order that other code relies on: first stops deliveries, then writes the last bytes within the time budget. Called
+    /// once by the owner of the read loop, after the last read.
     /// </summary>
     internal async Task EndAsync(Task writing, TimeSpan budget, TimeProvider time)
     {
@@ -188,7 +188,7 @@ public abstract class Connection
         Statistics.Stop = Moment.Now(time);
     }
 
-    /// <summary>Tells the other side that nothing more comes, once it was sent everything. What it sends until it follows can still be read.</summary>
+    /// <summary>Writes the pending bytes, then shuts down the sending side. Input can still be read until the peer closes too.</summary>
     internal async Task EndOutputAsync(ClosedReason reason, TimeSpan budget, TimeProvider time)
     {
         using var patience = new CancellationTokenSource(TimerRange.Fit(budget), time);
@@ -203,7 +203,7 @@ public abstract class Connection
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException or InvalidOperationException)
         {
-            // The other side has gone by itself.
+            // The peer has already disconnected.
         }
     }
 
@@ -223,7 +223,7 @@ public abstract class Connection
         }
     }
 
-    /// <summary>Takes back everything that this connection subscribed to.</summary>
+    /// <summary>Removes all subscriptions of this connection.</summary>
     private protected abstract void EndInterest();
 }
 
@@ -239,10 +239,10 @@ internal sealed class ConnectionStatistics(Moment start)
 {
     public Moment Start { get; } = start;
 
-    /// <summary>When the peer sent anything, by the monotonic clock.</summary>
+    /// <summary>When the peer last sent anything, by the monotonic clock.</summary>
     public TimeSpan LastHeard { get; set; } = start.Monotonic;
 
-    /// <summary>When the peer sent a message or changed a subscription, by the monotonic clock.</summary>
+    /// <summary>When the peer last sent a message or changed a subscription, by the monotonic clock.</summary>
     public TimeSpan LastUse { get; set; } = start.Monotonic;
 
     public Moment? Stop { get; set; }

@@ -3,21 +3,22 @@ using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Connections;
 
-/// <summary>The read loop of one connection: reads, has the input parsed, and lets everything that a read caused take effect together.</summary>
+/// <summary>The read loop of one connection: reads, parses, and flushes all effects of one read together.</summary>
 public sealed partial class ConnectionReader
 {
-    /// <summary>For how long a receiver that reads nothing is spared the end by pending bytes, where its write deadline does not end it before.</summary>
+    /// <summary>Longest time that a receiver which reads nothing is protected from its pending limit; a shorter write deadline ends it sooner.</summary>
     private static readonly TimeSpan LongestPatience = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Shortest time that a publisher is held back: long enough to be worth the change of thread, and so short that it is heard when it says that it is alive.
+    /// Shortest time that a publisher is held back: long enough to be worth the thread switch, short enough that its signs of life are still read in
+    /// time.
     /// </summary>
     private static readonly TimeSpan ShortestStall = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan LongestStall = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Bytes that a connection reads at most before it lets other sockets have the thread that hears of bytes: few enough to be done in a moment, and so many
-    /// that
+    /// Most bytes that a connection handles on the socket event thread before it frees that thread for other sockets: few enough to be done in a
+    /// moment, yet enough to make the cost of the thread switch negligible.
     /// </summary>
     private const int BytesPerTurn = 16 << 10;
     private const int ReadsPerTurn = 64;
@@ -50,8 +51,8 @@ public sealed partial class ConnectionReader
     }
 
     /// <summary>
-    /// Null, unless this server sends the client to another one. Then answers are kept, and follow it there once this has completed: its subscriptions have
-    /// ended here. What it still sends is read. Any thread.
+    /// Null unless this server is moving the client to another server. Completes when the client's subscriptions here have ended; answers are held
+    /// back until then, and follow the client to its new server. Input from the client is still read. Any thread.
     /// </summary>
     public Task? Departure => Volatile.Read(ref _departure)?.Task;
 
@@ -69,7 +70,7 @@ public sealed partial class ConnectionReader
         _readBytes += bytes;
     }
 
-    /// <summary>Notes that the other end has said who it is, or what it wants to receive.</summary>
+    /// <summary>Notes that the peer has logged in or changed a subscription.</summary>
     public void NoteChange() => _hasChanged = true;
 
     /// <summary>
@@ -94,10 +95,10 @@ public sealed partial class ConnectionReader
         return ProtocolError.Stalled;
     }
 
-    /// <summary>Has what came after the current operation wait for something, and the operation offered again then.</summary>
+    /// <summary>Pauses parsing until the task completes, then offers the current operation again.</summary>
     public void Suspend(Task until) => _suspension = until;
 
-    /// <summary>Has what comes after the current read wait for something, but no longer than <paramref name="limit"/>. On the read loop only.</summary>
+    /// <summary>Delays the next read until the task completes, but no longer than <paramref name="limit"/>. On the read loop only.</summary>
     public void Hold(Task until, TimeSpan limit)
     {
         var hold = HoldAsync(until, limit);
@@ -159,7 +160,7 @@ public sealed partial class ConnectionReader
         }
     }
 
-    /// <summary>Whether to go on in a thread of the pool. It comes back with the next read that has to wait for its bytes.</summary>
+    /// <summary>Whether to continue on the thread pool. The loop returns to the socket event thread with the next read that has to wait for bytes.</summary>
     private bool IsTurnOver(long bytes)
     {
         if (Thread.CurrentThread.IsThreadPoolThread)
@@ -176,7 +177,7 @@ public sealed partial class ConnectionReader
         return true;
     }
 
-    /// <summary>Handles what arrived together. False when the connection is to end.</summary>
+    /// <summary>Handles the bytes of one read. False if the connection must end.</summary>
     private bool ProcessRead(ref ReadOnlySequence<byte> buffer)
     {
         ProtocolError error;
@@ -239,7 +240,7 @@ public sealed partial class ConnectionReader
         }
     }
 
-    /// <summary>Lets the receiver get well ahead, or publishers would be woken for every piece that it takes.</summary>
+    /// <summary>Waits until the receiver is well below the stall threshold; otherwise publishers would be woken after every small write.</summary>
     private async Task StallAsync(Connection receiver, TimeSpan stall)
     {
         var limit = stall < ShortestStall ? ShortestStall : stall > LongestStall ? LongestStall : stall;

@@ -6,10 +6,10 @@ using Bayou.Gateway.Tls;
 
 namespace Bayou.Gateway.Connections;
 
-/// <summary>The clients that are connected, the last ones that were, and what went over every connection.</summary>
+/// <summary>The connected clients, the most recently closed connections, and the traffic totals of all connections.</summary>
 internal sealed class ConnectionRegistry(int maxClosedCount)
 {
-    /// <summary>Time for which a full server looks again: a client that closes a connection and makes another may be faster than the news of it.</summary>
+    /// <summary>How long a full server retries for a slot: a client may reconnect before the server notices that its old connection has closed.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
@@ -25,7 +25,7 @@ internal sealed class ConnectionRegistry(int maxClosedCount)
     /// <summary>Raised when a client has logged in. Handlers must neither block nor throw.</summary>
     public event Action<ClientConnection>? LoggedIn;
 
-    /// <summary>Raised when the connection of a client has ended; likewise.</summary>
+    /// <summary>Raised when a client's connection has ended. Handlers must neither block nor throw.</summary>
     public event Action<ClientConnection>? Closed;
 
     public int OpenCount => Volatile.Read(ref _openCount);
@@ -37,7 +37,7 @@ internal sealed class ConnectionRegistry(int maxClosedCount)
 
     public ConnectionId NextId() => new(Interlocked.Increment(ref _lastId));
 
-    /// <summary>False when that would make more than <paramref name="maxCount"/>.</summary>
+    /// <summary>Registers the client; false if that would exceed <paramref name="maxCount"/> clients.</summary>
     public async Task<bool> TryAddAsync(ClientConnection connection, int maxCount, TimeProvider time)
     {
         Interlocked.Increment(ref _totalCount);
@@ -95,7 +95,7 @@ internal sealed class ConnectionRegistry(int maxClosedCount)
         return false;
     }
 
-    /// <summary>Counts what goes over the connection to another server.</summary>
+    /// <summary>Includes the connection to another server in the traffic totals.</summary>
     public void Track(Connection route) => _routes[route.Id.Value] = route;
 
     public void Forget(Connection route)
@@ -109,7 +109,7 @@ internal sealed class ConnectionRegistry(int maxClosedCount)
         }
     }
 
-    /// <summary>The same for each account that had a connection.</summary>
+    /// <summary>Traffic totals for each account that has had a connection.</summary>
     public Dictionary<Account, ConnectionTotals> GetAccountTotals(IEnumerable<Account> accounts)
     {
         lock (_gate)
@@ -133,8 +133,8 @@ internal sealed class ConnectionRegistry(int maxClosedCount)
     }
 
     /// <summary>
-    /// Sums over every connection that there was. They never go back, which would look like a restart: a connection that closes meanwhile counts
-    /// among the open ones or the closed ones, and not in between.
+    /// Traffic totals of all connections, open and closed. The totals never decrease, which would look like a restart: a connection that closes
+    /// meanwhile counts as either open or closed.
     /// </summary>
     public ConnectionTotals GetTotals()
     {

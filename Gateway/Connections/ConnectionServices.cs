@@ -20,14 +20,17 @@ internal sealed record ConnectionServices(
     /// <summary>The options as they are now.</summary>
     public GatewayOptions Options => Settings.Options;
 
-    /// <summary>A queue of one connection, which <paramref name="owner"/> names once it is there: it is closed when a write takes too long.</summary>
+    /// <summary>
+    /// Creates a connection's outbound queue. <paramref name="owner"/> returns the connection once it exists, to close it when a write takes too
+    /// long.
+    /// </summary>
     public OutboundQueue CreateOutbound(IConnectionTransport transport, Func<Connection?> owner)
     {
         var deadline = new WriteDeadline(Time, Options.WriteDeadline, () => owner()?.Close(ClosedReason.SlowConsumerWriteDeadline));
         return new OutboundQueue(transport, deadline, Options.MaxPendingBytes, Time);
     }
 
-    /// <summary>A trace of one connection; null where the log does not want it.</summary>
+    /// <summary>Creates a connection's protocol trace; null if tracing or trace logging is off.</summary>
     public ProtocolTrace? CreateTrace(Connection connection) =>
         Options.Trace && Logger.IsEnabled(LogLevel.Trace)
             ? new ProtocolTrace(Logger, connection, Options.MaxTracedMessageBytes, Options.TracesHeadersOnly)
@@ -37,6 +40,6 @@ internal sealed record ConnectionServices(
 /// <summary>Asks an authorization service whether a client may log in.</summary>
 internal interface ICalloutClient
 {
-    /// <summary>Waits for the answer for as long as clients have to log in.</summary>
+    /// <summary>Asks the service, and waits for the answer up to the clients' login timeout.</summary>
     Task<CalloutAnswer> AskAsync(CalloutQuestion question, ClientConnection client);
 }

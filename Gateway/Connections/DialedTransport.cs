@@ -15,7 +15,7 @@ internal sealed class DialedTransport : IConnectionTransport, IAsyncDisposable
     private readonly SslStream? _secured;
 
     /// <param name="socket">The socket under <paramref name="stream"/>.</param>
-    /// <param name="stream">The connection, encrypted or not. It belongs to this from here on, and the socket to it.</param>
+    /// <param name="stream">The connection, encrypted or not. The transport takes ownership of the stream, which owns the socket.</param>
     /// <param name="pool">Memory to read into.</param>
     public DialedTransport(Socket socket, Stream stream, MemoryPool<byte> pool)
     {
@@ -24,7 +24,7 @@ internal sealed class DialedTransport : IConnectionTransport, IAsyncDisposable
         _secured = stream as SslStream;
         RemoteEndPoint = socket.RemoteEndPoint as IPEndPoint;
 
-        // Without a byte to read no memory is held.
+        // With zero-byte reads, an idle connection holds no buffer.
         var options = new StreamPipeReaderOptions(pool, pool.MaxBufferSize, minimumReadSize: 4096, leaveOpen: true, useZeroByteReads: true);
         Input = PipeReader.Create(_stream, options);
     }
@@ -51,7 +51,7 @@ internal sealed class DialedTransport : IConnectionTransport, IAsyncDisposable
 
     public void Abort() => _socket.Close(timeout: 0);
 
-    /// <summary>Closes the connection; the other end reads what was written before.</summary>
+    /// <summary>Closes the connection; the peer can still read the bytes already written.</summary>
     public async ValueTask DisposeAsync()
     {
         await Input.CompleteAsync();

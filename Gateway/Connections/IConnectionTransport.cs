@@ -11,10 +11,10 @@ internal interface IConnectionTransport : IOutboundTransport
 
     PipeReader Input { get; }
 
-    /// <summary>Makes a read that waits return at once. Any thread.</summary>
+    /// <summary>Makes a pending read return at once. Any thread.</summary>
     void CancelRead();
 
-    /// <summary>Says that nothing more will be written, and why. What the other end sends until it follows can still be read.</summary>
+    /// <summary>Signals the end of output, with the reason. Input can still be read until the peer closes too.</summary>
     ValueTask EndOutputAsync(ClosedReason reason);
 
     /// <summary>Ends the connection without writing anything more. Any thread.</summary>
@@ -24,8 +24,6 @@ internal interface IConnectionTransport : IOutboundTransport
 /// <summary>Where a connection's outbound bytes go.</summary>
 internal interface IOutboundTransport
 {
-    /// <summary>
-    /// Writes all of the bytes; they belong to the caller again when the task completes. Not called again before that.
-    /// </summary>
+    /// <summary>Writes all the bytes. The caller may reuse the buffer, and call again, only after the task completes.</summary>
     ValueTask WriteAsync(ReadOnlyMemory<byte> bytes);
 }

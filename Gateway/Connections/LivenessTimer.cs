@@ -3,10 +3,7 @@ using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Connections;
 
-/// <summary>
-/// Asks a silent peer whether it is still there, and ends the connection when it does not answer, or when it does not say
-/// in time who it is.
-/// </summary>
+/// <summary>Pings a silent peer, and closes the connection if the peer does not answer or does not send CONNECT in time.</summary>
 internal sealed class LivenessTimer(Connection connection, Func<LivenessLimits> limits, TimeProvider time) : IDisposable
 {
     private readonly Lock _gate = new();
@@ -129,7 +126,7 @@ internal sealed class LivenessTimer(Connection connection, Func<LivenessLimits> 
         }
     }
 
-    /// <summary>Up to a fifth later, so that many clients that came together are not asked together.</summary>
+    /// <summary>Delay of the first PING, up to a fifth longer so that clients that connected together are not pinged together.</summary>
     private TimeSpan FirstPingDelay()
     {
         var current = limits();
@@ -138,14 +135,14 @@ internal sealed class LivenessTimer(Connection connection, Func<LivenessLimits> 
     }
 }
 
-/// <summary>How much silence a connection may keep.</summary>
-/// <param name="PingInterval">Between PINGs to a silent peer.</param>
+/// <summary>Limits on how long a peer may stay silent.</summary>
+/// <param name="PingInterval">Interval between PINGs to a silent peer.</param>
 /// <param name="MaxPingsOut">PINGs that may stay unanswered.</param>
-/// <param name="FirstPing">The first PING comes early, because it measures the round trip.</param>
-/// <param name="AuthTimeout">For CONNECT, where it is needed.</param>
+/// <param name="FirstPing">Delay of the first PING, which comes early because it measures the round trip.</param>
+/// <param name="AuthTimeout">Time allowed for CONNECT, if a login is required.</param>
 internal readonly record struct LivenessLimits(TimeSpan PingInterval, int MaxPingsOut, TimeSpan FirstPing, TimeSpan AuthTimeout)
 {
-    /// <summary>While a dead route is taken for a living one, messages between two servers are lost.</summary>
+    /// <summary>Cap on the ping interval of routes: messages between two servers are lost until a dead route is detected.</summary>
     private static readonly TimeSpan LongestRouteInterval = TimeSpan.FromSeconds(30);
 
     public static LivenessLimits OfClients(GatewayOptions options, bool isWebSocket = false)

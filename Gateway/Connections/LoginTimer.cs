@@ -4,10 +4,10 @@ using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Connections;
 
-/// <summary>Ends the login of a client when its time has come.</summary>
+/// <summary>Ends a client's login when it expires.</summary>
 internal sealed class LoginTimer(TimeProvider time, Action<ProtocolError> end) : IDisposable
 {
-    /// <summary>Longer than there is a timer for.</summary>
+    /// <summary>Cap on the time left; longer than any timer can run.</summary>
     private const long MaxSeconds = 1L << 32;
 
     private readonly Lock _gate = new();
@@ -15,7 +15,7 @@ internal sealed class LoginTimer(TimeProvider time, Action<ProtocolError> end) :
     private LoginEnd? _login;
     private bool _isDisposed;
 
-    /// <summary>From here on this end counts; null for none.</summary>
+    /// <summary>Sets when the login expires; null for never.</summary>
     public void Set(LoginEnd? login)
     {
         lock (_gate)
@@ -48,7 +48,7 @@ internal sealed class LoginTimer(TimeProvider time, Action<ProtocolError> end) :
                 return;
             }
 
-            // Timers have a longest time, and clocks are set.
+            // The timer may fire early: timers have a maximum duration, and the clock may have been set.
             if (Left(login) > TimeSpan.Zero)
             {
                 Schedule(login);

@@ -9,13 +9,13 @@ namespace Bayou.Gateway.Connections;
 /// </summary>
 public static class MessageTracing
 {
-    /// <summary>Where the spans come from, as OpenTelemetry calls it.</summary>
+    /// <summary>The OpenTelemetry source name of the spans.</summary>
     public const string SourceName = "Bayou.Gateway";
 
     private const string Parent = "traceparent";
     private static readonly ActivitySource Source = new(SourceName);
 
-    /// <summary>A span for the way of a message through this server, or null. <see cref="End"/> ends it.</summary>
+    /// <summary>Starts a span for a message's passage through this server; null if it is not traced. <see cref="End"/> ends the span.</summary>
     internal static Activity? Start(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers)
     {
         if (!Source.HasListeners() || !ActivityContext.TryParse(FindParent(headers), traceState: null, isRemote: true, out var parent))
@@ -41,8 +41,8 @@ public static class MessageTracing
     }
 
     /// <summary>
-    /// Whether a message only asks which way it would take (<c>Nats-Trace-Only</c>). It must not reach anybody who would take it for a real one, even though
-    /// this server does not tell its way.
+    /// Whether a message only probes the path that it would take (<c>Nats-Trace-Only</c>). This server does not report the path, but must not deliver
+    /// the probe, since subscribers would take it for a real message.
     /// </summary>
     internal static bool IsProbe(ReadOnlySpan<byte> headers)
     {
@@ -58,7 +58,7 @@ public static class MessageTracing
         return value.SequenceEqual("1"u8) || Ascii.EqualsIgnoreCase(value, "true"u8) || Ascii.EqualsIgnoreCase(value, "on"u8);
     }
 
-    /// <summary>The value of the header, whose name may be written in any case; null without one.</summary>
+    /// <summary>The value of the <c>traceparent</c> header, whose name may be in any case; null without one.</summary>
     internal static string? FindParent(ReadOnlySpan<byte> headers)
     {
         foreach (var range in headers.Split("\r\n"u8))

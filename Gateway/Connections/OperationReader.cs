@@ -3,10 +3,10 @@ using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Connections;
 
-/// <summary>Feeds what a pipe holds to a parser, also operations that lie across its segments.</summary>
+/// <summary>Feeds a pipe's bytes to a parser, including operations that span several segments.</summary>
 internal sealed class OperationReader(IOperationParser parser)
 {
-    /// <summary>By how much the part of the input grows that is copied together in search of an operation's end.</summary>
+    /// <summary>Bytes beyond the first segment that are copied at first to find the end of an operation.</summary>
     private const int Step = 1024;
 
     private long _neededBytes;
@@ -55,7 +55,7 @@ internal sealed class OperationReader(IOperationParser parser)
         return ProtocolError.None;
     }
 
-    /// <summary>Copies an operation that lies across segments together, with as much behind it as it takes to see its end.</summary>
+    /// <summary>Parses an operation that spans segments, by copying a growing window of the input until it contains the operation's end.</summary>
     private ParseStatus ReadStraddling(ref ReadOnlySequence<byte> buffer, int needed, out ProtocolError error)
     {
         for (long window = Math.Max(needed, buffer.FirstSpan.Length + Step); ; window += window)

@@ -6,7 +6,7 @@ using Bayou.Gateway.Routing;
 namespace Bayou.Gateway.Connections;
 
 /// <summary>
-/// Bytes on their way to one client. Publishers on many threads encode messages straight into its slabs under a short lock;
+/// Bytes waiting to be written to one connection. Publishers on many threads encode messages straight into the queue's slabs under a short lock;
 /// whole slabs are written, by one writer at a time.
 /// </summary>
 /// <remarks>
@@ -48,7 +48,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
     /// <param name="transport">Takes the bytes.</param>
     /// <param name="deadline">Watches writes that do not complete at once.</param>
     /// <param name="maxPendingBytes">More than this makes an append fail with <see cref="AppendResult.Overflow"/>.</param>
-    /// <param name="time">Tells when messages were written.</param>
+    /// <param name="time">Clock for the time of the last delivery.</param>
     public OutboundQueue(IOutboundTransport transport, WriteDeadline deadline, long maxPendingBytes, TimeProvider time)
     {
         _transport = transport;
@@ -60,7 +60,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
     /// <summary>Bytes appended and not yet written.</summary>
     public long PendingBytes => Volatile.Read(ref _pendingBytes);
 
-    /// <summary>How long the other end has let a write wait; zero where none does.</summary>
+    /// <summary>How long the current write has been waiting for the peer; zero if no write is waiting.</summary>
     public TimeSpan WaitingFor => _deadline.Elapsed;
 
     /// <summary>When the last message left, by the monotonic clock.</summary>
@@ -122,7 +122,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>Sends a message of an account to another server. <paramref name="queueGroups"/> are those of which it is to choose a member.</summary>
+    /// <summary>Queues a message of an account for another server, which picks one member of each of the <paramref name="queueGroups"/>.</summary>
     public AppendResult Relay(
         ReadOnlySpan<byte> account, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, bool withHeaders)
     {
@@ -145,7 +145,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>Sends a message to a server that this one is a client of.</summary>
+    /// <summary>Queues a message for the server of which this server is a client.</summary>
     public AppendResult Publish(in PublishedMessage message)
     {
         var length = ClientWriter.MeasureMessage(message);
@@ -168,7 +168,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
     }
 
     /// <summary>Stops deliveries to a subscription at once, or after <paramref name="maxDeliveries"/> in total.</summary>
-    /// <returns>Whether it has ended now.</returns>
+    /// <returns>Whether the subscription has ended.</returns>
     public bool EndSubscription(ClientSubscription subscription, long maxDeliveries)
     {
         lock (_gate)
@@ -183,7 +183,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>Pays what an append with <see cref="AppendResult.FlushOwed"/> owed: writes what is pending, or lets the writer do it.</summary>
+    /// <summary>Performs the flush owed after <see cref="AppendResult.FlushOwed"/>: writes the pending bytes, or leaves them to the writer loop.</summary>
     public void Flush()
     {
         lock (_gate)
@@ -204,8 +204,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
     }
 
     /// <summary>
-    /// Pays the same debt from the thread pool: for lines that come one by one from anywhere and are in no hurry, so that those that
-    /// come meanwhile go along.
+    /// Performs the owed flush on the thread pool. For lines that are not urgent and arrive one by one from any thread, so that they share a write.
     /// </summary>
     public void FlushSoon() => ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
 
@@ -239,13 +238,13 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
                     }
                 }
 
-                // Also where the write was done before anybody waited for it: the next one may take long.
+                // Settle even if the write completed before it was awaited: the next write may take long.
                 lock (_gate)
                 {
                     Settle();
                 }
 
-                // The thread that hears of sockets is for all of them, and there may be much to write.
+                // The socket event thread serves all sockets, and there may be much to write, so leave it.
                 if (!Thread.CurrentThread.IsThreadPoolThread)
                 {
                     await Task.Yield();
@@ -282,7 +281,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>Takes nothing more once all is written that was taken. False if it was closed before, or time was up.</summary>
+    /// <summary>Closes the queue once all pending bytes are written. False if it was already closed, or the time ran out.</summary>
     public async Task<bool> FinishAsync(CancellationToken patience)
     {
         while (true)
@@ -304,7 +303,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>Forgets what is pending and takes nothing more.</summary>
+    /// <summary>Drops the pending bytes and refuses further appends.</summary>
     public void Close()
     {
         lock (_gate)
@@ -361,7 +360,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         return !FinishTaken();
     }
 
-    /// <summary>Gives back what was written and takes the next slabs. False when there are none and the writer is idle now.</summary>
+    /// <summary>Returns the written slabs to the pool and takes the next ones. False if there are none and the writer is now idle.</summary>
     private bool FinishTaken()
     {
         long writtenBytes = 0;
@@ -391,7 +390,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>Marks written bytes as no longer pending, also where they are a part of much that was taken together.</summary>
+    /// <summary>Marks the slabs written so far as no longer pending, even if others taken with them are still unwritten.</summary>
     private void Settle()
     {
         if (_isClosed)
@@ -512,7 +511,7 @@ internal readonly record struct OutboundSlab(byte[] Buffer, int Length);
 /// <summary>Results of an append to an <see cref="OutboundQueue"/>.</summary>
 internal enum AppendResult
 {
-    /// <summary>Nothing: the connection is closed or the subscription has ended.</summary>
+    /// <summary>Nothing was queued: the connection is closed or the subscription has ended.</summary>
     Refused,
 
     /// <summary>The bytes are queued, and the caller need not flush: a flush is already owed or a write is under way.</summary>

@@ -15,7 +15,7 @@ internal sealed partial class ProtocolTrace(ILogger logger, Connection connectio
     /// <summary>End of the headers, which the log leaves out as it does for a payload.</summary>
     private const string EndOfHeaders = "\r\n\r\n";
 
-    /// <summary>An operation that arrived, without its payload. Secrets are left out.</summary>
+    /// <summary>Logs a received operation, without its payload. Secrets are redacted.</summary>
     public void OnReceived(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments)
     {
         var name = Text(verb).ToUpperInvariant();
@@ -33,7 +33,7 @@ internal sealed partial class ProtocolTrace(ILogger logger, Connection connectio
         LogReceived(logger, connection, arguments.IsEmpty ? name : $"{name} {text}");
     }
 
-    /// <summary>A payload that arrived, headers in front.</summary>
+    /// <summary>Logs a received payload, preceded by its headers.</summary>
     public void OnPayload(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload)
     {
         if (showsHeadersOnly)
@@ -53,7 +53,7 @@ internal sealed partial class ProtocolTrace(ILogger logger, Connection connectio
         LogPayload(logger, connection, isCut ? $"{quoted[..(maxPayloadBytes + 1)]}...\"" : quoted);
     }
 
-    /// <summary>A control line that leaves. What describes the server or stands in for a missing responder is not shown.</summary>
+    /// <summary>Logs a sent control line, except INFO and the no-responders status.</summary>
     public void OnSent(ReadOnlySpan<byte> line)
     {
         if (line.StartsWith("INFO "u8) || line.StartsWith("HMSG "u8))
@@ -70,7 +70,7 @@ internal sealed partial class ProtocolTrace(ILogger logger, Connection connectio
         LogSent(logger, connection, text.TrimStart('+'));
     }
 
-    /// <summary>A message that leaves, without its payload.</summary>
+    /// <summary>Logs a delivered message, without its payload.</summary>
     public void OnDelivered(in PublishedMessage message, ReadOnlySpan<byte> sid, ReadOnlySpan<byte> plainSizeDigits, bool withHeaders)
     {
         var line = new StringBuilder(withHeaders ? "HMSG " : "MSG ").Append(Text(message.Subject)).Append(' ').Append(Text(sid)).Append(' ');
@@ -91,7 +91,7 @@ internal sealed partial class ProtocolTrace(ILogger logger, Connection connectio
         LogSent(logger, connection, line.ToString());
     }
 
-    /// <summary>A message that leaves over a route, without its payload.</summary>
+    /// <summary>Logs a message sent over a route, without its payload.</summary>
     public void OnRelayed(
         ReadOnlySpan<byte> account, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, bool withHeaders)
     {
@@ -116,7 +116,7 @@ internal sealed partial class ProtocolTrace(ILogger logger, Connection connectio
             : $"{line} {Text(plainSizeDigits)}");
     }
 
-    /// <summary>A subscription that ended, for whatever reason.</summary>
+    /// <summary>Logs the end of a subscription, whatever the reason.</summary>
     public void OnSubscriptionEnded(ReadOnlySpan<byte> sid) => LogEnded(logger, connection, Text(sid));
 
     private static string Text(ReadOnlySpan<byte> bytes) => Encoding.UTF8.GetString(bytes);

@@ -69,7 +69,7 @@ public sealed class ReceiveBufferPool : MemoryPool<byte>, IMemoryPoolFactory<byt
 
     private sealed class Block(ReceiveBufferPool pool) : IMemoryOwner<byte>
     {
-        // Pinned from birth: the kernel writes into it while the collector may want to move things.
+        // Allocated pinned, because the kernel writes into the buffer while the collector may be moving objects.
         private readonly byte[] _bytes = GC.AllocateUninitializedArray<byte>(BlockBytes, pinned: true);
 
         public bool IsRented { get; set; } = true;

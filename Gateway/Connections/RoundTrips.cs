@@ -2,13 +2,13 @@ using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Connections;
 
-/// <summary>Tells when a server at the other end has done all that it was told before: it answers PINGs in their turn. Any thread.</summary>
+/// <summary>Uses PING and PONG to find out when the peer server has processed everything sent to it, since it answers in order. Any thread.</summary>
 internal sealed class RoundTrips(Connection connection)
 {
     private readonly Queue<TaskCompletionSource> _waiting = new();
     private bool _hasEnded;
 
-    /// <summary>Completes with the answer, or when the connection has ended.</summary>
+    /// <summary>Sends a PING. Completes with its PONG, or when the connection has ended.</summary>
     public Task AskAsync()
     {
         var answered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -37,7 +37,7 @@ internal sealed class RoundTrips(Connection connection)
         }
     }
 
-    /// <summary>No more answers come.</summary>
+    /// <summary>Completes all waiting tasks, because the connection has ended.</summary>
     public void End()
     {
         lock (_waiting)

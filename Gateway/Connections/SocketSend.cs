@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace Bayou.Gateway.Connections;
 
-/// <summary>Writes to a socket until it has taken everything, without allocating where it takes it at once.</summary>
+/// <summary>Writes all bytes to a socket, without allocating if the socket takes them at once.</summary>
 internal static class SocketSend
 {
     public static ValueTask SendAllAsync(this Socket socket, ReadOnlyMemory<byte> bytes)
@@ -14,7 +14,7 @@ internal static class SocketSend
         }
         catch (ObjectDisposedException e)
         {
-            // The caller may be some publisher's read loop, which this is no business of.
+            // Do not throw: the caller may be a publisher's read loop, which another connection's failure must not affect.
             return ValueTask.FromException(e);
         }
 

@@ -2,14 +2,14 @@ using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Connections;
 
-/// <summary>Shows each operation of a client in the log before it is carried out.</summary>
+/// <summary>Logs each operation of a client before it is carried out.</summary>
 internal struct TracingCommands(ClientCommands commands, ProtocolTrace trace) : IClientCommandHandler
 {
     private bool _isLineTraced;
 
     public readonly bool IsConnectRequired => commands.IsConnectRequired;
 
-    /// <summary>An operation whose payload is still on the way, or whose verdict, is offered again and again, and shown once.</summary>
+    /// <summary>Logs the line only once, although an operation is offered repeatedly while its payload or verdict is pending.</summary>
     public void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments)
     {
         if (!_isLineTraced)

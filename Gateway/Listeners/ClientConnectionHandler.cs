@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Bayou.Gateway.Listeners;
 
-/// <summary>Where Kestrel hands over an accepted client, behind the handshake where there is one.</summary>
+/// <summary>Receives the client connections that Kestrel accepts, after the TLS handshake if there is one.</summary>
 internal sealed class ClientConnectionHandler(ConnectionServices services) : ConnectionHandler
 {
     /// <inheritdoc/>

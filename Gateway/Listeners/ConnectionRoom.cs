@@ -10,7 +10,7 @@ internal sealed class ConnectionRoom(int capacity)
 {
     private int _taken;
 
-    /// <summary>False if there is none.</summary>
+    /// <summary>Takes a slot; false if none is free.</summary>
     public bool TryTake()
     {
         if (Interlocked.Increment(ref _taken) <= capacity)
@@ -22,12 +22,12 @@ internal sealed class ConnectionRoom(int capacity)
         return false;
     }
 
-    /// <summary>Takes room whether there is any or not.</summary>
+    /// <summary>Takes a slot, even beyond the capacity.</summary>
     public void Take() => Interlocked.Increment(ref _taken);
 
     public void Release() => Interlocked.Decrement(ref _taken);
 
-    /// <summary>Runs a connection that has its room, and gives that back.</summary>
+    /// <summary>Middleware that runs a connection which already holds a slot, and releases the slot afterwards.</summary>
     public ConnectionDelegate Hold(ConnectionDelegate next) => async connection =>
     {
         try

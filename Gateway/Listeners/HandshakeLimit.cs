@@ -3,11 +3,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Listeners;
 
-/// <summary>Keeps a listener from being kept busy by handshakes alone: refuses those of a second that are more than its limit.</summary>
-/// <param name="kind">Whose handshakes they are, as <see cref="HandshakeWatch"/> has it.</param>
-/// <param name="limit">Handshakes that may begin in a second, as it is now; 0 for any number.</param>
-/// <param name="time">Tells when a second is over.</param>
-/// <param name="logger">Is told once a second.</param>
+/// <summary>Limits TLS handshakes per second, so that they cannot keep a listener busy. Handshakes beyond the limit are refused.</summary>
+/// <param name="kind">The kind of connection, as in <see cref="HandshakeWatch"/>.</param>
+/// <param name="limit">Returns the current limit of handshakes per second; 0 for no limit.</param>
+/// <param name="time">Clock for the one-second window.</param>
+/// <param name="logger">Gets at most one warning per second.</param>
 internal sealed partial class HandshakeLimit(string kind, Func<int> limit, TimeProvider time, ILogger<HandshakeLimit> logger)
 {
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(1);
@@ -18,7 +18,7 @@ internal sealed partial class HandshakeLimit(string kind, Func<int> limit, TimeP
     private long? _begin;
     private int _count;
 
-    /// <summary>Goes before the handshake. Clients are told why they are refused; others expect nothing in the clear.</summary>
+    /// <summary>Middleware before the handshake. Clients are told why they are refused; other peers expect no plaintext.</summary>
     public ConnectionDelegate Before(ConnectionDelegate handshake) => async connection =>
     {
         if (TryBegin())

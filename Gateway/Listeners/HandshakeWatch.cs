@@ -5,17 +5,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Listeners;
 
-/// <summary>Says which handshakes failed: Kestrel ends such a connection without a line that an operator would see.</summary>
-/// <param name="options">How long it may take.</param>
-/// <param name="kind">Whose handshakes they are, as the log has it; empty for clients', otherwise with a blank behind it.</param>
-/// <param name="time">Tells whether it took too long.</param>
-/// <param name="logger">Is told.</param>
+/// <summary>Logs failed handshakes, because Kestrel ends such connections without a log line that an operator would see.</summary>
+/// <param name="options">Gives the handshake timeout.</param>
+/// <param name="kind">The kind of connection, for the log: empty for clients, otherwise with a trailing space.</param>
+/// <param name="time">Clock that detects a timeout.</param>
+/// <param name="logger">Logs the failures.</param>
 internal sealed partial class HandshakeWatch(TlsOptions options, string kind, TimeProvider time, ILogger<HandshakeWatch> logger)
 {
-    /// <summary>The timer that ends a handshake is a coarse one.</summary>
+    /// <summary>Tolerance for the coarse timer that ends a handshake.</summary>
     private static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Goes before the handshake.</summary>
+    /// <summary>Middleware before the handshake.</summary>
     public ConnectionDelegate Before(ConnectionDelegate handshake) => connection => WatchAsync(connection, handshake);
 
     /// <summary>Options for the handshake, once the other side has begun it.</summary>
@@ -26,7 +26,7 @@ internal sealed partial class HandshakeWatch(TlsOptions options, string kind, Ti
         return handshake.Accept(refusal => progress.Failure = refusal, host, connection.Features.Get<ClientHello>());
     }
 
-    /// <summary>Goes behind it.</summary>
+    /// <summary>Middleware after the handshake, which marks it as successful.</summary>
     public static ConnectionDelegate Behind(ConnectionDelegate next) => connection =>
     {
         connection.Features.Get<Progress>()!.IsDone = true;
@@ -44,7 +44,7 @@ internal sealed partial class HandshakeWatch(TlsOptions options, string kind, Ti
             return;
         }
 
-        // A client that was greeted has been given its number; others get one behind the handshake only.
+        // A greeted client already has its id; other connections get one only after the handshake.
         var number = connection.Features.Get<GreetedClient>() is { } client ? $" - cid:{client.Greeting.Id}" : "";
         var name = $"{connection.RemoteEndPoint}{number}";
         if (time.GetElapsedTime(begin) < options.Timeout - TimerSlack)
@@ -67,7 +67,7 @@ internal sealed partial class HandshakeWatch(TlsOptions options, string kind, Ti
     {
         public bool IsDone { get; set; }
 
-        /// <summary>Why it failed, if it did.</summary>
+        /// <summary>The reason to log if the handshake fails.</summary>
         public string Failure { get; set; } = "the other side began no handshake";
     }
 }

@@ -5,12 +5,12 @@ using Microsoft.AspNetCore.Connections;
 namespace Bayou.Gateway.Listeners;
 
 /// <summary>
-/// Greeting before the handshake with a client: it is told about the server in the clear, as it decides by that to begin with TLS. Clients that begin by
-/// themselves, and those that speak no TLS, are known by their first byte, where the options allow for them.
+/// Sends a client INFO in plaintext before the TLS handshake, since the client decides from it whether to start TLS. If the options allow them,
+/// clients that start the handshake first and clients without TLS are recognised by their first byte.
 /// </summary>
 internal sealed class TlsGreeting(ServerDescription description, CurrentSettings settings, ClientConnectionHandler handler, TimeProvider time)
 {
-    /// <summary>Every handshake begins with it, and no operation of a client does.</summary>
+    /// <summary>First byte of every TLS handshake, and of no client operation.</summary>
     private const byte HandshakeRecord = 0x16;
 
     /// <summary>Greets, and lets <paramref name="secure"/> do the handshake and go on with the connection.</summary>
@@ -35,7 +35,7 @@ internal sealed class TlsGreeting(ServerDescription description, CurrentSettings
     private async ValueTask<bool> IsHandshakeFirstAsync(ConnectionContext connection, TimeSpan? patience) =>
         patience is { } limit && (limit == Timeout.InfiniteTimeSpan || await PeekAsync(connection, limit) is not null);
 
-    /// <summary>The first byte that a client sends, which is still to be read; null where none comes in time.</summary>
+    /// <summary>Peeks at the client's first byte without consuming it; null if none arrives in time.</summary>
     private async ValueTask<byte?> PeekAsync(ConnectionContext connection, TimeSpan patience)
     {
         var input = connection.Transport.Input;

@@ -8,32 +8,32 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Gateway.Listeners;
 
-/// <summary>Has a listener of NATS connections speak TLS. The handshake is Kestrel's; each begins by the settings of its time.</summary>
+/// <summary>Adds TLS to a listener. Kestrel performs each handshake, with the settings that are current when it begins.</summary>
 internal static class TlsListener
 {
-    /// <summary>As clients expect it: INFO in the clear, and the handshake next, unless the options say otherwise.</summary>
+    /// <summary>TLS for NATS clients: INFO in plaintext, then the handshake, unless the options say otherwise.</summary>
     public static void UseTlsAfterInfo(this ListenOptions listener, TlsOptions options)
     {
         listener.Use(ActivatorUtilities.CreateInstance<TlsGreeting>(listener.ApplicationServices).Before);
         listener.UseTls(options, "", static settings => settings.Tls!);
     }
 
-    /// <summary>As browsers expect it: nothing comes before the handshake.</summary>
+    /// <summary>TLS for WebSocket clients: the handshake comes first, as browsers expect.</summary>
     public static void UseTlsOfWebSockets(this ListenOptions listener, TlsOptions options) =>
         listener.UseTls(options, "websocket ", static settings => settings.WebSocketTls!);
 
-    /// <summary>As other servers expect it: nothing comes before the handshake.</summary>
+    /// <summary>TLS for routes: the handshake comes first, as other servers expect.</summary>
     public static void UseTlsOfRoutes(this ListenOptions listener, TlsOptions options) =>
         listener.UseTls(options, "route ", static settings => settings.RouteTls!);
 
-    /// <summary>As browsers expect it, too. Readers of the pages need no certificate, as with nats-server.</summary>
+    /// <summary>TLS for the monitoring pages: the handshake comes first. As in nats-server, no client certificate is required.</summary>
     public static void UseTlsOfPages(this ListenOptions listener, TlsOptions options) =>
         listener.UseTls(options, "monitoring ", static settings => settings.MonitoringTls!, HttpProtocols.Http1);
 
     /// <param name="listener">The listener.</param>
-    /// <param name="options">How long a handshake may take.</param>
-    /// <param name="kind">Whose handshakes they are; see <see cref="HandshakeWatch"/>.</param>
-    /// <param name="handshake">How they go.</param>
+    /// <param name="options">Gives the handshake timeout.</param>
+    /// <param name="kind">The kind of connection; see <see cref="HandshakeWatch"/>.</param>
+    /// <param name="handshake">Selects the handshake configuration from the settings.</param>
     /// <param name="protocols">The protocols to negotiate. None for NATS: its clients ask for none, and Kestrel would offer HTTP.</param>
     private static void UseTls(
         this ListenOptions listener, TlsOptions options, string kind, Func<GatewaySettings, TlsHandshake> handshake,
@@ -60,7 +60,7 @@ internal static class TlsListener
         listener.Use(HandshakeWatch.Behind);
     }
 
-    /// <summary>Reads what the choice of a certificate depends on: Kestrel tells the name of the host alone. Too late is no handshake.</summary>
+    /// <summary>Peeks at the ClientHello to choose a certificate, since Kestrel exposes only the host name. On a timeout, no handshake takes place.</summary>
     private static async Task ReadHelloAsync(ConnectionContext connection, ConnectionDelegate secure, TimeSpan patience, TimeProvider time)
     {
         using var over = new CancellationTokenSource(TimerRange.Fit(patience), time);

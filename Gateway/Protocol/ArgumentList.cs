@@ -3,7 +3,7 @@ namespace Bayou.Gateway.Protocol;
 /// <summary>The words of a control line after its verb.</summary>
 internal ref struct ArgumentList
 {
-    /// <summary>The most that any verb takes is four; one more shows that there are too many.</summary>
+    /// <summary>A client's verb takes at most four arguments, so a fifth shows that there are too many. A server's HMSG may use all five.</summary>
     private const int Capacity = 5;
 
     private readonly ReadOnlySpan<byte> _line;
@@ -37,7 +37,7 @@ internal ref struct ArgumentList
         }
     }
 
-    /// <summary>How many there are, counted no further than five.</summary>
+    /// <summary>The number of arguments, capped at five.</summary>
     public int Count { get; private set; }
 
     public readonly ReadOnlySpan<byte> this[int index] => _line[_bounds[2 * index].._bounds[(2 * index) + 1]];

@@ -24,9 +24,10 @@ public readonly struct ClientParser<THandler>(int maxControlLineBytes, int maxPa
     /// <param name="input">Contiguous bytes, beginning with an operation.</param>
     /// <param name="handler">Called for each operation, in order.</param>
     /// <param name="consumed">Bytes of the operations that are done.</param>
-    /// <param name="needed">Where more data are needed and it is known already: how many bytes of the incomplete operation there must be before another try can
-    /// come further; else 0.</param>
-    /// <param name="error">What is wrong, where something is.</param>
+    /// <param name="needed">
+    /// If more data is needed: the length that the incomplete operation must reach before parsing can advance; 0 if unknown or no data is needed.
+    /// </param>
+    /// <param name="error">The protocol error, if any.</param>
     public ParseStatus Parse(ReadOnlySpan<byte> input, ref THandler handler, out int consumed, out int needed, out ProtocolError error)
     {
         consumed = 0;
@@ -132,7 +133,7 @@ public readonly struct ClientParser<THandler>(int maxControlLineBytes, int maxPa
         return error == ProtocolError.None ? ParseStatus.Complete : ParseStatus.ProtocolError;
     }
 
-    /// <summary>A verb whose line may go on with anything.</summary>
+    /// <summary>Parses a verb without arguments; the rest of its line is ignored.</summary>
     private static ParseStatus ParseBare(
         ReadOnlySpan<byte> input, ReadOnlySpan<byte> verb, Verb meaning, ref THandler handler, out int length, out ProtocolError error)
     {
@@ -227,12 +228,12 @@ public readonly struct ClientParser<THandler>(int maxControlLineBytes, int maxPa
 /// </summary>
 public interface IClientCommandHandler
 {
-    /// <summary>Whether anything but CONNECT is out of place because the client has not said who it is.</summary>
+    /// <summary>Whether only CONNECT is allowed, because the client has not logged in.</summary>
     bool IsConnectRequired { get; }
 
     /// <summary>
-    /// Called with the line of each operation but PING, PONG and +OK as soon as it is there, before it is examined and before the
-    /// call that carries it out; more than once where its payload is still on the way. For handlers that only watch.
+    /// Called with the line of each operation except PING, PONG and +OK, before the line is examined and the operation carried out. Called repeatedly
+    /// while the payload is incomplete. For handlers that only observe.
     /// </summary>
     void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments);
 
@@ -251,7 +252,7 @@ public interface IClientCommandHandler
     /// <summary><c>SUB subject [queue group] sid</c>; the queue group is empty where none is given.</summary>
     ProtocolError OnSubscribe(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, ReadOnlySpan<byte> sid);
 
-    /// <summary><c>UNSUB sid [max]</c>; 0 means now, and stands for whatever is not a number as well.</summary>
+    /// <summary><c>UNSUB sid [max]</c>; a max of 0 unsubscribes now, and a max that is not a number counts as 0.</summary>
     ProtocolError OnUnsubscribe(ReadOnlySpan<byte> sid, int maxDeliveries);
 
     /// <summary><c>PUB</c> or <c>HPUB</c> with all of its payload.</summary>

@@ -6,7 +6,7 @@ using static Bayou.Gateway.Protocol.LineWriter;
 namespace Bayou.Gateway.Protocol;
 
 /// <summary>
-/// Writes what this server sends where it is a client itself. Messages go into spans that the caller has measured:
+/// Writes the operations that this server sends as a client. Messages go into spans that the caller has measured:
 /// <code>
 /// PUB subject [reply] total\r\n payload \r\n
 /// </code>

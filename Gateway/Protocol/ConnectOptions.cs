@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Protocol;
 
-/// <summary>Options of a client in CONNECT, over the defaults that hold before it.</summary>
+/// <summary>A client's CONNECT options; the defaults apply until it sends them.</summary>
 public sealed record ConnectOptions
 {
     public bool Verbose { get; init; } = true;
@@ -23,14 +23,14 @@ public sealed record ConnectOptions
 
     public string? User { get; init; }
 
-    /// <summary>Name that the client gives itself: by a key, if it gave one.</summary>
+    /// <summary>The client's login name: its public key if it gave one, else its user name.</summary>
     public string? Login => string.IsNullOrEmpty(NKey) ? User : NKey;
 
     public string? Password { get; init; }
 
     public string? AuthToken { get; init; }
 
-    /// <summary>The public key that it says to be the owner of.</summary>
+    /// <summary>The public key that the client claims to own.</summary>
     public string? NKey { get; init; }
 
     /// <summary>Signature of the server's nonce with the private key, in base64.</summary>
@@ -39,14 +39,14 @@ public sealed record ConnectOptions
     /// <summary>The user JWT, signed by the user's account; null if the client sent none, or if the server has no operator and has dropped it.</summary>
     public string? Jwt { get; init; }
 
-    /// <summary>Whether the client came through a WebSocket, whatever it says.</summary>
+    /// <summary>Whether the client came through a WebSocket; not taken from CONNECT.</summary>
     public bool IsWebSocket { get; init; }
 
     public string? Account { get; init; }
 
     public bool NewAccount { get; init; }
 
-    /// <summary>The same with credentials from elsewhere in place of those that are missing.</summary>
+    /// <summary>A copy with missing credentials filled in from the other options.</summary>
     public ConnectOptions Or(ConnectOptions others)
     {
         return this with

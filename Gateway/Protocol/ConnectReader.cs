@@ -7,12 +7,12 @@ using System.Text.Unicode;
 namespace Bayou.Gateway.Protocol;
 
 /// <summary>
-/// Reads the JSON of CONNECT. Names are matched in any case, null and unknown fields change nothing, a wrong type is an error. What is no character, in
-/// another encoding for example, becomes U+FFFD.
+/// Reads the JSON of CONNECT. Names are matched in any case, null and unknown fields change nothing, a wrong type is an error. Invalid characters,
+/// from another encoding for example, become U+FFFD.
 /// </summary>
 internal static partial class ConnectReader
 {
-    /// <summary>Reads over what holds already, for a second CONNECT keeps what it does not mention.</summary>
+    /// <summary>Reads on top of the current options, because a second CONNECT keeps the fields that it omits.</summary>
     public static bool TryRead(ReadOnlySpan<byte> json, ref ConnectOptions options)
     {
         try
@@ -56,20 +56,20 @@ internal static partial class ConnectReader
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException)
         {
-            // The reader's way of saying that this is not JSON, or not of the expected type: the client's mistake.
+            // The reader throws these for invalid JSON or a wrong type, which is the client's mistake.
             return false;
         }
     }
 
     private static bool IsWellFormed(ReadOnlySpan<byte> json) => Utf8.IsValid(json) && json.IndexOf("\\u"u8) < 0;
 
-    /// <summary>Replaces bytes that are not UTF-8, and halves of characters that were cut apart.</summary>
+    /// <summary>Replaces invalid UTF-8 bytes and unpaired surrogate escapes.</summary>
     private static byte[] Mend(ReadOnlySpan<byte> json)
     {
         var text = new StringBuilder(json.Length);
         while (!json.IsEmpty)
         {
-            // A byte for a byte, as nats-server has it.
+            // One replacement character per invalid byte, as in nats-server.
             var isCharacter = Rune.DecodeFromUtf8(json, out var character, out var length) == OperationStatus.Done;
             text.Append(character);
             json = json[(isCharacter ? length : 1)..];

@@ -5,7 +5,7 @@ namespace Bayou.Gateway.Protocol;
 /// <summary>Common part of the operations of clients and of routes: a verb in any case, arguments, an end of line, perhaps a body.</summary>
 internal static class ControlLine
 {
-    /// <summary>Digits that a size may have; more cannot be a size.</summary>
+    /// <summary>Most digits that a size may have.</summary>
     private const int MaxSizeDigits = 9;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -56,7 +56,7 @@ internal static class ControlLine
 
         var newLine = input[start..].IndexOf((byte)'\n');
         line = newLine < 0 ? input[start..] : input.Slice(start, newLine);
-        // Also where its LF is still on the way, or a line of just the permitted length would be refused.
+        // Strip the CR even if the LF has not arrived yet, or a line of exactly the maximum length would be refused.
         if (!line.IsEmpty && line[^1] == (byte)'\r')
         {
             line = line[..^1];
@@ -76,7 +76,7 @@ internal static class ControlLine
         return ParseStatus.Complete;
     }
 
-    /// <summary>A verb whose line may go on with anything.</summary>
+    /// <summary>Reads a verb without arguments; the rest of its line is ignored.</summary>
     public static ParseStatus ReadBare(ReadOnlySpan<byte> input, ReadOnlySpan<byte> verb, out int length, out ProtocolError error)
     {
         length = 0;
@@ -108,7 +108,7 @@ internal static class ControlLine
 
         if (body.Length < bodyBytes + 2)
         {
-            // The byte after the payload is worth a look of its own: if it is wrong, the client waits to be told.
+            // Ask for the CR on its own first: if that byte is wrong, the client is waiting for the error.
             length += body.Length > bodyBytes ? bodyBytes + 2 : bodyBytes + 1;
             return ParseStatus.NeedMoreData;
         }

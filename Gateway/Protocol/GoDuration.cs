@@ -9,12 +9,12 @@ namespace Bayou.Gateway.Protocol;
 /// </summary>
 public static class GoDuration
 {
-    /// <summary>292 years: what 64 bits hold in nanoseconds, which is how Go has durations, and how ages of messages are computed here.</summary>
+    /// <summary>292 years: the range of 64-bit nanoseconds, which Go uses for durations and this server for message ages.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromTicks(long.MaxValue / TimeSpan.NanosecondsPerTick);
 
     private static readonly SearchValues<char> NumberCharacters = SearchValues.Create("0123456789.");
 
-    /// <summary>Reads a duration; false where the text is none or beyond what a TimeSpan holds.</summary>
+    /// <summary>Parses a duration; false if the text is invalid or exceeds the range of a TimeSpan.</summary>
     public static bool TryParse(string text, out TimeSpan duration)
     {
         duration = default;
@@ -60,10 +60,10 @@ public static class GoDuration
         return true;
     }
 
-    /// <summary>Longer durations count as the longest that Go knows.</summary>
+    /// <summary>Caps a duration at the longest that Go can represent.</summary>
     public static TimeSpan Limit(TimeSpan duration) => duration < Longest ? duration : Longest;
 
-    /// <summary>The shortest text that Go would print for it, near enough for a message: <c>1h30m0s</c>.</summary>
+    /// <summary>Formats a duration roughly as Go does, closely enough for a message: <c>1h30m0s</c>.</summary>
     public static string Format(TimeSpan duration)
     {
         if (duration < TimeSpan.Zero)

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Bayou.Gateway.Protocol;
 
-/// <summary>Times as the tools that read these pages expect them: in the manner of Go's library.</summary>
+/// <summary>Formats times as Go's library does, which is what monitoring tools expect.</summary>
 public static class GoFormat
 {
     /// <summary>Whole seconds with the largest units first: <c>1d2h3m4s</c>.</summary>
@@ -19,7 +19,7 @@ public static class GoFormat
         return string.Create(CultureInfo.InvariantCulture, $"{days}{hours}{minutes}{value.Seconds}s");
     }
 
-    /// <summary>A duration in the largest unit below it: <c>303µs</c>, <c>1.5ms</c>.</summary>
+    /// <summary>A duration in the largest unit that fits: <c>303µs</c>, <c>1.5ms</c>.</summary>
     public static string Duration(TimeSpan value)
     {
         if (value <= TimeSpan.Zero)

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Bayou.Gateway.Protocol;
 
-/// <summary>Bytes as a quoted text of Go: what can be printed stands as it is, everything else as an escape.</summary>
+/// <summary>Quotes bytes as Go does: printable characters stay as they are, all others are escaped.</summary>
 public static class GoQuote
 {
     public static string Quote(ReadOnlySpan<byte> bytes)

@@ -16,6 +16,6 @@ public enum ParseStatus
     /// <summary>The input ends within an operation; what is left must be offered again with more behind it.</summary>
     NeedMoreData,
 
-    /// <summary>The client is wrong; nothing after this can be understood.</summary>
+    /// <summary>The input violates the protocol; nothing after it can be parsed.</summary>
     ProtocolError,
 }

@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Protocol;
 
-/// <summary>Puts the parts of an operation one behind the other into a span; each method returns the position behind what it wrote.</summary>
+/// <summary>Appends the parts of an operation to a span; each method returns the position after the bytes that it wrote.</summary>
 internal static class LineWriter
 {
     public static int Append(Span<byte> destination, int position, ReadOnlySpan<byte> bytes)
@@ -9,7 +9,7 @@ internal static class LineWriter
         return position + bytes.Length;
     }
 
-    /// <summary>With a blank behind it.</summary>
+    /// <summary>Appends a word and a space.</summary>
     public static int AppendWord(Span<byte> destination, int position, ReadOnlySpan<byte> word)
     {
         position = Append(destination, position, word);
@@ -17,7 +17,7 @@ internal static class LineWriter
         return position + 1;
     }
 
-    /// <summary>With the end of a line behind it.</summary>
+    /// <summary>Appends the bytes and CRLF.</summary>
     public static int AppendLine(Span<byte> destination, int position, ReadOnlySpan<byte> bytes)
     {
         position = Append(destination, position, bytes);

@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Protocol;
 
-/// <summary>Every way in which a client can be wrong. What each says and does is in <see cref="ProtocolErrors"/>.</summary>
+/// <summary>The protocol errors. <see cref="ProtocolErrors"/> has the text and consequence of each.</summary>
 public enum ProtocolError
 {
     /// <summary>Nothing is wrong.</summary>
@@ -9,7 +9,7 @@ public enum ProtocolError
     /// <summary>An unknown verb, or a payload that does not end with CRLF.</summary>
     UnknownOperation,
 
-    /// <summary>Arguments that make no sense: too few, too many, not a number, not JSON. The connection closes without a word.</summary>
+    /// <summary>Invalid arguments: too few, too many, not a number, not JSON. The connection closes without an error line.</summary>
     BadArguments,
 
     /// <summary>The arguments are longer than <see cref="GatewayOptions.MaxControlLineBytes"/>.</summary>
@@ -24,7 +24,7 @@ public enum ProtocolError
     /// <summary>Not known yet: the credentials are being compared. The same operation is offered again when that is done.</summary>
     Undecided,
 
-    /// <summary>Nothing is wrong, and the operation is done: what comes after it has to wait, since a receiver is falling behind.</summary>
+    /// <summary>Not an error: the operation is done, but the next ones must wait because a receiver is falling behind.</summary>
     Stalled,
 
     /// <summary>No CONNECT within <see cref="GatewayOptions.AuthTimeout"/>.</summary>
@@ -36,7 +36,7 @@ public enum ProtocolError
     /// <summary>The JWT of the client's account has expired, or the account is gone.</summary>
     AccountAuthenticationExpired,
 
-    /// <summary>The client's account has taken its JWT back.</summary>
+    /// <summary>The client's account has revoked the client's JWT.</summary>
     UserAuthenticationRevoked,
 
     /// <summary>CONNECT asks for a protocol level that does not exist.</summary>
@@ -60,7 +60,7 @@ public enum ProtocolError
     /// <summary>SUB where the client may not subscribe; only this SUB is refused.</summary>
     SubscriptionViolation,
 
-    /// <summary>SUB with a subject that cannot be; only this SUB is refused.</summary>
+    /// <summary>SUB with an invalid subject; only this SUB is refused.</summary>
     InvalidSubject,
 
     /// <summary>SUB with more tokens than <see cref="GatewayOptions.MaxSubscriptionTokens"/>; only this SUB is refused.</summary>
@@ -75,6 +75,6 @@ public enum ProtocolError
     /// <summary>The other end of a route sent -ERR.</summary>
     ErrorFromRoute,
 
-    /// <summary>The connection is closed for a reason that was given already; the rest of the input counts for nothing.</summary>
+    /// <summary>The connection is closing for a reason that was already recorded; the rest of the input is ignored.</summary>
     Rejected,
 }

@@ -63,7 +63,7 @@ internal static class ProtocolErrors
     public static byte[] SubscriptionViolationLine(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
         ViolationLine($"Subscription to {GoQuote.Quote(subject)}{(queueGroup.IsEmpty ? "" : " using queue " + GoQuote.Quote(queueGroup))}");
 
-    /// <summary>The line for a subscription that a client had, and may not have as the user that it is now.</summary>
+    /// <summary>The line for an existing subscription that the client's current user is not permitted.</summary>
     public static byte[] SubscriptionEndedLine(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> sid) =>
         ViolationLine($"Subscription to {GoQuote.Quote(subject)} (sid {GoQuote.Quote(sid)})");
 

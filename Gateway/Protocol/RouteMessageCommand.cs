@@ -26,8 +26,8 @@ internal readonly ref struct RouteMessageCommand
     public ReadOnlySpan<byte> Payload { get; init; }
 
     /// <summary>
-    /// Takes off the subject that a message of a stream was stored under, which servers tell each other behind its reply subject and an at sign; empty for
-    /// every other message.
+    /// Splits off the stored subject of a stream's message, which servers append to the reply subject after an <c>@</c>. Returns empty for every
+    /// other message.
     /// </summary>
     public static ReadOnlySpan<byte> TakeStoredSubject(ReadOnlySpan<byte> replyTo, out ReadOnlySpan<byte> plain)
     {
@@ -37,7 +37,7 @@ internal readonly ref struct RouteMessageCommand
             return default;
         }
 
-        // Names may have the sign, too; the numbers behind them have none.
+        // Stream and consumer names may contain '@' too, so search only in the numeric tokens after them.
         var numbers = 0;
         for (var dots = 0; dots < 8 && numbers >= 0; dots++)
         {

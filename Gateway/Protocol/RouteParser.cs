@@ -194,7 +194,7 @@ internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxP
         return error == ProtocolError.None ? ParseStatus.Complete : ParseStatus.ProtocolError;
     }
 
-    /// <summary>Reads the part between subject and sizes: nothing, a reply subject, or a sign with what it announces.</summary>
+    /// <summary>Reads the part between subject and sizes: nothing, a reply subject, <c>+ reply queues</c> or <c>| queues</c>.</summary>
     private static bool TryReadTarget(ReadOnlySpan<byte> words, out ReadOnlySpan<byte> replyTo, out ReadOnlySpan<byte> queueGroups)
     {
         replyTo = TakeWord(ref words);
@@ -254,7 +254,7 @@ internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxP
 /// </summary>
 internal interface IRouteCommandHandler
 {
-    /// <summary>Whether anything but CONNECT is out of place because the other server has not said who it is.</summary>
+    /// <summary>Whether only CONNECT is allowed, because the other server has not logged in.</summary>
     bool IsConnectRequired { get; }
 
     /// <inheritdoc cref="IClientCommandHandler.OnControlLine"/>
@@ -263,7 +263,7 @@ internal interface IRouteCommandHandler
     /// <summary><c>CONNECT {json}</c>, from the server that dialed.</summary>
     ProtocolError OnConnect(ReadOnlySpan<byte> json);
 
-    /// <summary><c>INFO {json}</c>: the first says who the other server is, later ones what changed or whom else it knows.</summary>
+    /// <summary><c>INFO {json}</c>: the first identifies the other server; later ones report changes, or a third server.</summary>
     ProtocolError OnInfo(ReadOnlySpan<byte> json);
 
     /// <summary><c>PING</c></summary>
@@ -275,7 +275,7 @@ internal interface IRouteCommandHandler
     /// <summary><c>RS+ account subject [queue weight]</c>: the other server wants such messages; the queue is empty where none is given.</summary>
     ProtocolError OnInterest(ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight);
 
-    /// <summary><c>RS- account subject [queue]</c>: it does not any more.</summary>
+    /// <summary><c>RS- account subject [queue]</c>: the other server no longer wants such messages.</summary>
     ProtocolError OnInterestEnded(ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup);
 
     /// <summary><c>RMSG</c> or <c>HMSG</c> with all of its payload.</summary>

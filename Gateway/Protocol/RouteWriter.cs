@@ -11,7 +11,7 @@ namespace Bayou.Gateway.Protocol;
 /// RMSG account subject [reply | + reply queues | '|' queues] total\r\n payload \r\n
 /// HMSG account subject [reply | + reply queues | '|' queues] headers total\r\n headers payload \r\n
 /// </code>
-/// What comes from a stream has the subject that it was stored with behind its reply subject and an at sign.
+/// A stream's message carries its stored subject after the reply subject, separated by <c>@</c>.
 /// </summary>
 internal static class RouteWriter
 {
@@ -84,7 +84,7 @@ internal static class RouteWriter
     }
 
     /// <summary>The line that begins, changes or (with a weight of 0) ends interest in a subject.</summary>
-    /// <param name="account">Whose subject it is.</param>
+    /// <param name="account">The subject's account.</param>
     /// <param name="subject">The subject or pattern.</param>
     /// <param name="queueGroup">The queue group; empty for plain interest.</param>
     /// <param name="weight">Members of the queue group, or plain subscriptions, that this server has.</param>

@@ -12,7 +12,7 @@ public sealed record ServerInfo
     [JsonPropertyName("server_name")]
     public required string ServerName { get; init; }
 
-    /// <summary>The version of nats-server whose behaviour this one has; clients switch features on it.</summary>
+    /// <summary>The nats-server version that this server behaves like; clients enable features by it.</summary>
     [JsonPropertyName("version")]
     public required string Version { get; init; }
 
@@ -53,7 +53,7 @@ public sealed record ServerInfo
     [JsonPropertyName("max_payload")]
     public int MaxPayloadBytes { get; init; }
 
-    /// <summary>Streams are served. Some programs use them only where they are announced.</summary>
+    /// <summary>Whether JetStream is enabled. Some programs use streams only if this is announced.</summary>
     [JsonPropertyName("jetstream"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasJetStream { get; init; }
 
@@ -63,7 +63,7 @@ public sealed record ServerInfo
     [JsonPropertyName("client_ip")]
     public string? ClientIp { get; init; }
 
-    /// <summary>Nonce that a client with a key signs; null where none has one.</summary>
+    /// <summary>Nonce that a client with a key signs; null if no client has a key.</summary>
     [JsonPropertyName("nonce"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Nonce { get; init; }
 
@@ -74,11 +74,11 @@ public sealed record ServerInfo
     [JsonPropertyName("cluster_dynamic"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsClusterDynamic { get; init; }
 
-    /// <summary>Where else a client may connect; null where it is not told.</summary>
+    /// <summary>URLs at which a client may connect; null if they are not advertised.</summary>
     [JsonPropertyName("connect_urls"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<string>? ConnectUrls { get; init; }
 
-    /// <summary>The second name of JetStream's API; null for none.</summary>
+    /// <summary>The JetStream domain; null for none.</summary>
     [JsonPropertyName("domain"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Domain { get; init; }
 

@@ -151,6 +151,6 @@ internal interface IServerCommandHandler
     /// </summary>
     ProtocolError OnMessage(int sid, in PublishCommand message);
 
-    /// <summary><c>-ERR 'text'</c>: something was refused. Where that ends the connection, the server closes it.</summary>
+    /// <summary><c>-ERR 'text'</c>: the server refused something. If the error is fatal, the server closes the connection.</summary>
     void OnError(ReadOnlySpan<byte> text);
 }

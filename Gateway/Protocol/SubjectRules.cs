@@ -3,7 +3,7 @@ namespace Bayou.Gateway.Protocol;
 /// <summary>Rules for subjects. Subjects are bytes, not text: any byte but the separators of a control line may occur.</summary>
 public static class SubjectRules
 {
-    /// <summary>Between two tokens.</summary>
+    /// <summary>The separator between tokens.</summary>
     public const byte Separator = (byte)'.';
 
     private static ReadOnlySpan<byte> GatewayReplyPrefix => "_GR_."u8;
@@ -14,7 +14,7 @@ public static class SubjectRules
     /// <summary><c>&gt;</c> as a whole token.</summary>
     public static bool IsFullWildcard(ReadOnlySpan<byte> token) => token.Length == 1 && token[0] == (byte)'>';
 
-    /// <summary>Whether one may subscribe to it: tokens are not empty, and <c>&gt;</c> alone is only the last one.</summary>
+    /// <summary>Whether a subject is valid for subscribing: no token is empty, and <c>&gt;</c> occurs only as the last token.</summary>
     public static bool IsValid(ReadOnlySpan<byte> subject)
     {
         if (subject.IndexOfAny(" \t\r\n"u8) >= 0)
@@ -45,7 +45,7 @@ public static class SubjectRules
         }
     }
 
-    /// <summary>Whether it has no wildcard token.</summary>
+    /// <summary>Whether the subject has no wildcard token.</summary>
     public static bool IsLiteral(ReadOnlySpan<byte> subject)
     {
         foreach (var range in Tokens(subject))
@@ -60,31 +60,30 @@ public static class SubjectRules
         return true;
     }
 
-    /// <summary>Whether a pattern takes in subjects of every kind.</summary>
+    /// <summary>Whether the first token is a wildcard, so that the pattern covers subjects of every kind.</summary>
     public static bool BeginsWithWildcard(ReadOnlySpan<byte> subject) =>
         subject.IndexOf(Separator) is var dot && (dot < 0 ? subject : subject[..dot]) is var token && (IsPartialWildcard(token) || IsFullWildcard(token));
 
-    /// <summary>Whether a pedantic client may publish to it.</summary>
+    /// <summary>Whether a pedantic client may publish to the subject.</summary>
     public static bool IsValidLiteral(ReadOnlySpan<byte> subject) => IsValid(subject) && IsLiteral(subject);
 
-    /// <summary>Such a subject matches nothing.</summary>
+    /// <summary>Whether the subject has an empty token; such a subject matches nothing.</summary>
     public static bool HasEmptyToken(ReadOnlySpan<byte> subject) =>
         subject.IsEmpty || subject[0] == Separator || subject[^1] == Separator || subject.IndexOf(".."u8) >= 0;
 
-    /// <summary>Whether clients may not ask for answers there, because servers keep such subjects for their own replies.</summary>
+    /// <summary>Whether the reply subject is reserved for servers, so that clients may not use it.</summary>
     public static bool IsReservedReply(ReadOnlySpan<byte> replyTo) =>
         replyTo.StartsWith("_R_."u8) || replyTo.StartsWith(GatewayReplyPrefix) || replyTo.StartsWith("$JS.ACK."u8);
 
-    /// <summary>Whether clients may not publish there.</summary>
+    /// <summary>Whether the subject is reserved for servers, so that clients may not publish to it.</summary>
     public static bool IsReservedForServers(ReadOnlySpan<byte> subject) => subject.StartsWith(GatewayReplyPrefix);
 
     /// <summary>Whether the queue group is one that servers keep for themselves.</summary>
     public static bool IsReservedQueueGroup(ReadOnlySpan<byte> queueGroup) => queueGroup.SequenceEqual("_sys_"u8);
 
-    /// <summary>How many tokens it has.</summary>
     public static int CountTokens(ReadOnlySpan<byte> subject) => subject.Count(Separator) + 1;
 
-    /// <summary>Whether a literal subject is one that the pattern describes.</summary>
+    /// <summary>Whether the pattern matches a literal subject.</summary>
     public static bool Matches(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> subject)
     {
         while (true)

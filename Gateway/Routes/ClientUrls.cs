@@ -1,23 +1,23 @@
 namespace Bayou.Gateway.Routes;
 
 /// <summary>
-/// Where clients may connect: at this server, and at the others of the cluster. What several servers name stays until the last of
+/// The URLs at which clients may connect, at this server and the others of the cluster. A URL that several servers advertise stays until the last of
 /// them is gone.
 /// </summary>
-/// <param name="findOwn">Where clients reach this server; asked when it listens, and by <see cref="RefreshOwn"/>.</param>
+/// <param name="findOwn">Finds this server's client URLs; called once the server listens, and again after <see cref="RefreshOwn"/>.</param>
 internal sealed class ClientUrls(Func<IReadOnlyList<string>> findOwn)
 {
     private readonly Lock _gate = new();
     private readonly List<(string Url, int Count)> _others = [];
     private IReadOnlyList<string>? _own;
 
-    /// <summary>The same for clients that speak WebSocket; null where this server has none, who would want to know.</summary>
+    /// <summary>The URLs for WebSocket clients; null if this server accepts none.</summary>
     public ClientUrls? WebSockets { get; init; }
 
     /// <summary>Raised after a change, on the thread that made it.</summary>
     public event Action? Changed;
 
-    /// <summary>At this server.</summary>
+    /// <summary>This server's URLs.</summary>
     public IReadOnlyList<string> Own
     {
         get
@@ -29,7 +29,7 @@ internal sealed class ClientUrls(Func<IReadOnlyList<string>> findOwn)
         }
     }
 
-    /// <summary>At this server first, then at the others.</summary>
+    /// <summary>This server's URLs first, then those of the other servers.</summary>
     public IReadOnlyList<string> All
     {
         get
@@ -41,7 +41,7 @@ internal sealed class ClientUrls(Func<IReadOnlyList<string>> findOwn)
         }
     }
 
-    /// <summary>Clients are to leave this server: it is not named any more.</summary>
+    /// <summary>Stops advertising this server, because its clients are to leave.</summary>
     public void WithdrawOwn()
     {
         lock (_gate)
@@ -50,7 +50,7 @@ internal sealed class ClientUrls(Func<IReadOnlyList<string>> findOwn)
         }
     }
 
-    /// <summary>This server is reached elsewhere than before.</summary>
+    /// <summary>Looks up this server's URLs again, because its advertised address has changed.</summary>
     public void RefreshOwn()
     {
         lock (_gate)
@@ -64,7 +64,7 @@ internal sealed class ClientUrls(Func<IReadOnlyList<string>> findOwn)
         Changed?.Invoke();
     }
 
-    /// <summary>Another server names other URLs than before; null for none.</summary>
+    /// <summary>Replaces the URLs that another server advertises; null stands for none.</summary>
     public void Replace(IReadOnlyList<string>? before, IReadOnlyList<string>? now)
     {
         var hasChanged = false;

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Bayou.Gateway.Routes;
 
-/// <summary>Lets another part of the server open the port of the routes and take its own calls there, too. Register one as a service.</summary>
+/// <summary>Lets another part of the server open the route port and accept its own connections on it too. Register one as a service.</summary>
 public interface IRoutePort
 {
     /// <summary>Opens the port. The listener accepts the connections that are routes.</summary>

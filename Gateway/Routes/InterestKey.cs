@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Routes;
 
-/// <summary>An account, a subject in it, and perhaps a queue group, as one key: none holds a blank, so blanks between them tell them apart.</summary>
+/// <summary>Joins an account, a subject and an optional queue group into one key, separated by spaces, which none of them can contain.</summary>
 internal static class InterestKey
 {
     public static byte[] Of(ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>

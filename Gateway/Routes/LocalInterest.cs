@@ -5,12 +5,13 @@ using Bayou.Gateway.Routing;
 namespace Bayou.Gateway.Routes;
 
 /// <summary>
-/// Interest of this server's subscriptions, told to each other server over its route: everything when it joins, then the changes. Of plain subscriptions only
-/// the first and the last are a change; of a queue group every one is, since the others choose members by their number.
+/// Announces this server's subscriptions to each other server over its route: all of them when the route joins, then the changes. For plain
+/// subscriptions only the first and the last on a subject are announced; for a queue group every change is, since other servers weight their choice
+/// by the number of members.
 /// </summary>
 /// <remarks>
-/// One lock makes changes and what is sent of them one order. Nothing under it waits: lines are appended, and written from the
-/// thread pool.
+/// One lock keeps the changes and their announcements in the same order. Nothing waits under it: lines are appended, and written from the thread
+/// pool.
 /// </remarks>
 internal sealed class LocalInterest
 {
@@ -19,7 +20,7 @@ internal sealed class LocalInterest
     /// <summary>Interest of clients, and of parts of this server that serve the whole cluster.</summary>
     private readonly InterestTable _cluster = new();
 
-    /// <summary>Interest of parts of this server that serve its own clients, and those of foreign servers where this server was chosen to.</summary>
+    /// <summary>Interest of parts of this server that serve its own clients, and also foreign servers' clients if this server was chosen for them.</summary>
     private readonly InterestTable _own = new();
 
     /// <summary>
@@ -39,10 +40,10 @@ internal sealed class LocalInterest
     /// <inheritdoc cref="SubjectRouter.Expect"/>
     public void Expect(byte[] account, ReadOnlySpan<byte> subject) => Change(_expected, InterestKey.Of(account, subject, default), delta: 1);
 
-    /// <summary>Takes <see cref="Expect"/> back.</summary>
+    /// <summary>Undoes one call of <see cref="Expect"/>.</summary>
     public void Forget(byte[] account, ReadOnlySpan<byte> subject) => Change(_expected, InterestKey.Of(account, subject, default), delta: -1);
 
-    /// <summary>Tells a route everything, and from now on every change.</summary>
+    /// <summary>Announces all current interest to a route, and from now on every change.</summary>
     public void Join(RouteConnection route)
     {
         lock (_gate)
@@ -65,7 +66,7 @@ internal sealed class LocalInterest
         }
     }
 
-    /// <summary>Begins or ends to serve the clients of the server behind a route that has joined.</summary>
+    /// <summary>Starts or stops serving the clients of the server behind a joined route.</summary>
     public void Serve(RouteConnection route, bool isServed)
     {
         lock (_gate)

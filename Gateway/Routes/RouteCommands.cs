@@ -14,7 +14,7 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
 
     public void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments)
     {
-        // Nothing to watch here.
+        // Only the tracing handler looks at control lines.
     }
 
     public ProtocolError OnConnect(ReadOnlySpan<byte> json)
@@ -117,7 +117,7 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
         return ProtocolError.ErrorFromRoute;
     }
 
-    /// <summary>Whether there is the account here, in which the next messages are then. Mostly it is that of the last one.</summary>
+    /// <summary>Switches the dispatcher to the message's account; false if this server lacks it. Usually the account is that of the last message.</summary>
     private bool TryEnter(ReadOnlySpan<byte> account)
     {
         if (account.SequenceEqual(Route.Dispatcher.Account))

@@ -4,7 +4,7 @@ using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routes;
 
-/// <summary>How the server that dialed logs in: the JSON of CONNECT on a route.</summary>
+/// <summary>The JSON of CONNECT on a route, with which the dialing server logs in.</summary>
 internal sealed record RouteConnect
 {
     [JsonPropertyName("echo")]
@@ -39,7 +39,7 @@ internal sealed record RouteConnect
     [JsonPropertyName("cluster_dynamic"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsClusterDynamic { get; init; }
 
-    /// <summary>Language of a client, which a server does not name: a client with the wrong port.</summary>
+    /// <summary>A client's language. Servers never send it, so it reveals a client on the wrong port.</summary>
     [JsonPropertyName("lang")]
     public string? Language { get; init; }
 

@@ -16,7 +16,7 @@ public sealed class RouteConnection : Connection
         RoundTrips = new RoundTrips(this);
     }
 
-    /// <summary>Where this server dialed; null where the other one did.</summary>
+    /// <summary>The URL that this server dialed; null if the other server dialed.</summary>
     internal RouteUrl? DialedUrl { get; init; }
 
     internal bool IsSolicited => DialedUrl is not null;
@@ -24,31 +24,31 @@ public sealed class RouteConnection : Connection
     /// <summary>Whether the configuration names the other server.</summary>
     internal bool IsConfigured { get; set; }
 
-    /// <summary>Subjects that may go over it, see <see cref="ClusterOptions.Permissions"/>; null for all.</summary>
+    /// <summary>Subjects allowed on the route, see <see cref="ClusterOptions.Permissions"/>; null for all.</summary>
     internal UserRules? Rules { get; init; }
 
     /// <summary>First INFO of the other server; null until then.</summary>
     internal RouteInfo? Remote { get; set; }
 
-    /// <summary>Whether it is the route to that server, rather than one that is being set up or that turned out to be one too many.</summary>
+    /// <summary>Whether this connection is the route to its server, rather than one still being set up or a duplicate.</summary>
     internal bool IsRegistered { get; set; }
 
-    /// <summary>The older connection to the same server, once that was asked whether it is still good for anything.</summary>
+    /// <summary>The older connection to the same server, once it has been challenged to prove that it is alive.</summary>
     internal RouteConnection? Rival { get; set; }
 
     /// <summary>
-    /// The connection that has taken its place; null while none has. Until the other server knows of that, too, it sends over this one, and has said over the
-    /// new one only some of what it wants.
+    /// The connection that has replaced this one; null if none has. Until the other server learns of the replacement, it still sends over this
+    /// connection, and has announced only part of its interest over the new one.
     /// </summary>
     internal RouteConnection? Successor { get; set; }
 
     /// <summary>The connection over which the other server is to be sent messages.</summary>
     internal RouteConnection Target => Successor?.Target ?? this;
 
-    /// <summary>Whether the other server may send messages over it.</summary>
+    /// <summary>Whether the other server may send messages over this connection.</summary>
     internal bool IsInUse => IsRegistered || Successor is not null;
 
-    /// <summary>Whether the other server is of our kind.</summary>
+    /// <summary>Whether the other server is a Bayou server.</summary>
     internal bool IsBayou => Remote?.Bayou is not null;
 
     /// <summary>
@@ -56,7 +56,7 @@ public sealed class RouteConnection : Connection
     /// </summary>
     internal bool IsForeign { get; set; }
 
-    /// <summary>Whether this server answers what the other one's clients ask of the streaming side.</summary>
+    /// <summary>Whether this server answers the streaming requests of the other server's clients.</summary>
     internal bool IsServed { get; set; }
 
     internal bool TakesHeaders => Remote is { Headers: true };
@@ -67,7 +67,7 @@ public sealed class RouteConnection : Connection
 
     internal RoutePeer Peer => new(Remote?.ServerId ?? "", Remote?.ServerName ?? "", RemoteEndPoint?.Address) { RoutePort = FindRoutePort() };
 
-    /// <summary>How log lines name it.</summary>
+    /// <summary>The route's name in log lines.</summary>
     public override string ToString() => $"{RemoteEndPoint} - rid:{Id}";
 
     internal override bool IsRoute => true;
@@ -82,7 +82,7 @@ public sealed class RouteConnection : Connection
         RoundTrips.End();
     }
 
-    /// <summary>Where this server has dialed; else where the other one says that it listens, or the address that it has called from.</summary>
+    /// <summary>The address that this server dialed; else the other server's advertised host and port, or the address that it connected from.</summary>
     private EndPoint? FindRoutePort() =>
         IsSolicited || RemoteEndPoint is null || Remote is not { Host.Length: > 0, Port: > 0 and <= IPEndPoint.MaxPort } ? RemoteEndPoint
         : !IPAddress.TryParse(Remote.Host, out var host) ? new DnsEndPoint(Remote.Host, Remote.Port)

@@ -9,9 +9,9 @@ internal sealed class RouteConnectionFactory(RouteMesh mesh, RouteAuthenticator 
 {
     /// <summary>Serves one connection until it ends.</summary>
     /// <param name="transport">The connection.</param>
-    /// <param name="dialedUrl">Where this server dialed; null where the other one did.</param>
+    /// <param name="dialedUrl">The URL that this server dialed; null if the other server dialed.</param>
     /// <param name="isConfigured">Whether the configuration names the other server.</param>
-    /// <param name="stopping">Says goodbye to the other server.</param>
+    /// <param name="stopping">Closes the connection gracefully when cancelled.</param>
     public async Task<RouteConnection> RunAsync(IConnectionTransport transport, RouteUrl? dialedUrl, bool isConfigured, CancellationToken stopping)
     {
         RouteConnection? route = null;

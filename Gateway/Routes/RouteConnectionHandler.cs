@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Connections.Features;
 
 namespace Bayou.Gateway.Routes;
 
-/// <summary>Where Kestrel hands over an accepted server.</summary>
+/// <summary>Receives the route connections that Kestrel accepts.</summary>
 internal sealed class RouteConnectionHandler(RouteConnectionFactory factory) : ConnectionHandler
 {
     /// <inheritdoc/>

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Routes;
 
-/// <summary>Makes a connection to another server, encrypted where the cluster's routes are.</summary>
+/// <summary>Connects to another server, with TLS if the cluster's routes use it.</summary>
 internal sealed partial class RouteConnector(
     ClusterOptions options, CurrentSettings settings, RouteConnector.HostLookup lookup, TimeProvider time, ILogger<RouteMesh> logger) : IDisposable
 {
@@ -39,7 +39,7 @@ internal sealed partial class RouteConnector(
     }
 
     /// <summary>Connects to a server at one of its addresses.</summary>
-    /// <exception cref="IOException">The server cannot be reached, or one side does not like the other's certificate; the message says why.</exception>
+    /// <exception cref="IOException">The server cannot be reached, or one side rejects the other's certificate; the message says why.</exception>
     public async Task<DialedTransport> ConnectAsync(RouteUrl url, IPAddress address, CancellationToken stopping)
     {
         var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };

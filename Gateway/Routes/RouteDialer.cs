@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Routes;
 
 /// <summary>
-/// Dials other servers, and dials them again when the route is lost: those that the configuration names for ever, those that it heard
-/// of as often as <see cref="ClusterOptions.ConnectRetries"/> allows. A name may stand for many servers, this one among them: all of its addresses are tried.
+/// Dials other servers, and redials when a route is lost: configured servers for ever, discovered servers as often as
+/// <see cref="ClusterOptions.ConnectRetries"/> allows. A host name may resolve to many servers, including this one; all its addresses are tried.
 /// </summary>
 internal sealed partial class RouteDialer(
     RouteMesh mesh, RouteConnector connector, RouteConnectionFactory factory, ServerIdentity identity, ClusterOptions options, TimeProvider time,
@@ -20,7 +20,7 @@ internal sealed partial class RouteDialer(
     /// <summary>Pause between attempts to find other servers behind a name that has led to this server itself, while this server has no routes.</summary>
     private static readonly TimeSpan LookPause = TimeSpan.FromSeconds(5);
 
-    /// <summary>After the first attempt that failed, one in so many is worth a line that everybody sees.</summary>
+    /// <summary>After the first failed attempt, only one in this many is logged at a level that operators see.</summary>
     private const int AttemptsPerReport = 3600;
 
     /// <summary>
@@ -35,7 +35,7 @@ internal sealed partial class RouteDialer(
     /// <summary>Keeps a route to a server that the configuration names.</summary>
     public void DialConfigured(RouteUrl url, CancellationToken stopping) => Begin(new Dial(url, isConfigured: true), stopping);
 
-    /// <summary>Makes a route to a server that was heard of; one that is being dialed already is not given up before another attempt.</summary>
+    /// <summary>Dials a discovered server. If it is already being dialed, at least one more attempt is made.</summary>
     public void DialHeardOf(RouteUrl url, CancellationToken stopping) => Begin(new Dial(url, isConfigured: false), stopping);
 
     /// <summary>Completes when nothing is being dialed any more and the routes that were dialed have ended.</summary>
@@ -59,7 +59,7 @@ internal sealed partial class RouteDialer(
 
             if (!dial.IsConfigured && _dials.Count >= MaxHeardOf)
             {
-                // Those that are there say so again.
+                // Servers that really exist announce themselves again.
                 return;
             }
 
@@ -131,7 +131,7 @@ internal sealed partial class RouteDialer(
                     await mesh.WhenLostAsync(route.Remote!.ServerId).WaitAsync(stopping);
                 }
 
-                // A server that answers is there, so it is dialed again; but not at once if it soon changed its mind.
+                // A server that answered exists, so keep dialing it; but back off if it closed the route soon.
                 failures = route.Remote is null ? failures + 1 : 0;
                 if (isDuplicate || time.GetElapsedTime(start) > LongestPause)
                 {
@@ -212,8 +212,8 @@ internal sealed partial class RouteDialer(
     }
 
     /// <summary>
-    /// One of the addresses of a host, when it has any but this server's own. The others are tried beside it: servers that each found one other behind their
-    /// common name could else end up in two clusters.
+    /// Picks an address of the host other than this server's own, waiting until there is one. The other addresses are dialed too: servers that each
+    /// found only one peer behind their common name could otherwise form two clusters.
     /// </summary>
     private async Task<IPAddress> ChooseAsync(Dial dial, CancellationToken stopping)
     {
@@ -236,9 +236,7 @@ internal sealed partial class RouteDialer(
         }
     }
 
-    /// <summary>
-    /// A server that is being dialed, or that was and has a route; <paramref name="address"/> is one of several that the host of the URL has.
-    /// </summary>
+    /// <summary>A server that is being dialed or has a dialed route. <paramref name="address"/> selects one of several addresses of the URL's host.</summary>
     private sealed class Dial(RouteUrl url, bool isConfigured, IPAddress? address = null)
     {
         public RouteUrl Url { get; } = url;
@@ -247,7 +245,7 @@ internal sealed partial class RouteDialer(
 
         public string Key { get; } = address is null ? url.Address : new IPEndPoint(address, url.Port).ToString();
 
-        /// <summary>Whether it may lead to one server now and to another one later.</summary>
+        /// <summary>Whether the host is a configured name, which may lead to different servers over time.</summary>
         public bool IsName { get; } = isConfigured && !IPAddress.TryParse(url.Host, out _);
 
         /// <summary>Addresses of the host at which this server has met itself.</summary>
@@ -255,19 +253,19 @@ internal sealed partial class RouteDialer(
 
         public bool IsConfigured { get; } = isConfigured;
 
-        /// <summary>Whether it was heard of again since the last look. Guarded by the dialer's lock.</summary>
+        /// <summary>Whether the server was discovered again since the last check. Guarded by the dialer's lock.</summary>
         public bool IsWanted { get; set; }
 
         public Task Running { get; set; } = Task.CompletedTask;
     }
 }
 
-/// <summary>Pauses between attempts: each about twice as long as the one before, up to a limit, and none quite like another server's.</summary>
+/// <summary>Exponential backoff: each pause is about twice the last, up to a limit, with jitter so that servers do not retry in step.</summary>
 internal sealed class Backoff(TimeSpan first, TimeSpan longest, Random random)
 {
     private int _doublings;
 
-    /// <summary>The next pause: between half and all of what it is nominally.</summary>
+    /// <summary>The next pause: between half and all of its nominal length.</summary>
     public TimeSpan Next()
     {
         var pause = first * Math.Pow(2, _doublings);

@@ -5,15 +5,15 @@ using Bayou.Gateway.Protocol;
 namespace Bayou.Gateway.Routes;
 
 /// <summary>
-/// Description of a server for another one over a route, or of a third one that it has met: the JSON of INFO. Fields that stand for what is not there (pools,
-/// compression, leaf nodes) are left out, which a server of any version takes for an old one.
+/// The JSON of INFO on a route, describing the sender or a third server that it has met. Fields of unsupported features (pools, compression, leaf
+/// nodes) are omitted, so that peers of any version treat this server as an old one.
 /// </summary>
 internal sealed record RouteInfo
 {
-    /// <summary>The level at which interest names an account.</summary>
+    /// <summary>The protocol level at which interest includes an account name.</summary>
     public const int AccountProtocol = 2;
 
-    /// <summary>In <see cref="Bayou"/>.</summary>
+    /// <summary>Name of a property in <see cref="Bayou"/>.</summary>
     public const string StreamingIdKey = "cluster";
 
     /// <inheritdoc cref="StreamingIdKey"/>
@@ -62,19 +62,19 @@ internal sealed record RouteInfo
     [JsonPropertyName("cluster")]
     public string? Cluster { get; init; }
 
-    /// <summary>Whether the name of the cluster was not configured, and gives way to one that was.</summary>
+    /// <summary>Whether the cluster name was generated, and so yields to a configured one.</summary>
     [JsonPropertyName("cluster_dynamic"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsClusterDynamic { get; init; }
 
-    /// <summary>Where clients connect; null where they are not to be told.</summary>
+    /// <summary>The server's client URLs; null if they are not advertised.</summary>
     [JsonPropertyName("connect_urls")]
     public IReadOnlyList<string>? ConnectUrls { get; init; }
 
-    /// <summary>Where clients that speak WebSocket connect; null where there is nothing to tell.</summary>
+    /// <summary>The server's WebSocket URLs; null if there are none to advertise.</summary>
     [JsonPropertyName("ws_connect_urls")]
     public IReadOnlyList<string>? WebSocketUrls { get; init; }
 
-    /// <summary>The one account that a connection is to be for, with NATS servers that have several to each other; null for all.</summary>
+    /// <summary>The single account that the connection is dedicated to, between NATS servers with several connections; null for all accounts.</summary>
     [JsonPropertyName("route_account")]
     public string? Account { get; init; }
 

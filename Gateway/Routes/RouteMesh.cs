@@ -9,19 +9,16 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Routes;
 
-/// <summary>
-/// This server's place among the servers of its cluster: a route to each, over which they tell each other who they are, whom they
-/// know, what they want, and where clients may connect.
-/// </summary>
+/// <summary>This server's routes to the other servers of its cluster, over which they exchange identities, known servers, interest and client URLs.</summary>
 public sealed partial class RouteMesh
 {
     /// <summary>The name of <see cref="IRouteInfoExtension.Ticket"/> in a description.</summary>
     public const string TicketKey = "ticket";
 
-    /// <summary>A server that is there answers within a moment; one that is gone never does.</summary>
+    /// <summary>Time for a challenged route to answer. A live server answers in a moment; a dead one never does.</summary>
     private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(2);
 
-    /// <summary>After this the other server has long heard that a connection is given up, and sends over the other one.</summary>
+    /// <summary>How long a replaced connection stays open. By then the other server has long switched to the new one.</summary>
     private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
@@ -70,8 +67,8 @@ public sealed partial class RouteMesh
     }
 
     /// <summary>
-    /// Whether this server answers what clients of foreign servers ask of its streaming side: of NATS servers, and of Bayou servers whose streaming side has
-    /// another cluster id. One server of a streaming cluster should. Default false.
+    /// Whether this server answers the streaming requests of foreign servers' clients. Foreign are NATS servers, and Bayou servers with another
+    /// streaming cluster id. One server of a streaming cluster should answer. Default false.
     /// </summary>
     public bool ServesForeignServers
     {
@@ -134,12 +131,12 @@ public sealed partial class RouteMesh
     /// <summary>Raised when there is a route to one more server. Handlers must neither block nor throw.</summary>
     public event Action? Grown;
 
-    /// <summary>Dials a server that another one has told of.</summary>
+    /// <summary>Raised with the URL of a discovered server that is to be dialed.</summary>
     internal event Action<RouteUrl>? ServerHeardOf;
 
     internal bool IsAuthRequired => _options.User is not null;
 
-    /// <summary>The routes there are.</summary>
+    /// <summary>A snapshot of the current routes.</summary>
     internal RouteConnection[] Routes
     {
         get
@@ -164,7 +161,7 @@ public sealed partial class RouteMesh
         }
     }
 
-    /// <summary>A configured route was dialed; <paramref name="failure"/> is null if it has answered.</summary>
+    /// <summary>Records the result of dialing a configured route; <paramref name="failure"/> is null on success.</summary>
     internal void OnDialed(RouteUrl url, string? failure)
     {
         lock (_gate)
@@ -177,7 +174,7 @@ public sealed partial class RouteMesh
         }
     }
 
-    /// <summary>Tells every server again about this one, after what <see cref="IRouteInfoExtension.Describe"/> says has changed.</summary>
+    /// <summary>Sends this server's INFO to every server again, after the result of <see cref="IRouteInfoExtension.Describe"/> has changed.</summary>
     public void Announce()
     {
         lock (_gate)
@@ -190,7 +187,10 @@ public sealed partial class RouteMesh
         }
     }
 
-    /// <summary>INFO with which others can dial this server, at that address where none was configured; for <see cref="OnInvited"/> there.</summary>
+    /// <summary>
+    /// Builds a signed INFO for <see cref="OnInvited"/> on other servers, inviting them to dial this one: at the given address, if none is
+    /// advertised.
+    /// </summary>
     public byte[] Invite(IPAddress address)
     {
         lock (_gate)
@@ -209,7 +209,7 @@ public sealed partial class RouteMesh
         }
     }
 
-    /// <summary>Dials the server that says this, unless there is a route to it.</summary>
+    /// <summary>Dials the server that sent a correctly signed invitation, unless there is already a route to it.</summary>
     public void OnInvited(ReadOnlySpan<byte> invitation)
     {
         if (invitation.Length <= HMACSHA256.HashSizeInBytes)
@@ -254,8 +254,8 @@ public sealed partial class RouteMesh
     }
 
     /// <summary>
-    /// A server has said who it is, what has changed, or whom it has met. Undecided until <see cref="ChallengeAsync"/> has seen to
-    /// <see cref="RouteConnection.Rival"/>.
+    /// Handles an INFO that identifies a server, reports a change or introduces a third server. Returns undecided until <see cref="ChallengeAsync"/>
+    /// has tested <see cref="RouteConnection.Rival"/>.
     /// </summary>
     internal ProtocolError OnInfo(RouteConnection route, RouteInfo info)
     {
@@ -277,8 +277,8 @@ public sealed partial class RouteMesh
     }
 
     /// <summary>
-    /// Whether a message of a foreign server's client has to wait for something before it may be taken: another server may have taken this one's place while it
-    /// stood still, and have been sent the same.
+    /// Whether a message from a foreign server's client must wait until this server's turn is confirmed. Another server may have taken over while
+    /// this one was paused, and received the same message.
     /// </summary>
     internal bool MustConfirmTurn(RouteConnection route, ReadOnlySpan<byte> subject, [NotNullWhen(true)] out Task? confirming)
     {
@@ -301,7 +301,7 @@ public sealed partial class RouteMesh
         return false;
     }
 
-    /// <summary>Has a route prove that the other server still answers over it, or closes it, so that another connection can take its place.</summary>
+    /// <summary>Pings a route and closes it if the other server does not answer, so that another connection can replace it.</summary>
     internal async Task ChallengeAsync(RouteConnection route)
     {
         try
@@ -358,7 +358,7 @@ public sealed partial class RouteMesh
         }
     }
 
-    /// <summary>Tells the other servers that this one's clients will leave, so that they send theirs elsewhere.</summary>
+    /// <summary>Tells the other servers that this one is in lame duck mode, so that they stop advertising it to their clients.</summary>
     internal void EnterLameDuck()
     {
         lock (_gate)
@@ -381,7 +381,7 @@ public sealed partial class RouteMesh
 
         if (info.Account is { Length: > 0 })
         {
-            // There is one connection for all accounts, which this one can neither join nor replace.
+            // This server uses one connection for all accounts; a per-account connection can neither add to it nor replace it.
             return Drop(route, ClosedReason.DuplicateRoute);
         }
 
@@ -424,8 +424,9 @@ public sealed partial class RouteMesh
                 LogDuplicateName(_logger, route, info.ServerName);
                 return Drop(route, ClosedReason.DuplicateServerName);
             case RouteVerdict.Duplicate when route.Rival != other && !(route.IsBayou && route.IsSolicited && other!.IsSolicited):
-                // The other server may dial again because it has given the first connection up. This one has not, where it dialed both; and if both
-                // servers asked, each over the connection that the other does not read, neither would be answered.
+                // The other server may have redialed because it gave up the first connection, so challenge that one. Not if this server dialed both:
+                // it has given up neither, and if both servers challenged, each over the connection that the other is not reading, neither would get
+                // an answer.
                 (route.Rival, route.Remote) = (other, null);
                 return ProtocolError.Undecided;
             default:
@@ -434,7 +435,7 @@ public sealed partial class RouteMesh
         }
     }
 
-    /// <summary>Under the lock: from here on the two servers tell each other what their clients want.</summary>
+    /// <summary>Starts the exchange of interest between the two servers. Called under the lock.</summary>
     private void Join(RouteConnection route, RouteConnection? replaced)
     {
         if (replaced is not null)
@@ -457,7 +458,7 @@ public sealed partial class RouteMesh
         }
     }
 
-    /// <summary>Closes a connection that another one has replaced, when nothing more comes over it.</summary>
+    /// <summary>Closes a replaced connection once nothing more arrives over it.</summary>
     private async Task DrainAsync(RouteConnection replaced)
     {
         await Task.Delay(DrainTime, _time);
@@ -476,7 +477,7 @@ public sealed partial class RouteMesh
         Advertise(null, info);
     }
 
-    /// <summary>Tells clients where else they may go, after a change of what another server says; null before it is there, and when it is gone.</summary>
+    /// <summary>Updates the URLs advertised to clients from another server's old and new INFO; null before the server joins and after it leaves.</summary>
     private void Advertise(RouteInfo? before, RouteInfo? now)
     {
         if (!_options.NoAdvertise)
@@ -622,8 +623,8 @@ public sealed partial class RouteMesh
 }
 
 /// <summary>The routes that a server's configuration names, at one moment.</summary>
-/// <param name="Count">How many there are.</param>
-/// <param name="NamesItself">Whether one of them has led back to this server.</param>
-/// <param name="Reached">Ids of the servers that they lead to.</param>
+/// <param name="Count">The number of configured routes.</param>
+/// <param name="NamesItself">Whether one of the routes has led back to this server.</param>
+/// <param name="Reached">Ids of the servers that the routes lead to.</param>
 /// <param name="Failures">A sentence for each route that cannot be reached.</param>
 public sealed record ConfiguredRoutes(int Count, bool NamesItself, IReadOnlyList<string> Reached, IReadOnlyList<string> Failures);

@@ -30,7 +30,7 @@ internal sealed partial class RouteServer(
         }
     }
 
-    /// <summary>Where other servers are listened for; null if the port is taken, which those say who start the server.</summary>
+    /// <summary>Waits for the route listener and returns its address; null if the port is taken, which the code that starts the server reports.</summary>
     private async Task<IPEndPoint?> ListenAsync(CancellationToken stoppingToken)
     {
         try

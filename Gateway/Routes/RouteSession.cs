@@ -97,7 +97,7 @@ internal sealed class RouteOperationParser<THandler>(GatewayOptions options, THa
     /// <summary>An INFO that names many servers, or a message for many queue groups, is longer than what clients send.</summary>
     private const int MaxControlLineBytes = 256 * 1024;
 
-    // No server of the cluster allows its clients more than may be pending for one of them.
+    // The pending limit bounds the payload, since no server of the cluster lets its clients send more than that.
     private readonly RouteParser<THandler> _parser = new(MaxControlLineBytes, (int)Math.Min(options.MaxPendingBytes, int.MaxValue));
     private THandler _handler = handler;
 
@@ -105,7 +105,7 @@ internal sealed class RouteOperationParser<THandler>(GatewayOptions options, THa
         _parser.Parse(input, ref _handler, out consumed, out needed, out error);
 }
 
-/// <summary>Decides whether what a server gave in CONNECT is enough.</summary>
+/// <summary>Checks the credentials in another server's CONNECT.</summary>
 internal sealed class RouteAuthenticator(ClusterOptions options)
 {
     /// <summary>Whether servers that dial this one must give credentials.</summary>
@@ -113,7 +113,7 @@ internal sealed class RouteAuthenticator(ClusterOptions options)
 
     public TimeSpan Timeout => options.AuthTimeout;
 
-    /// <summary>Where certificates say who a server is, the handshake has seen to it.</summary>
+    /// <summary>Whether the login is valid. If certificates identify servers, the TLS handshake has already checked it.</summary>
     public bool Accepts(RouteConnect connect) => options.Tls is { MapUsers: true } or { ChecksKnownUrls: true }
         || options.User is not { } user || (user == connect.User && Secret.IsSame(options.Password ?? "", connect.Password ?? ""));
 }

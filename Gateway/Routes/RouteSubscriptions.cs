@@ -19,7 +19,7 @@ internal sealed class RouteSubscriptions(RouteConnection route)
         }
     }
 
-    /// <summary>Whether the other server has asked for this subject itself, rather than for a pattern that takes it in.</summary>
+    /// <summary>Whether the other server has subscribed to exactly this subject, rather than to a pattern that covers it.</summary>
     public bool Contains(ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject)
     {
         lock (_gate)
@@ -85,14 +85,14 @@ internal sealed class RouteSubscriptions(RouteConnection route)
     }
 }
 
-/// <summary>That another server wants a subject of an account, for however many subscriptions it has.</summary>
+/// <summary>Another server's interest in a subject of an account, standing for any number of its subscriptions.</summary>
 internal sealed class RouteSubscription(RouteConnection route, SubjectRouter router, byte[] subject, byte[]? queueGroup) : Subscription(subject, queueGroup)
 {
     private int _weight;
 
     public RouteConnection Route { get; } = route;
 
-    /// <summary>Subscriptions of its account.</summary>
+    /// <summary>The router of the subscription's account.</summary>
     public SubjectRouter Router { get; } = router;
 
     /// <summary>Members of the queue group that the other server has; 0 for plain interest.</summary>

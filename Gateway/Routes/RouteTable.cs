@@ -5,9 +5,9 @@ namespace Bayou.Gateway.Routes;
 /// Not thread-safe.
 /// </summary>
 /// <remarks>
-/// Two servers that dial each other at once end with two connections and must drop the same one. Among Bayou servers the connection
-/// stays that the server with the smaller id dialed. A NATS server keeps whichever it registered first, so towards one this table
-/// does the same; should that server have kept the other one, it closes the first, which then gives way.
+/// Two servers that dial each other at once end up with two connections, and must drop the same one. Between Bayou servers, the connection dialed by
+/// the server with the smaller id stays. A NATS server keeps the connection that it registered first, so with a NATS server this table does the same.
+/// If that server kept the other connection, it closes the first, which is then replaced.
 /// </remarks>
 internal sealed class RouteTable(string serverId, string serverName, string clusterName, bool isClusterDynamic)
 {
@@ -22,7 +22,7 @@ internal sealed class RouteTable(string serverId, string serverName, string clus
 
     public RouteConnection? Find(string server) => _byServer.GetValueOrDefault(server);
 
-    /// <summary>A name that was made up gives way to one that was configured, and to a made-up one that is greater.</summary>
+    /// <summary>Compares cluster names. A generated name yields to a configured name, and to a greater generated name.</summary>
     public ClusterMatch MatchCluster(string name, bool isDynamic)
     {
         if (name == ClusterName)
@@ -40,9 +40,9 @@ internal sealed class RouteTable(string serverId, string serverName, string clus
         return isDynamic ? ClusterMatch.OtherAdopts : ClusterMatch.Conflict;
     }
 
-    /// <summary>Takes a connection in as the route to its server, or says why not.</summary>
+    /// <summary>Registers a connection as the route to its server, or returns why not.</summary>
     /// <param name="route">The connection, whose server is known.</param>
-    /// <param name="other">The other connection to that server: the one that stays, or the one that gives way.</param>
+    /// <param name="other">The other connection to that server, whether it stays or is replaced.</param>
     public RouteVerdict Admit(RouteConnection route, out RouteConnection? other)
     {
         var remote = route.Remote ?? throw new InvalidOperationException("A route is admitted when its server is known.");
@@ -74,7 +74,7 @@ internal sealed class RouteTable(string serverId, string serverName, string clus
         return RouteVerdict.Registered;
     }
 
-    /// <summary>False where it was no route, or is none any more.</summary>
+    /// <summary>Unregisters a route; false if the connection is not registered.</summary>
     public bool Remove(RouteConnection route)
     {
         if (!route.IsRegistered)
@@ -103,7 +103,7 @@ internal sealed class RouteTable(string serverId, string serverName, string clus
     }
 }
 
-/// <summary>Whether two servers can be of one cluster, by the names that each has for it.</summary>
+/// <summary>Result of comparing the cluster names of two servers.</summary>
 internal enum ClusterMatch
 {
     Same,
@@ -114,7 +114,7 @@ internal enum ClusterMatch
     /// <summary>This server has taken over the other one's name, and cannot keep routes made under the old one.</summary>
     Adopted,
 
-    /// <summary>Neither gives way.</summary>
+    /// <summary>The names differ, and both are configured.</summary>
     Conflict,
 }
 

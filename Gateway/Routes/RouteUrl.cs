@@ -13,7 +13,7 @@ public sealed record RouteUrl(string Host, int Port, string? User = null, string
     /// <summary>The port of a URL without one.</summary>
     public const int DefaultPort = 6222;
 
-    /// <summary>They all mean the same: whether a connection is encrypted, the servers tell each other.</summary>
+    /// <summary>The schemes are equivalent: the servers tell each other whether a connection is encrypted.</summary>
     private static readonly string[] Schemes = ["nats", "nats-route", "tls", "tcp"];
 
     /// <summary>Host and port, with brackets about an IPv6 address.</summary>
@@ -36,7 +36,7 @@ public sealed record RouteUrl(string Host, int Port, string? User = null, string
             return false;
         }
 
-        // People write passwords as they are, with characters that would end the host of a URL.
+        // People write passwords unescaped, with characters that would end the host of a URL.
         var rest = end < 0 ? text : text[(end + "://".Length)..];
         var at = rest.LastIndexOf('@');
         if (!Uri.TryCreate("nats://" + rest[(at + 1)..].Trim(), UriKind.Absolute, out var uri) || uri.Host.Length == 0)
@@ -49,6 +49,6 @@ public sealed record RouteUrl(string Host, int Port, string? User = null, string
         return true;
     }
 
-    /// <summary>Without the password, as for a log.</summary>
+    /// <summary>The URL without credentials, for logging.</summary>
     public override string ToString() => $"nats-route://{Address}/";
 }

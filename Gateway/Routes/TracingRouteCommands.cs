@@ -3,14 +3,14 @@ using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routes;
 
-/// <summary>Shows each operation of another server in the log before it is carried out.</summary>
+/// <summary>Logs each operation of another server before it is carried out.</summary>
 internal struct TracingRouteCommands(RouteCommands commands, ProtocolTrace trace) : IRouteCommandHandler
 {
     private bool _isLineTraced;
 
     public readonly bool IsConnectRequired => commands.IsConnectRequired;
 
-    /// <summary>An operation whose payload is still on the way, or whose verdict, is offered again and again, and shown once.</summary>
+    /// <summary>Logs the line only once, although an operation is offered repeatedly while its payload or verdict is pending.</summary>
     public void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments)
     {
         if (!_isLineTraced)

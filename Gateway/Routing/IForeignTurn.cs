@@ -1,20 +1,20 @@
 namespace Bayou.Gateway.Routing;
 
 /// <summary>
-/// Says which server of a streaming cluster answers clients that are connected to none of its servers, but to those of a NATS system that it has joined or is a
-/// client of. Any thread.
+/// Decides which server of a streaming cluster answers foreign clients: the clients of a NATS system that the cluster has joined or is a client of.
+/// Any thread.
 /// </summary>
 public interface IForeignTurn
 {
-    /// <summary>Whether it is this one, as far as it knows.</summary>
+    /// <summary>Whether it is this server's turn, as far as this server knows.</summary>
     bool IsOurs { get; }
 
-    /// <summary>Whether it is this one, and no other one can have taken its place.</summary>
+    /// <summary>Whether it is this server's turn, and no other server can have taken over.</summary>
     bool IsSure { get; }
 
-    /// <summary>Has another one answer, if it can: this one does not reach the clients.</summary>
+    /// <summary>Passes the turn to another server if possible, because this server cannot reach the clients.</summary>
     void PassOn();
 
-    /// <summary>Asks the others, where it is not sure. Completes when they have answered, or do not.</summary>
+    /// <summary>Asks the other servers to confirm an uncertain turn. Completes when they have answered or failed to.</summary>
     Task ConfirmAsync();
 }

@@ -11,14 +11,14 @@ public sealed class InternalPublisher
     private readonly Uplink? _uplink;
 
     /// <param name="dispatcher">Delivers to the clients of this server.</param>
-    /// <param name="uplink">Leads to the clients where this server has none of its own; null where it has.</param>
+    /// <param name="uplink">The uplink to the clients; null if this server has clients of its own.</param>
     internal InternalPublisher(MessageDispatcher dispatcher, Uplink? uplink)
     {
         _dispatcher = dispatcher;
         _uplink = uplink;
     }
 
-    /// <summary>Whether there is room for something that can come later as well.</summary>
+    /// <summary>Whether there is room for a message that could also be sent later.</summary>
     public bool HasRoom => _uplink is null || _uplink.Connection is { HasRoom: true };
 
     /// <summary>
@@ -27,13 +27,13 @@ public sealed class InternalPublisher
     public bool Reaches(ReadOnlySpan<byte> subject) => _uplink is not null || _dispatcher.Match(subject).FanOut > 0;
 
     /// <summary>
-    /// The same for those alone who have subscribed to exactly this subject, as members of the queue group if there is one: a client's request inbox, or
-    /// <c>&gt;</c>, matches everything.
+    /// Whether there is a subscription to exactly this subject, in the queue group if one is given; always true with an uplink. Wildcards do not
+    /// count, since a client's request inbox, or <c>&gt;</c>, matches everything.
     /// </summary>
     public bool HasSubscriber(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup = default) =>
         _uplink is not null || _dispatcher.Match(subject).HasSubscriber(queueGroup);
 
-    /// <summary>The same for those alone who may have asked for something to be sent there: not those who listen to everything.</summary>
+    /// <summary>Whether a subscriber may be waiting on this subject, not counting those that listen to everything. Always true with an uplink.</summary>
     public bool IsAwaited(ReadOnlySpan<byte> subject) => _uplink is not null || _dispatcher.Match(subject).IsAwaited;
 
     /// <summary>
@@ -43,7 +43,7 @@ public sealed class InternalPublisher
     public PublishOutcome Publish(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> payload) =>
         Publish(new PublishedMessage { Subject = subject, ReplyTo = replyTo, Payload = payload });
 
-    /// <summary>The same for a message with headers, or with the subject that it was stored under.</summary>
+    /// <summary>Queues a message that may have headers or a stored subject. Call <c>Flush</c> afterwards.</summary>
     public PublishOutcome Publish(in PublishedMessage unmeasured)
     {
         Span<byte> digits = stackalloc byte[2 * MaxSizeDigits];
@@ -53,6 +53,6 @@ public sealed class InternalPublisher
         return _uplink is null ? _dispatcher.Dispatch(message) : _dispatcher.Send(message, _uplink.Connection);
     }
 
-    /// <summary>Lets every receiver write what it got; each is signalled once.</summary>
+    /// <summary>Flushes every connection that got a message, once each.</summary>
     public void Flush() => _dispatcher.Flush();
 }

@@ -9,10 +9,10 @@ public sealed class InternalPublishers(SubjectRouter router)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Not a bag: the threads that used one would keep it, and with it an account that was deleted.</summary>
+    /// <summary>Not a <c>ConcurrentBag</c>: threads that used a bag would keep it alive, and with it a deleted account.</summary>
     private readonly ConcurrentQueue<InternalPublisher> _idle = [];
 
-    /// <summary>Publishes one message at once; how many received it.</summary>
+    /// <summary>Publishes one message at once, and returns the number of receivers.</summary>
     public int Send(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> payload)
     {
         if (subject.IsEmpty)
@@ -27,7 +27,7 @@ public sealed class InternalPublishers(SubjectRouter router)
         return receivers;
     }
 
-    /// <summary>The same with headers, without a subject to reply to.</summary>
+    /// <summary>Publishes one message with headers at once, without a reply subject.</summary>
     public void SendWithHeaders(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload)
     {
         var publisher = Rent();
@@ -40,7 +40,7 @@ public sealed class InternalPublishers(SubjectRouter router)
     public void SendWithHeaders(string subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload) =>
         SendWithHeaders(Encoding.UTF8.GetBytes(subject), headers, payload);
 
-    /// <summary>Says how things stand, as NATS does it: by a line of headers.</summary>
+    /// <summary>Sends a NATS status message: a header line without a payload.</summary>
     public void SendStatus(string subject, string status) => SendWithHeaders(subject, Encoding.ASCII.GetBytes($"NATS/1.0 {status}\r\n\r\n"), payload: []);
 
     /// <summary>Whether any subscription matches the subject, as far as this server can tell.</summary>
@@ -62,8 +62,8 @@ public sealed class InternalPublishers(SubjectRouter router)
     }
 
     /// <summary>
-    /// Waits until a client that this server sends away has gone, and listens for an answer at another server, as far as it can be known; not for ever.
-    /// Without a <paramref name="subject"/> it waits for none.
+    /// Waits until a departing client has left this server and, as far as can be known, has subscribed to <paramref name="subject"/> at another. The
+    /// wait for the subscription is limited, and skipped if the subject is null.
     /// </summary>
     public async Task FollowAsync(Task departure, string? subject, TimeProvider time)
     {
@@ -74,7 +74,7 @@ public sealed class InternalPublishers(SubjectRouter router)
         }
     }
 
-    /// <summary>A publisher for the caller alone, until it is returned.</summary>
+    /// <summary>Rents a publisher for the caller's exclusive use, until it is returned.</summary>
     public InternalPublisher Rent() => _idle.TryDequeue(out var publisher) ? publisher : router.CreatePublisher();
 
     public void Return(InternalPublisher publisher) => _idle.Enqueue(publisher);

@@ -21,7 +21,7 @@ public sealed class InternalSubscription : Subscription
         Scope = scope;
     }
 
-    /// <summary>Whose messages it takes.</summary>
+    /// <summary>Which clients' messages the subscription takes.</summary>
     public InterestScope Scope { get; }
 
     /// <summary>Receiver of the messages; null where <see cref="Forwarder"/> takes them elsewhere.</summary>
@@ -31,10 +31,10 @@ public sealed class InternalSubscription : Subscription
 
     internal SubjectPredicate? Predicate { get; }
 
-    /// <summary>Its number where this server is a client and subscribes to the same there. Guarded by the lock of <see cref="Uplinks.Uplink"/>.</summary>
+    /// <summary>The subscription's sid on the uplink, if this server is a client of another. Guarded by the lock of <see cref="Uplinks.Uplink"/>.</summary>
     internal int Sid { get; set; }
 
-    /// <summary>Whether it takes what comes over a route.</summary>
+    /// <summary>Whether the subscription takes messages that arrive over this route.</summary>
     internal bool Accepts(RouteConnection route) => Scope switch
     {
         InterestScope.Cluster => true,
@@ -48,8 +48,8 @@ public sealed class InternalSubscription : Subscription
 /// <summary>Forwards messages to another subject, or to another account, on behalf of their publisher.</summary>
 internal interface IForwarder
 {
-    /// <summary>Dispatches a message where it belongs. Runs on the publisher's thread.</summary>
-    /// <returns>What became of it there.</returns>
+    /// <summary>Dispatches a message at its destination. Runs on the publisher's thread.</summary>
+    /// <returns>The outcome at the destination.</returns>
     PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher);
 }
 
@@ -57,7 +57,7 @@ internal interface IForwarder
 /// <remarks>Both methods run on the read loop of the publisher and must neither block nor throw.</remarks>
 public interface IInternalSubscriber
 {
-    /// <summary>Whether consumers send to it as they do to a client that waits for messages. Default false.</summary>
+    /// <summary>Whether consumers treat this subscriber like a client that waits for messages. Default false.</summary>
     bool IsReceiver => false;
 
     /// <summary>Takes one message. Its spans are valid only during the call.</summary>
@@ -70,28 +70,28 @@ public interface IInternalSubscriber
     void OnReadCompleted(Connection publisher);
 }
 
-/// <summary>Whose messages a subscription of the server itself takes.</summary>
+/// <summary>Which clients' messages an internal subscription takes.</summary>
 public enum InterestScope
 {
     /// <summary>
-    /// Those of this server's own clients. Other Bayou servers have the same subscription for theirs, so they are never told of it, and
-    /// what they pass on for other reasons is not taken. Foreign servers, which have not, are told where this server is the one to
-    /// answer for their clients (<see cref="Routes.RouteMesh.ServesForeignServers"/>).
+    /// Messages of this server's own clients. Other Bayou servers have the same subscription for their clients, so it is never announced to them, and
+    /// messages that they relay for other reasons are ignored. Foreign servers lack it, so it is announced to them if this server answers their
+    /// clients (<see cref="Routes.RouteMesh.ServesForeignServers"/>).
     /// </summary>
     ThisServer,
 
     /// <summary>
-    /// Those of this server's own clients, and whatever a foreign server sends that matches. It is told of single subjects
-    /// (<see cref="SubjectRouter.Expect"/>), where a pattern would have it send much that is for others.
+    /// Messages of this server's own clients, and any matching message from a foreign server. Foreign servers are told single subjects
+    /// (<see cref="SubjectRouter.Expect"/>), because a pattern would make them send many messages meant for others.
     /// </summary>
     Expected,
 
-    /// <summary>Those of this server's own clients alone: foreign servers answer such messages themselves.</summary>
+    /// <summary>Messages of this server's own clients only: foreign servers answer such messages themselves.</summary>
     OwnClients,
 
-    /// <summary>The same, and those of the clients of other Bayou servers with this cluster id, which stand by while this one serves.</summary>
+    /// <summary>Messages of this server's own clients, and of the clients of its standbys: the other Bayou servers with this cluster id.</summary>
     WithStandbys,
 
-    /// <summary>Those of every client of the cluster, as with the subscription of a client.</summary>
+    /// <summary>Messages of every client of the cluster, as for a client's subscription.</summary>
     Cluster,
 }

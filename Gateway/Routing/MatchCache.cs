@@ -14,7 +14,7 @@ internal sealed class MatchCache(bool isOfClient)
 
     public bool IsEmpty => _slots.Length == 0;
 
-    /// <summary>The match of a subject, from here or from the tree.</summary>
+    /// <summary>The match of a subject, from this cache or else from the tree.</summary>
     public MatchResult Get(SubjectTree tree, ReadOnlySpan<byte> subject)
     {
         var slots = _slots;

@@ -3,7 +3,7 @@ using Bayou.Gateway.Routes;
 
 namespace Bayou.Gateway.Routing;
 
-/// <summary>Gathers the subscriptions of one match; used again and again under the tree's lock.</summary>
+/// <summary>Gathers the subscriptions of one match; reused under the tree's lock.</summary>
 internal sealed class MatchCollector
 {
     private readonly List<ClientSubscription> _plain = [];
@@ -82,7 +82,7 @@ internal sealed class MatchCollector
         {
             remotes.RemoveAll(remote => IsHidden(remote.Route));
 
-            // While one connection to a server takes the place of another, both may name the same members.
+            // While a new connection to a server replaces the old one, both may announce the same members.
             remotes.RemoveAll(old => old.Route.Successor is not null
                 && remotes.Exists(other => other.Route == old.Route.Target && other.Subject.AsSpan().SequenceEqual(old.Subject)));
         }
@@ -109,6 +109,6 @@ internal sealed class MatchCollector
         }
     }
 
-    /// <summary>Whether a server may not have messages of this subject, although it may ask for a pattern that takes it in.</summary>
+    /// <summary>Whether the route's permissions deny this subject, even though the other server may subscribe to a pattern that covers it.</summary>
     private bool IsHidden(RouteConnection route) => route.Rules?.Subscribe.Denied.Match(_subject) is true;
 }

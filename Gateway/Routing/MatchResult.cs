@@ -9,10 +9,10 @@ internal sealed class MatchResult(
 {
     public byte[] Subject { get; } = subject;
 
-    /// <summary>Every one of these gets a copy.</summary>
+    /// <summary>Plain subscriptions; each gets a copy.</summary>
     public ClientSubscription[] Plain { get; } = plain;
 
-    /// <summary>One member of each of these gets a copy; subscriptions of the same group on overlapping subjects are one group.</summary>
+    /// <summary>Queue groups; one member of each gets a copy. Subscriptions of the same group on overlapping subjects form one group.</summary>
     public QueueGroupMatch[] QueueGroups { get; } = queueGroups;
 
     public InternalSubscription[] Internals { get; } = internals;
@@ -21,8 +21,8 @@ internal sealed class MatchResult(
     public RouteConnection[] Routes { get; } = routes;
 
     /// <summary>
-    /// Whether messages may be awaited here: by a client, on this server or another one, that has subscribed to this subject or a pattern for subjects of its
-    /// kind. Who listens to everything has not asked for them.
+    /// Whether a client, on this server or another, may be waiting for messages on this subject: it has subscribed to the subject or to a pattern for
+    /// such subjects. Subscribers that listen to everything do not count.
     /// </summary>
     public bool IsAwaited { get; } = isAwaited;
 
@@ -53,15 +53,15 @@ internal sealed class QueueGroupMatch(byte[] name, ClientSubscription[] members,
 {
     public byte[] Name { get; } = name;
 
-    /// <summary>Clients of this server.</summary>
+    /// <summary>Members that are clients of this server.</summary>
     public ClientSubscription[] Members { get; } = members;
 
-    /// <summary>Members on other servers; each stands for as many as it weighs.</summary>
+    /// <summary>Members on other servers; each entry's weight is the number of members that it stands for.</summary>
     public RouteSubscription[] Remotes { get; } = remotes;
 
     /// <summary>Whether a member has subscribed to exactly this subject.</summary>
     public bool HasSubscriber { get; } = hasSubscriber;
 
-    /// <summary>Members on other servers.</summary>
+    /// <summary>Number of members on other servers.</summary>
     public int RemoteWeight { get; } = remotes.Sum(static remote => remote.Weight);
 }

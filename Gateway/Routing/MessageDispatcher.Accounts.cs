@@ -4,26 +4,26 @@ namespace Bayou.Gateway.Routing;
 
 internal sealed partial class MessageDispatcher
 {
-    /// <summary>Caches that are kept of accounts that a publisher was in before; what is between servers changes from one to the other all the time.</summary>
+    /// <summary>Most match caches kept for accounts that the dispatcher was in before. Traffic on a route switches accounts all the time.</summary>
     private const int MaxOtherCaches = 64;
 
-    /// <summary>Through how many accounts a message may go. There is no circle in a configuration, but there may be one while it is replaced.</summary>
+    /// <summary>Most accounts that a message may pass through. A configuration has no cycles, but one may exist during a reload.</summary>
     private const int MaxDepth = 32;
 
     private Dictionary<SubjectTree, MatchCache>? _otherCaches;
 
-    /// <summary>For what goes on to other accounts.</summary>
+    /// <summary>Dispatcher for messages forwarded to other accounts.</summary>
     private MessageDispatcher? _beyond;
 
-    /// <summary>For what mappings have given another subject.</summary>
+    /// <summary>Dispatcher for messages whose subject was changed by a mapping.</summary>
     private MessageDispatcher? _mapped;
 
     private int _depth;
 
-    /// <summary>The name of the account that messages are in.</summary>
+    /// <summary>The name of the account in which messages are dispatched.</summary>
     public ReadOnlySpan<byte> Account => _account;
 
-    /// <summary>Has the next messages be in that account.</summary>
+    /// <summary>Switches to the router's account for the next messages.</summary>
     public void Enter(SubjectRouter router)
     {
         if (ReferenceEquals(router.Tree, _tree))
@@ -48,10 +48,10 @@ internal sealed partial class MessageDispatcher
         _router = router;
     }
 
-    /// <summary>A number below <paramref name="count"/>, by chance.</summary>
+    /// <summary>A random number below <paramref name="count"/>.</summary>
     public int Choose(int count) => (int)(NextRandom() % (uint)count);
 
-    /// <summary>Dispatches a message in another account, where it is a request from this one or the answer to one.</summary>
+    /// <summary>Dispatches a message in another account, as a request from this account or the answer to a request.</summary>
     public PublishOutcome Forward(
         SubjectRouter account, in PublishedMessage message, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> headers)
     {
@@ -72,11 +72,11 @@ internal sealed partial class MessageDispatcher
             ?.Dispatch(forwarded.WithSizes(headers.IsEmpty ? default : digits.Slice(totalCount, headerCount), digits[..totalCount])) ?? default;
     }
 
-    /// <summary>Dispatches a message to the subject that a mapping gives it; no other mapping changes that.</summary>
+    /// <summary>Dispatches a message to its mapped subject; no further mapping is applied.</summary>
     public PublishOutcome ForwardMapped(in PublishedMessage message, ReadOnlySpan<byte> subject) =>
         Next(ref _mapped, _router, isOfClient: false)?.Dispatch(message.As(subject)) ?? default;
 
-    /// <summary>A dispatcher that works while this one does, and leaves it to this one to flush what it has written.</summary>
+    /// <summary>Gets a nested dispatcher, whose flushes this dispatcher performs; null at the maximum depth.</summary>
     private MessageDispatcher? Next(ref MessageDispatcher? next, SubjectRouter account, bool isOfClient)
     {
         if (_depth == MaxDepth)

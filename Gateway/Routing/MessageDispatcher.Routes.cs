@@ -8,12 +8,12 @@ internal sealed partial class MessageDispatcher
     private readonly RouteTargets _targets = new();
 
     /// <summary>
-    /// Queues a message that came over a route for the receivers on this server. One hop is all that a message makes: who else is to
-    /// have it got it from the server of its publisher.
+    /// Queues a message that came over a route for the receivers on this server. A message makes only one hop: the publisher's server has sent it to
+    /// every other server that needs it.
     /// </summary>
     /// <param name="message">The message.</param>
     /// <param name="queueGroups">Names of the queue groups of which a member is to be chosen here, separated by blanks.</param>
-    /// <param name="route">Over which it came.</param>
+    /// <param name="route">The route over which the message came.</param>
     public void DispatchRouted(in PublishedMessage message, ReadOnlySpan<byte> queueGroups, RouteConnection route)
     {
         var match = _cache.Get(_tree, message.Subject);
@@ -50,7 +50,7 @@ internal sealed partial class MessageDispatcher
         }
     }
 
-    /// <summary>Chooses among all members of the cluster alike. Where no member here takes the message after all, another server gets it.</summary>
+    /// <summary>Picks a queue group member from the whole cluster, with equal chances. If no local member takes the message, another server gets it.</summary>
     private void DeliverToOneAnywhere(QueueGroupMatch group, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
     {
         var choice = NextRandom() % Math.Max(1, (uint)(group.Members.Length + group.RemoteWeight));
@@ -72,7 +72,7 @@ internal sealed partial class MessageDispatcher
             weight -= (uint)remote.Weight;
         }
 
-        // The last one where weights have sunk since they were added up.
+        // Defaults to the last remote if weights have dropped since they were summed.
         _targets.Add(chosen.Route.Target, group.Name);
     }
 

@@ -30,7 +30,7 @@ internal sealed partial class MessageDispatcher
         return new PublishOutcome(ReceiverCount: 1, uplink);
     }
 
-    /// <summary>Hands a message that came from there to the part of this server that subscribed to it.</summary>
+    /// <summary>Hands a message from the uplink to the part of this server that subscribed to it.</summary>
     public void Receive(in PublishedMessage message, InternalSubscription subscription)
     {
         if (subscription.Predicate is { } predicate && !predicate(message.Subject))

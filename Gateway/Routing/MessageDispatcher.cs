@@ -6,8 +6,8 @@ using Bayou.Gateway.Protocol;
 namespace Bayou.Gateway.Routing;
 
 /// <summary>
-/// Delivers messages to everyone who is interested. One per publisher, because it remembers matches and whom it owes a flush;
-/// not thread-safe.
+/// Delivers messages to all matching subscriptions. One per publisher, because it caches matches and tracks the connections that it must flush; not
+/// thread-safe.
 /// </summary>
 internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed, bool isOfClient = false)
 {
@@ -73,7 +73,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
         Settle(connection, connection.Outbound.Append(line));
     }
 
-    /// <summary>Lets every connection that got something write it.</summary>
+    /// <summary>Flushes every connection that was appended to.</summary>
     public void Flush()
     {
         // By index: a flush may close a connection but never dispatches, so the list does not grow here.
@@ -148,8 +148,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
     }
 
     /// <summary>
-    /// The same for the shadow of a subscription in this account, and with a line in the log. Apart, because what that needs would cost every other delivery
-    /// registers.
+    /// Delivers to a shadow subscription or a traced connection. A separate method, because its code would cost every ordinary delivery registers.
     /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private bool DeliverSpecially(ClientSubscription subscription, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
@@ -272,7 +271,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
             MostPending = receiver;
         }
 
-        /// <summary>Adds the outcome of the message elsewhere.</summary>
+        /// <summary>Adds the outcome of forwarding the message.</summary>
         public void Add(PublishOutcome elsewhere)
         {
             var count = ReceiverCount + elsewhere.ReceiverCount;

@@ -8,7 +8,7 @@ public readonly ref struct PublishedMessage
     /// <summary>The connection over which the message came; null when the server itself published it.</summary>
     public Connection? Publisher { get; init; }
 
-    /// <summary>Whether the message has come from another account, by way of a service; no stream takes it further.</summary>
+    /// <summary>Whether the message came from another account through a service import; no stream import carries it further.</summary>
     internal bool IsImported { get; init; }
 
     /// <summary>Where the message was published.</summary>
@@ -52,7 +52,7 @@ public readonly ref struct PublishedMessage
         TotalSizeDigits = TotalSizeDigits,
     };
 
-    /// <summary>The same message with its sizes, which the server writes where there was no publisher to do it.</summary>
+    /// <summary>A copy with the size digits set, for messages whose sizes the server formats because no publisher wrote them.</summary>
     internal PublishedMessage WithSizes(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> total) => new()
     {
         Publisher = Publisher,

@@ -2,7 +2,7 @@ using Bayou.Gateway.Routes;
 
 namespace Bayou.Gateway.Routing;
 
-/// <summary>The servers that one message goes to, each with the queue groups of which it is to choose a member. Used again and again.</summary>
+/// <summary>The servers that one message goes to, each with the queue groups for which it picks a member. Reused between messages.</summary>
 internal sealed class RouteTargets
 {
     private Target[] _targets = [];

@@ -13,15 +13,15 @@ public sealed class SubjectRouter
     private readonly Uplink? _uplink;
     private ulong _publisherCount;
 
-    /// <summary>Creates the router of a server that is alone.</summary>
+    /// <summary>Creates the router of a standalone server.</summary>
     public SubjectRouter()
         : this(interest: null)
     {
     }
 
-    /// <param name="interest">Tells other servers what is subscribed to here; null where there are none.</param>
-    /// <param name="uplink">Leads to the clients where this server is one itself; null where it has clients of its own.</param>
-    /// <param name="account">Whose subjects these are; null for those of clients without an account.</param>
+    /// <param name="interest">Announces local subscriptions to other servers; null without a cluster.</param>
+    /// <param name="uplink">The uplink to the clients; null if this server has clients of its own.</param>
+    /// <param name="account">The account's name; null for the global account.</param>
     internal SubjectRouter(LocalInterest? interest, Uplink? uplink = null, byte[]? account = null)
     {
         _interest = interest;
@@ -29,16 +29,16 @@ public sealed class SubjectRouter
         Account = account ?? Encoding.UTF8.GetBytes(AccountNames.Global);
     }
 
-    /// <summary>Whether the clients are those of other servers, among whatever else is connected there.</summary>
+    /// <summary>Whether the clients are connected to an external NATS system, which may have other clients too.</summary>
     public bool HasUplink => _uplink is not null;
 
-    /// <summary>Whether clients can be sent something: not while the NATS system that they are connected to is out of reach.</summary>
+    /// <summary>Whether messages can be sent to clients; false while the uplink is disconnected.</summary>
     public bool ReachesClients => _uplink is not { Connection: null };
 
-    /// <summary>The name of the account, as other servers are told it.</summary>
+    /// <summary>The account's name, as sent to other servers.</summary>
     internal byte[] Account { get; }
 
-    /// <summary>Keeps the account alive for those that refer to its router only.</summary>
+    /// <summary>Keeps the account alive while only its router is referenced.</summary>
     internal object? Owner { get; set; }
 
     internal SubjectTree Tree { get; } = new();
@@ -47,7 +47,7 @@ public sealed class SubjectRouter
     /// <param name="subject">A subject or pattern.</param>
     /// <param name="subscriber">Gets the messages, on the publishers' threads.</param>
     /// <param name="predicate">Narrows the pattern down; null takes all that matches.</param>
-    /// <param name="scope">Whose messages it takes.</param>
+    /// <param name="scope">Which clients' messages the subscription takes.</param>
     /// <exception cref="ArgumentException">The subject is not one that can be subscribed to.</exception>
     public InternalSubscription Subscribe(
         ReadOnlySpan<byte> subject,
@@ -65,7 +65,7 @@ public sealed class SubjectRouter
         return subscription;
     }
 
-    /// <summary>Subscribes what takes messages elsewhere.</summary>
+    /// <summary>Subscribes a forwarder, which passes messages to another subject or account.</summary>
     internal InternalSubscription Subscribe(byte[] subject, IForwarder forwarder, InterestScope scope)
     {
         var subscription = new InternalSubscription(subject, forwarder, scope);
@@ -92,18 +92,18 @@ public sealed class SubjectRouter
     public void Unsubscribe(InternalSubscription subscription) => Remove(subscription);
 
     /// <summary>
-    /// Has foreign servers send what their clients publish to a subject, for a subscription of <see cref="InterestScope.Expected"/>, until
-    /// <see cref="Forget"/> is called as often.
+    /// Asks foreign servers to send their clients' messages on a subject, for a subscription of <see cref="InterestScope.Expected"/>. Lasts until
+    /// <see cref="Forget"/> has been called as many times.
     /// </summary>
     public void Expect(ReadOnlySpan<byte> subject) => _interest?.Expect(Account, subject);
 
-    /// <summary>Takes <see cref="Expect"/> back.</summary>
+    /// <summary>Undoes one call of <see cref="Expect"/>.</summary>
     public void Forget(ReadOnlySpan<byte> subject) => _interest?.Forget(Account, subject);
 
     /// <summary>A publisher for one thread of control.</summary>
     public InternalPublisher CreatePublisher() => new(CreateDispatcher(), _uplink);
 
-    /// <summary>Adds a subscription of this server or of one of its clients; other servers hear of it when it can be served.</summary>
+    /// <summary>Adds an internal or client subscription. It is announced to other servers only once it can receive messages.</summary>
     public void Add(Subscription subscription)
     {
         Tree.Insert(subscription);
@@ -124,7 +124,7 @@ public sealed class SubjectRouter
         }
     }
 
-    /// <summary>Removes what <see cref="Add"/> added; nothing happens where that was done before.</summary>
+    /// <summary>Removes a subscription added by <see cref="Add"/>; does nothing if it is already removed.</summary>
     internal void Remove(Subscription subscription)
     {
         if (Tree.Remove(subscription))
@@ -133,10 +133,10 @@ public sealed class SubjectRouter
         }
     }
 
-    /// <summary>The same for another account.</summary>
+    /// <summary>Creates the router of another account on this server.</summary>
     internal SubjectRouter For(byte[] account) => new(_interest, uplink: null, account);
 
-    /// <summary>A dispatcher for one thread of control. What clients publish goes where the account's mappings say.</summary>
+    /// <summary>Creates a dispatcher for one thread of control. A client's dispatcher applies the account's mappings.</summary>
     internal MessageDispatcher CreateDispatcher(bool isOfClient = false) =>
         new(this, Interlocked.Increment(ref _publisherCount) * 0x9E3779B97F4A7C15, isOfClient);
 

@@ -3,9 +3,7 @@ using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
 
-/// <summary>
-/// Every subscription of the server, ordered by token, with the matches that were asked for lately.
-/// </summary>
+/// <summary>All subscriptions of one account, arranged by token, with a cache of recent matches.</summary>
 /// <remarks>
 /// One lock guards the tree and the shared cache; results are immutable. Publishers keep results of their own
 /// (<see cref="MatchCache"/>) and come here only for a subject they have not used since <see cref="Generation"/> changed.
@@ -56,7 +54,7 @@ internal sealed class SubjectTree
         }
     }
 
-    /// <summary>False when it was removed before.</summary>
+    /// <summary>Removes a subscription; false if it was already removed.</summary>
     public bool Remove(Subscription subscription)
     {
         lock (_gate)
@@ -99,7 +97,7 @@ internal sealed class SubjectTree
         }
     }
 
-    /// <summary>Has what clients publish go where these say; null for where it was published.</summary>
+    /// <summary>Sets the subject mappings for messages that clients publish; null for none.</summary>
     public void Map(SubjectMappings? mappings)
     {
         lock (_gate)
@@ -112,10 +110,10 @@ internal sealed class SubjectTree
         }
     }
 
-    /// <summary>Whether what clients publish to a subject goes elsewhere.</summary>
+    /// <summary>Whether a mapping redirects clients' messages on this subject.</summary>
     public bool IsMapped(ReadOnlySpan<byte> subject) => _mappings?.Find(subject) is not null;
 
-    /// <summary>The match of what a client publishes: where there is a mapping, that alone.</summary>
+    /// <summary>The match for a client's message: only the mapping, if the subject has one.</summary>
     public MatchResult MatchPublished(ReadOnlySpan<byte> subject) =>
         _mappings?.Find(subject) is { } mapping ? new MatchResult(subject.ToArray(), [], [], [mapping], []) : Match(subject);
 
@@ -150,7 +148,7 @@ internal sealed class SubjectTree
         }
     }
 
-    /// <summary>Takes from publishers the matches that they keep.</summary>
+    /// <summary>Clears the publishers' match caches.</summary>
     public void ClearPublishersCaches()
     {
         lock (_gate)

@@ -3,7 +3,7 @@ using Bayou.Gateway.Routes;
 
 namespace Bayou.Gateway.Routing;
 
-/// <summary>One token's place in the tree: what is subscribed exactly here, and the tokens that may follow.</summary>
+/// <summary>One token's node in the tree: the subscriptions that end here, and the tokens that may follow.</summary>
 internal sealed class SubjectTreeNode
 {
     private Dictionary<byte[], SubjectTreeNode>? _literals;

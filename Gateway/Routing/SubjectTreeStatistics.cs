@@ -4,7 +4,7 @@ namespace Bayou.Gateway.Routing;
 internal sealed record SubjectTreeStatistics(
     int Count, int CachedCount, long InsertCount, long RemoveCount, long MatchCount, double CacheHitRate, int MaxFanOut, double AverageFanOut)
 {
-    /// <summary>Those of several trees together.</summary>
+    /// <summary>Sums the statistics of several trees.</summary>
     public static SubjectTreeStatistics Sum(IEnumerable<SubjectTreeStatistics> trees)
     {
         SubjectTreeStatistics[] all = [.. trees];

@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Routing;
 
-/// <summary>Something in the subject tree that receives messages: a client's subscription or one of the server itself.</summary>
+/// <summary>An entry of the subject tree that receives messages for a client, another server or this server itself.</summary>
 public abstract class Subscription
 {
     private protected Subscription(byte[] subject, byte[]? queueGroup)
@@ -15,6 +15,6 @@ public abstract class Subscription
     /// <summary>Name of the queue group; null for a plain subscription.</summary>
     internal byte[]? QueueGroup { get; }
 
-    /// <summary>Whether the subject tree holds it. Guarded by the tree's lock.</summary>
+    /// <summary>Whether the subscription is in the subject tree. Guarded by the tree's lock.</summary>
     internal bool IsInTree { get; set; }
 }

@@ -6,10 +6,10 @@ using Bayou.Gateway.Routing;
 namespace Bayou.Gateway.Uplinks;
 
 /// <summary>
-/// The way to the clients of a server that is a client itself. What parts of this server subscribe to is subscribed to at the other end, over one
-/// connection after the other; what they publish goes over the one that there is.
+/// The link to the clients when this server is itself a client of a NATS system. Internal subscriptions are repeated on the remote server, again on
+/// each new connection; published messages go over the current connection.
 /// </summary>
-/// <param name="turn">Says whether this server answers the clients there; null where it is the only one that could.</param>
+/// <param name="turn">Decides whether this server answers the remote clients; null if no other server could.</param>
 internal sealed class Uplink(IForeignTurn? turn = null)
 {
     private readonly Lock _gate = new();
@@ -18,16 +18,16 @@ internal sealed class Uplink(IForeignTurn? turn = null)
     private int _lastSid;
     private bool _answers = turn is null;
 
-    /// <summary>Null while there is none.</summary>
+    /// <summary>The current connection; null while disconnected.</summary>
     public UplinkConnection? Connection => Volatile.Read(ref _connection);
 
-    /// <summary>Whether there are other servers that could answer the clients there.</summary>
+    /// <summary>Whether other servers could answer the remote clients too.</summary>
     public bool IsShared => turn is not null;
 
-    /// <summary>Whether this server listens to them.</summary>
+    /// <summary>Whether this server is subscribed to the remote clients' requests.</summary>
     public bool Answers => Volatile.Read(ref _answers);
 
-    /// <summary>The subscription that the other end knows by this number; null if it has ended.</summary>
+    /// <summary>The subscription with this sid on the uplink; null if it has ended.</summary>
     public InternalSubscription? Find(int sid) => _subscriptions.GetValueOrDefault(sid);
 
     public void Add(InternalSubscription subscription)
@@ -54,7 +54,7 @@ internal sealed class Uplink(IForeignTurn? turn = null)
         }
     }
 
-    /// <summary>Subscribes to everything, in the order in which it was asked for, and from now on to what is new.</summary>
+    /// <summary>Uses a new connection: repeats the subscriptions on it in their original order, and sends later ones as they are added.</summary>
     public void Join(UplinkConnection connection)
     {
         lock (_gate)
@@ -76,8 +76,8 @@ internal sealed class Uplink(IForeignTurn? turn = null)
     }
 
     /// <summary>
-    /// Whether this server is to take a message: another one may have taken its place while it stood still, or while the message was on its way. Null where it
-    /// is not known, until <see cref="ConfirmTurnAsync"/> has found out.
+    /// Whether this server should handle a message. Another server may have taken over while this one was paused, or while the message was in
+    /// transit. Null if unknown, until <see cref="ConfirmTurnAsync"/> has found out.
     /// </summary>
     public bool? Takes(InternalSubscription subscription)
     {
@@ -89,7 +89,7 @@ internal sealed class Uplink(IForeignTurn? turn = null)
         return turn.IsOurs ? null : false;
     }
 
-    /// <summary>Lets another server answer, if it is this one's turn.</summary>
+    /// <summary>Passes the turn to another server, if this server has it.</summary>
     public void PassTurnOn()
     {
         if (turn is { IsOurs: true })
@@ -101,8 +101,8 @@ internal sealed class Uplink(IForeignTurn? turn = null)
     /// <inheritdoc cref="IForeignTurn.ConfirmAsync"/>
     public Task ConfirmTurnAsync() => turn?.ConfirmAsync() ?? Task.CompletedTask;
 
-    /// <summary>Begins or ends to listen to the clients at the other end, as it is this server's turn or not.</summary>
-    /// <returns>Whether that has changed.</returns>
+    /// <summary>Starts or stops listening to the remote clients, depending on whether it is this server's turn.</summary>
+    /// <returns>Whether listening has started or stopped.</returns>
     public bool TakeTurn()
     {
         lock (_gate)
@@ -127,7 +127,7 @@ internal sealed class Uplink(IForeignTurn? turn = null)
     private bool IsWanted(InternalSubscription subscription) =>
         subscription.Scope == InterestScope.Cluster || (_answers && subscription.Scope is InterestScope.ThisServer or InterestScope.Expected);
 
-    /// <summary>Under the lock, so that changes arrive in their order. Nothing waits here: the lines are written from the thread pool.</summary>
+    /// <summary>Sends a line. Called under the lock, to keep changes in order. Does not wait: the lines are written from the thread pool.</summary>
     private void Tell(byte[] line)
     {
         if (_connection?.Outbound.Append(line) == AppendResult.FlushOwed)

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Uplinks;
 
 /// <summary>
-/// Keeps this server connected to a NATS system that its clients are connected to. What is sent while there is no connection is lost, and comes again
-/// when it is not acknowledged, as with NATS Streaming.
+/// Keeps this server connected to the NATS system that its clients use. Messages sent while disconnected are lost, and are redelivered if
+/// unacknowledged, as in NATS Streaming.
 /// </summary>
 public sealed partial class UplinkClient : IHostedService, IDisposable
 {
@@ -18,10 +18,10 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
     /// <summary>How often to look whether it is this server's turn to answer clients.</summary>
     private static readonly TimeSpan TurnInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Servers that are remembered beside those that were configured.</summary>
+    /// <summary>Most discovered servers that are remembered, in addition to the configured ones.</summary>
     private const int MaxLearned = 64;
 
-    /// <summary>How long to try to reach the clients again before another server is to answer them.</summary>
+    /// <summary>Timer ticks without a connection before the turn is passed to another server.</summary>
     private const int TicksBeforeAnother = 30;
 
     private readonly UplinkOptions _options;
@@ -32,7 +32,7 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
     private Task _running = Task.CompletedTask;
     private Task _watching = Task.CompletedTask;
 
-    /// <summary>Those of the system that this server has heard of last, beside those that were configured.</summary>
+    /// <summary>The most recently discovered servers of the NATS system, other than the configured ones.</summary>
     private volatile IReadOnlyList<RouteUrl> _learned = [];
 
     internal UplinkClient(UplinkOptions options, Uplink uplink, UplinkConnector connector, ConnectionServices services)
@@ -98,7 +98,7 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
         using var timer = new PeriodicTimer(TurnInterval, _services.Time);
         for (var ticksWithout = 0; await timer.WaitForNextTickAsync(stopping);)
         {
-            // Another server may reach the clients. It is asked again as often, since it may have to come back.
+            // Another server may be able to reach the clients. Repeat at the same interval, since the turn may come back to this server.
             ticksWithout = _uplink.Connection is null ? ticksWithout + 1 : 0;
             if (ticksWithout == TicksBeforeAnother)
             {
@@ -124,7 +124,7 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
         }
     }
 
-    /// <summary>Both tasks go on until the server stops. If one does not, that must show.</summary>
+    /// <summary>Logs the failure of a background task. Both tasks should run until the server stops.</summary>
     private async Task ReportAsync(Task work)
     {
         try
@@ -180,7 +180,9 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
         await new UplinkSession(connection, transport, _uplink, _services, info => Learn(link.Url, info)).RunAsync();
     }
 
-    /// <summary>The servers that the other side names, who are to be logged in to as there. It says so again whenever one has come or gone.</summary>
+    /// <summary>
+    /// Remembers the servers listed in INFO, with the current URL's credentials. The remote server sends INFO whenever a server joins or leaves.
+    /// </summary>
     private void Learn(RouteUrl there, UplinkInfo info)
     {
         if (info.Others.Count == 0)
@@ -195,7 +197,7 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
         _learned = [.. named.Distinct().Take(MaxLearned)];
     }
 
-    /// <summary>Tries one server after the other, the one that was lost last, and all of them again after growing pauses, for as long as it takes.</summary>
+    /// <summary>Tries each server in turn, ending with the one just lost, and repeats with growing pauses until one connects.</summary>
     private async Task<UplinkLink> ConnectAgainAsync(RouteUrl lost, Backoff backoff, CancellationToken stopping)
     {
         RouteUrl[] urls = [.. _options.Urls.Concat(_learned).Where(url => url.Address != lost.Address), lost];
@@ -242,6 +244,6 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
 
 /// <summary>A connection over which this server has logged in.</summary>
 /// <param name="Transport">The connection.</param>
-/// <param name="Url">Where it leads.</param>
-/// <param name="Info">What the other side said about itself.</param>
+/// <param name="Url">The URL that was dialed.</param>
+/// <param name="Info">The remote server's INFO.</param>
 internal sealed record UplinkLink(DialedTransport Transport, RouteUrl Url, UplinkInfo Info);

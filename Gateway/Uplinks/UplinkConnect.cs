@@ -20,7 +20,7 @@ internal sealed record UplinkConnect
     [JsonPropertyName("headers")]
     public bool Headers { get; init; } = true;
 
-    /// <summary>A client that is gone is told from one that is slow.</summary>
+    /// <summary>Lets this server tell a client that is gone from one that is slow.</summary>
     [JsonPropertyName("no_responders")]
     public bool NoResponders { get; init; } = true;
 
@@ -57,7 +57,7 @@ internal sealed record UplinkConnect
     [JsonPropertyName("sig")]
     public string? Signature { get; init; }
 
-    /// <summary>Logs in by what the URL says, or else by the options. A name without a password is a token, in URLs for clients.</summary>
+    /// <summary>Builds the login from the URL's credentials, or else from the options. In client URLs, a user name without a password is a token.</summary>
     public static UplinkConnect For(RouteUrl url, UplinkOptions options) => url switch
     {
         { User: { } token, Password: null } => new UplinkConnect { Token = token },

@@ -35,12 +35,12 @@ internal sealed partial class UplinkConnection : Connection
     }
 
     /// <summary>
-    /// Whether deliveries may be written to it. All clients are behind it, and may get much at once when it has just come about: what finds no room comes
-    /// later, where the connection to a single client would be given up. Answers and heartbeats need no such room.
+    /// Whether deliveries may be written. All clients share this connection, and may be due many messages just after it opens. Deliveries that find
+    /// no room are sent later, whereas a single client's connection would be closed. Answers and heartbeats need no room.
     /// </summary>
     public bool HasRoom => PendingBytes < _roomBytes;
 
-    /// <summary>Whether a message may go over it; if not, that is said.</summary>
+    /// <summary>Whether the message fits the remote server's payload limit; logs a warning if not.</summary>
     public bool Accepts(in PublishedMessage message)
     {
         if (message.Payload.Length <= MaxPayloadBytes)
@@ -52,12 +52,12 @@ internal sealed partial class UplinkConnection : Connection
         return false;
     }
 
-    /// <summary>How log lines name it.</summary>
+    /// <summary>The connection's name in log lines.</summary>
     public override string ToString() => _url.Address;
 
     public override Task SettleAsync() => RoundTrips.AskAsync();
 
-    /// <summary>The subscriptions outlive it: they are made again over the next one.</summary>
+    /// <summary>Does nothing: the subscriptions outlive the connection, and are repeated on the next one.</summary>
     private protected override void EndInterest()
     {
     }

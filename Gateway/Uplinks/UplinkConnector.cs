@@ -9,12 +9,12 @@ using Bayou.Gateway.Routes;
 namespace Bayou.Gateway.Uplinks;
 
 /// <summary>Connects to a NATS server as its clients do, and logs in.</summary>
-/// <param name="options">Where to, and as whom.</param>
-/// <param name="name">What the connection is to be called there.</param>
-/// <param name="time">For the deadline.</param>
+/// <param name="options">The credentials and TLS options.</param>
+/// <param name="name">The client name sent in CONNECT.</param>
+/// <param name="time">Clock for the timeout.</param>
 internal sealed class UplinkConnector(UplinkOptions options, string name, TimeProvider time) : IDisposable
 {
-    /// <summary>For everything until the server has answered.</summary>
+    /// <summary>Timeout for connecting and logging in.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
 
     /// <summary>More than the longest INFO.</summary>

@@ -5,11 +5,11 @@ using NATS.NKeys;
 namespace Bayou.Gateway.Uplinks;
 
 /// <summary>
-/// The key of a user, and the JWT that it goes with where there is one, from a file as the tools of NATS write it: between lines of dashes, or alone. It is
-/// read for every connection, since such files are replaced before they expire.
+/// A user's key and optional JWT, read from a file in the format of the NATS tools: between lines of dashes, or bare. The file is read for every
+/// connection, since such files are replaced before they expire.
 /// </summary>
 /// <param name="Seed">The private key: SU...</param>
-/// <param name="Jwt">What the operator of the other side has signed; null for a key alone.</param>
+/// <param name="Jwt">The user JWT for the remote server; null for a key alone.</param>
 internal sealed record UplinkCredentials(string Seed, string? Jwt)
 {
     private const int SignatureBytes = 64;
@@ -28,7 +28,7 @@ internal sealed record UplinkCredentials(string Seed, string? Jwt)
             ?? throw new IOException($"{file} has no {name}");
     }
 
-    /// <summary>Adds who this is, and the proof by what the other side has drawn.</summary>
+    /// <summary>Adds the user's JWT or public key to the login, with a signature of the server's nonce.</summary>
     /// <exception cref="IOException">The key is damaged.</exception>
     public UplinkConnect Sign(UplinkConnect login, string nonce)
     {

@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 namespace Bayou.Gateway.Uplinks;
 
 /// <summary>
-/// Description of a NATS server for its clients, as far as it matters here: the JSON of INFO. The properties can be set, since the reader that the compiler
-/// makes would replace the defaults of others by nothing.
+/// The fields of a NATS server's INFO that the uplink needs. The properties have setters, because the source-generated reader would wipe the defaults
+/// of init-only properties.
 /// </summary>
 internal sealed record UplinkInfo
 {
@@ -18,7 +18,7 @@ internal sealed record UplinkInfo
     [JsonPropertyName("tls_required")]
     public bool TlsRequired { get; set; }
 
-    /// <summary>Whether the server encrypts for those who want it.</summary>
+    /// <summary>Whether the server offers optional TLS.</summary>
     [JsonPropertyName("tls_available")]
     public bool TlsAvailable { get; set; }
 
@@ -30,7 +30,7 @@ internal sealed record UplinkInfo
     [JsonPropertyName("nonce")]
     public string Nonce { get; set; } = "";
 
-    /// <exception cref="IOException">It is something else.</exception>
+    /// <exception cref="IOException">The JSON is not a valid INFO.</exception>
     public static UplinkInfo Read(ReadOnlySpan<byte> json)
     {
         try

@@ -3,7 +3,8 @@ using Bayou.Gateway.Routes;
 namespace Bayou.Gateway.Uplinks;
 
 /// <summary>
-/// The NATS system that this server is a client of, instead of a NATS server itself: <c>nats_server_url</c> of NATS Streaming, and what goes with it.
+/// The external NATS system that this server joins as a client, instead of being a NATS server itself: NATS Streaming's <c>nats_server_url</c> and
+/// related options.
 /// </summary>
 public sealed record UplinkOptions
 {
@@ -13,10 +14,10 @@ public sealed record UplinkOptions
     /// <summary>Servers of that system, of which any will do (<c>nats_server_url</c>, <c>-ns</c>); empty where this server has clients of its own.</summary>
     public IReadOnlyList<RouteUrl> Urls { get; init; } = [];
 
-    /// <summary>Whether there is such a system.</summary>
+    /// <summary>Whether an external NATS system is configured.</summary>
     public bool IsUsed => Urls.Count > 0;
 
-    /// <summary>User to log in as (<c>username</c>); empty for none. What a URL says goes before it.</summary>
+    /// <summary>User to log in as (<c>username</c>); empty for none. Credentials in a URL take precedence.</summary>
     public string User { get; init; } = "";
 
     /// <summary>Password of <see cref="User"/> (<c>password</c>).</summary>
@@ -31,10 +32,10 @@ public sealed record UplinkOptions
     /// <summary>File with the private key of a user (<c>nkey_seed_file</c>); empty for none.</summary>
     public string KeySeedFile { get; init; } = "";
 
-    /// <summary>Encrypt, or do not connect (<c>secure</c>). Default false: as the other side wants it.</summary>
+    /// <summary>Whether to refuse an unencrypted connection (<c>secure</c>). Default false: the remote server decides.</summary>
     public bool IsTlsRequired { get; init; }
 
-    /// <summary>File with the certificate that is shown, and those between it and a root; empty for none (<c>tls { client_cert }</c>).</summary>
+    /// <summary>File with the client certificate and its intermediates; empty for none (<c>tls { client_cert }</c>).</summary>
     public string CertificateFile { get; init; } = "";
 
     /// <summary>File with the key of that certificate (<c>tls { client_key }</c>).</summary>
@@ -51,6 +52,6 @@ public sealed record UplinkOptions
     /// <summary>Take any certificate (<c>tls { skip_verify }</c>). Default false.</summary>
     public bool SkipVerify { get; init; }
 
-    /// <summary>The name alone: there are secrets among the rest.</summary>
+    /// <summary>Returns only the type name, because the options contain secrets.</summary>
     public override string ToString() => nameof(UplinkOptions);
 }

@@ -6,10 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Uplinks;
 
-/// <summary>One connection of this server as a client, from the moment when it has logged in to the end.</summary>
+/// <summary>One uplink connection, from login until it ends.</summary>
 internal sealed partial class UplinkSession : IServerCommandHandler
 {
-    /// <summary>All clients hang on this connection, so that a dead one is to be noticed soon.</summary>
+    /// <summary>Short, because all clients depend on this connection and a dead one must be noticed soon.</summary>
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PongPatience = TimeSpan.FromSeconds(20);
 
@@ -19,7 +19,7 @@ internal sealed partial class UplinkSession : IServerCommandHandler
     private readonly ConnectionReader _reader;
     private readonly Action<UplinkInfo> _onInfo;
 
-    /// <summary><paramref name="onInfo"/> hears what the other side says about itself later on.</summary>
+    /// <summary>Creates the session. <paramref name="onInfo"/> gets each later INFO of the remote server.</summary>
     public UplinkSession(
         UplinkConnection connection, IConnectionTransport transport, Uplink uplink, ConnectionServices services, Action<UplinkInfo> onInfo)
     {
@@ -28,7 +28,7 @@ internal sealed partial class UplinkSession : IServerCommandHandler
         _uplink = uplink;
         _services = services;
 
-        // No server lets its clients send more than may be pending for one of them.
+        // The pending limit bounds the payload, since no server lets its clients send more than that.
         var parser = new ServerParser(this, (int)Math.Min(services.Options.MaxPendingBytes, int.MaxValue));
         _reader = new ConnectionReader(connection, transport, parser, services);
     }
@@ -112,7 +112,7 @@ internal sealed partial class UplinkSession : IServerCommandHandler
         }
         catch (OperationCanceledException)
         {
-            // It has ended by other means.
+            // The connection has ended for another reason.
         }
     }
 

@@ -9,7 +9,7 @@ namespace Bayou.Gateway.Uplinks;
 internal static class UplinkTls
 {
     /// <summary>Options for a handshake, with the files as they are now.</summary>
-    /// <param name="options">Whom to trust, and what to show.</param>
+    /// <param name="options">The trusted roots and the client certificate.</param>
     /// <param name="host">Name or address in the URL.</param>
     /// <inheritdoc cref="TlsCertificates.Load" path="/exception"/>
     public static SslClientAuthenticationOptions Call(UplinkOptions options, string host)
