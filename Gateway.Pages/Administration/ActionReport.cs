@@ -2,22 +2,22 @@ using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>The answer to an action; what is null is left out.</summary>
+/// <summary>The response to an action; null properties are left out.</summary>
 internal sealed record ActionReport
 {
-    /// <summary>Why nothing was done; null if all is as asked.</summary>
+    /// <summary>Why the action failed; null on success.</summary>
     public string? Error { get; init; }
 
-    /// <summary>Names that would have been possible instead.</summary>
+    /// <summary>Valid names that the caller could have used instead.</summary>
     public IReadOnlyList<string>? Allowed { get; init; }
 
     /// <summary>Description of what was done, or would be.</summary>
     public string? Message { get; init; }
 
-    /// <summary>Something was changed, or would be; false if everything was as asked already.</summary>
+    /// <summary>Whether something was changed, or would be; false if everything was already as requested.</summary>
     public bool? Changed { get; init; }
 
-    /// <summary>Nothing was changed, since that was not asked for.</summary>
+    /// <summary>Whether this was a dry run, which changes nothing.</summary>
     public bool? DryRun { get; init; }
 
     /// <summary>Replicas that an action on the cluster moves, or would move.</summary>

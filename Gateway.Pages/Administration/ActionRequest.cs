@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>The body of an action; which of its properties count is the action's business.</summary>
+/// <summary>The body of a cluster action; each action reads only the properties that it needs.</summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record ActionRequest : IActionRequest
 {
@@ -16,7 +16,7 @@ internal sealed record ActionRequest : IActionRequest
     /// <summary>The node that is to lead.</summary>
     public string? To { get; init; }
 
-    /// <summary>Only say what would be done.</summary>
+    /// <summary>Only report what would be done.</summary>
     public bool DryRun { get; init; }
 }
 
@@ -44,7 +44,7 @@ internal sealed record DeleteChannelRequest : IActionRequest
 {
     public string? Channel { get; init; }
 
-    /// <summary>Also if clients receive from it.</summary>
+    /// <summary>Delete the channel even if clients receive from it.</summary>
     public bool Force { get; init; }
 
     public bool DryRun { get; init; }
@@ -58,13 +58,13 @@ internal sealed record DeleteDurableRequest : IActionRequest
 
     public string? DurableName { get; init; }
 
-    /// <summary>Whose it is; of a durable that one client has.</summary>
+    /// <summary>The client that owns the durable; not for a queue group.</summary>
     public string? ClientId { get; init; }
 
-    /// <summary>Which queue group it is; of a durable that many clients share.</summary>
+    /// <summary>The queue group that shares the durable; not for a single client.</summary>
     public string? QueueGroup { get; init; }
 
-    /// <summary>Also if clients receive.</summary>
+    /// <summary>Delete the durable even if clients receive from it.</summary>
     public bool Force { get; init; }
 
     public bool DryRun { get; init; }
@@ -81,7 +81,7 @@ internal sealed record DeleteMessageRequest : IActionRequest
     public bool DryRun { get; init; }
 }
 
-/// <summary>The body of <c>/bayou/channels/publish</c>; the content is a text or bytes.</summary>
+/// <summary>The body of <c>/bayou/channels/publish</c>; the payload is either text or bytes.</summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record PublishMessageRequest : IActionRequest
 {
@@ -94,16 +94,16 @@ internal sealed record PublishMessageRequest : IActionRequest
     public bool DryRun { get; init; }
 }
 
-/// <summary>The body of <c>/bayou/channels/purge</c>; without a bound everything goes.</summary>
+/// <summary>The body of <c>/bayou/channels/purge</c>; without a bound all messages are removed.</summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record PurgeChannelRequest : IActionRequest
 {
     public string? Channel { get; init; }
 
-    /// <summary>Messages below this sequence go.</summary>
+    /// <summary>Messages below this sequence are removed.</summary>
     public ulong? Before { get; init; }
 
-    /// <summary>So many of the newest stay.</summary>
+    /// <summary>Number of the newest messages to keep.</summary>
     public ulong? Keep { get; init; }
 
     public bool DryRun { get; init; }
@@ -112,6 +112,6 @@ internal sealed record PurgeChannelRequest : IActionRequest
 /// <summary>The body of an action.</summary>
 internal interface IActionRequest
 {
-    /// <summary>Only say what would be done.</summary>
+    /// <summary>Only report what would be done.</summary>
     bool DryRun { get; }
 }

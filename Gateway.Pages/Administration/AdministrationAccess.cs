@@ -10,10 +10,10 @@ namespace Bayou.Gateway.Pages.Administration;
 internal sealed class AdministrationAccess(CurrentSettings settings)
 {
     /// <summary>Why a request may not change anything; null if it may.</summary>
-    /// <param name="remote">Where it came from.</param>
-    /// <param name="origin">The site that a browser sent it for; null or empty if no browser did.</param>
-    /// <param name="authorization">Its credentials; null or empty without any.</param>
-    /// <param name="dashboard">The address under which the dashboard's own page was asked for, whose port has a login; null on any other port.</param>
+    /// <param name="remote">The caller's address.</param>
+    /// <param name="origin">The <c>Origin</c> header; null or empty if the request is not from a browser.</param>
+    /// <param name="authorization">The <c>Authorization</c> header; null or empty if there is none.</param>
+    /// <param name="dashboard">The dashboard's own origin if the request came to the dashboard's port, which has a login; null on any other port.</param>
     public AdministrationRefusal? Refuse(IPAddress? remote, string? origin, string? authorization, string? dashboard = null)
     {
         if (dashboard is not null && (string.IsNullOrEmpty(origin) || origin == dashboard))
@@ -43,9 +43,9 @@ internal sealed class AdministrationAccess(CurrentSettings settings)
             : new(StatusCodes.Status401Unauthorized, "The user and password, or the token, of the authorization block are missing or wrong.");
     }
 
-    /// <summary>Why a caller that <see cref="Refuse"/> admits may still not read what clients sent; null if it may.</summary>
-    /// <param name="remote">Where the request came from. For reading, a browser does not say which site it is for.</param>
-    /// <param name="host">The host that was asked; empty if none was named, as no browser does.</param>
+    /// <summary>Why a caller that <see cref="Refuse"/> admits may still not read message contents; null if it may.</summary>
+    /// <param name="remote">The caller's address. Browsers send no origin with a read request.</param>
+    /// <param name="host">The host that the request names; empty if it names none, which never happens with a browser.</param>
     public static AdministrationRefusal? RefuseReading(IPAddress? remote, string host) =>
         host.Length == 0 || !IsThisMachine(remote) || LocalName.Is(host)
             ? null
@@ -56,18 +56,18 @@ internal sealed class AdministrationAccess(CurrentSettings settings)
 }
 
 /// <summary>Why a request may not change the cluster.</summary>
-/// <param name="StatusCode">The HTTP status that says so.</param>
+/// <param name="StatusCode">The HTTP status of the response.</param>
 /// <param name="Reason">The explanation that is sent to the caller.</param>
 internal sealed record AdministrationRefusal(int StatusCode, string Reason);
 
 /// <summary>
-/// Where this machine alone is let in without credentials, its browsers are, too. A web page may have been given this machine's address under its own name, and
-/// then counts as one of this server's: what it asks for bears that name.
+/// Guards against DNS rebinding. Where this machine is admitted without credentials, so are its browsers. A foreign site can point its own name at this
+/// machine's address and so pass as a page of this server, but its requests still carry that foreign host name.
 /// </summary>
 public static class LocalName
 {
-    /// <summary>Whether a request was sent to an address of this machine, or to its own name for that.</summary>
-    /// <param name="host">The host that was asked, without a port.</param>
+    /// <summary>Whether the host is <c>localhost</c> or a loopback address.</summary>
+    /// <param name="host">The host that the request names, without a port.</param>
     public static bool Is(string host) =>
         host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
             || (IPAddress.TryParse(host.Trim('[', ']'), out var address) && IPAddress.IsLoopback(address));

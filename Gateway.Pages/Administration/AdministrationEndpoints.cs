@@ -7,14 +7,14 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>Pages and actions under <c>/bayou</c> on the monitoring port: the cluster, its groups and its channels, and changes of them.</summary>
+/// <summary>Pages and actions under <c>/bayou</c> on the monitoring port, which show and change the cluster, its groups and its channels.</summary>
 public static class AdministrationEndpoints
 {
     private const string OpenApiResource = "Bayou.Gateway.Administration.openapi.json";
 
     /// <summary>
-    /// Maps the pages, which anybody may read, the actions, for those whom <see cref="GatewayOptions.AllowRemoteAdministration"/> admits, and
-    /// <c>GET /bayou/openapi.json</c>, which describes them all.
+    /// Maps the pages, which anybody may read; the actions, for callers that <see cref="GatewayOptions.AllowRemoteAdministration"/> admits; and <c>GET
+    /// /bayou/openapi.json</c>, which describes them all.
     /// </summary>
     public static IEndpointRouteBuilder MapAdministration(this IEndpointRouteBuilder endpoints)
     {
@@ -37,6 +37,6 @@ public static class AdministrationEndpoints
         return endpoints;
     }
 
-    /// <summary>The description of the pages and actions.</summary>
+    /// <summary>Opens the OpenAPI description of the pages and actions.</summary>
     internal static Stream OpenApi() => typeof(AdministrationEndpoints).Assembly.GetManifestResourceStream(OpenApiResource)!;
 }

@@ -7,23 +7,23 @@ namespace Bayou.Gateway.Pages.Administration;
 /// <summary>Queries that several pages under <c>/bayou</c> share.</summary>
 internal static class AdministrationQuery
 {
-    /// <summary>Length at which pages cut what clients stored.</summary>
+    /// <summary>Length at which pages truncate payloads and values.</summary>
     public const int MaxShownBytes = 16 * 1024;
 
     private const int DefaultLimit = 1024;
     private const int DefaultContentsLimit = 20;
     private const int MaxContentsLimit = 100;
 
-    /// <summary>Which part of a list is asked for.</summary>
+    /// <summary>Reads the offset and limit of the requested page.</summary>
     public static (int Offset, int Limit) GetPage(this IQueryCollection query) =>
         (Math.Max(0, query.GetInt("offset")), query.GetInt("limit") is var limit and > 0 ? limit : DefaultLimit);
 
-    /// <summary>How much of what clients stored is asked for: it is read one by one, and may be of a megabyte each.</summary>
+    /// <summary>Reads how many messages, keys or objects to show. The limit is low: each is read separately, and may be a megabyte.</summary>
     public static int GetContentsLimit(this IQueryCollection query) => query.GetInt("limit", DefaultContentsLimit) is var limit and >= 1 and <= MaxContentsLimit
         ? limit
         : throw new MonitoringQueryException($"The limit is between 1 and {MaxContentsLimit}");
 
-    /// <exception cref="MonitoringQueryException">The query does not say it.</exception>
+    /// <exception cref="MonitoringQueryException">The parameter is missing.</exception>
     public static string Require(this IQueryCollection query, string name) =>
         query[name] is [{ Length: > 0 } value] ? value : throw new MonitoringQueryException($"The request lacks {name}");
 
@@ -34,7 +34,7 @@ internal static class AdministrationQuery
         return text is [_, _, _, _, '-', ..] && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out time);
     }
 
-    /// <summary>Reads the state that is asked for; false if none is.</summary>
+    /// <summary>Reads the <c>state</c> parameter; false if it is not given.</summary>
     /// <exception cref="MonitoringQueryException">There is no such state.</exception>
     public static bool TryGetState<T>(this IQueryCollection query, IReadOnlyDictionary<string, T> states, out T? found)
     {

@@ -13,10 +13,10 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>Common part of all pages and actions under <c>/bayou</c>: who may act, what a request has to be, and how an answer looks.</summary>
+/// <summary>Common part of all pages and actions under <c>/bayou</c>: access checks, request parsing and the response format.</summary>
 internal sealed class AdministrationResponder(AdministrationAccess access)
 {
-    /// <summary>How pages are asked for: probes want the head only.</summary>
+    /// <summary>HTTP methods of pages. Health probes use HEAD.</summary>
     public static readonly string[] Reading = [HttpMethods.Get, HttpMethods.Head];
 
     private const int MaxRequestBytes = 64 * 1024;
@@ -30,7 +30,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
         Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower) },
     };
 
-    /// <summary>The properties that a request may have, as they are called in JSON.</summary>
+    /// <summary>The JSON names of the properties that a request may have.</summary>
     public static IReadOnlyList<string> PropertiesOf(Type request) =>
         [.. request.GetProperties().Where(static property => property.CanWrite)
             .Select(static property => JsonNamingPolicy.SnakeCaseLower.ConvertName(property.Name))];
@@ -43,13 +43,13 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
     });
 
     /// <summary>Maps a page that anybody may read.</summary>
-    /// <param name="endpoints">Where.</param>
-    /// <param name="path">Its path.</param>
-    /// <param name="read">Gives what is shown; throws <see cref="MonitoringQueryException"/> if the query asks for what there is not.</param>
+    /// <param name="endpoints">The route builder.</param>
+    /// <param name="path">The page's path.</param>
+    /// <param name="read">Builds the report; throws <see cref="MonitoringQueryException"/> if the query is invalid.</param>
     public static void MapPage<T>(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Task<T>> read)
         where T : Report => endpoints.MapMethods(path, Reading, context => AnswerAsync(endpoints, context, async query => await read(query)));
 
-    /// <summary>Maps a page that shows what clients sent, for those who may act.</summary>
+    /// <summary>Maps a page that shows stored contents, for administrators only.</summary>
     public void MapContents(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Task<IResult>> read) =>
         endpoints.MapMethods(path, Reading, async context =>
         {
@@ -58,7 +58,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
                 return;
             }
 
-            // No other site's page gets at it, not even as its script or picture, and no browser keeps it.
+            // Keeps pages of other sites from loading the contents, even as a script or image, and browsers from caching them.
             var headers = context.Response.Headers;
             headers.XContentTypeOptions = "nosniff";
             headers["Cross-Origin-Resource-Policy"] = "same-origin";
@@ -66,7 +66,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
             await AnswerAsync(endpoints, context, read);
         });
 
-    /// <summary>Maps an action, for those who may act.</summary>
+    /// <summary>Maps an action, for administrators only.</summary>
     public void MapAction<TRequest>(IEndpointRouteBuilder endpoints, string path, Func<TRequest, Task<AdminResult>> act)
         where TRequest : class, IActionRequest => endpoints.MapPost(path, async context =>
         {
@@ -98,7 +98,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
             await WriteAsync(context, StatusOf(result.Outcome), ActionReport.Of(result, request.DryRun));
         });
 
-    /// <summary>Maps a file, for those who may act. <paramref name="write"/> writes it to the stream that it is given.</summary>
+    /// <summary>Maps a file download, for administrators only. <paramref name="write"/> writes the file to the given stream.</summary>
     public void MapFile(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Stream, CancellationToken, Task> write) =>
         endpoints.MapPost(path, async context =>
         {
@@ -157,7 +157,9 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
         StatusCodes.Status503ServiceUnavailable,
         ActionReport.Failed(WithCause(endpoints, $"Not to be read now: {(exception is TimeoutException ? "No answer in time." : exception.Message)}"), []));
 
-    /// <summary>Servers that are down are the usual cause. Only the first line is kept, since Orleans puts whole stacks into some messages.</summary>
+    /// <summary>
+    /// Prefixes an error with the servers that are down, the usual cause. Keeps only its first line, since Orleans may include a stack trace.
+    /// </summary>
     private static string WithCause(IEndpointRouteBuilder endpoints, string message) =>
         (endpoints.ServiceProvider.GetService<IClusterAdministration>()?.Absent is { } absent ? $"{absent}. " : "") + message.Split('\r', '\n')[0];
 
@@ -183,7 +185,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
         _ => "The body is no JSON object of the allowed properties.",
     };
 
-    /// <summary>Null for what does not say that it is JSON.</summary>
+    /// <summary>Reads the request body; null if its content type is not JSON.</summary>
     private static async Task<TRequest?> ReadAsync<TRequest>(HttpContext context)
         where TRequest : class
     {

@@ -6,8 +6,8 @@ using Bayou.Gateway.Authorization;
 namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>
-/// Credentials of administrators over HTTP: the user and password, or the token, that clients give in CONNECT. Of several users those are administrators who
-/// may do everything as clients, too.
+/// Credentials of administrators over HTTP: the user and password, or the token, that clients give in CONNECT. In a list of users, only those with unrestricted
+/// permissions are administrators.
 /// </summary>
 public sealed class AdministratorCredentials(GatewayOptions options)
 {
@@ -19,8 +19,8 @@ public sealed class AdministratorCredentials(GatewayOptions options)
         options is { User: not null } or { AuthToken: not null } || options.Users.Any(user => CanGive(options, user));
 
     /// <summary>
-    /// Whether an <c>Authorization</c> header has them: as <c>Basic</c>, or the token as <c>Bearer</c>. A browser can only ask for a user and a
-    /// password, so the token may also be the password of any user.
+    /// Whether an <c>Authorization</c> header holds an administrator's credentials: as <c>Basic</c>, or the token as <c>Bearer</c>. A browser can only prompt
+    /// for a user and a password, so the token is also accepted as the password, with any user name.
     /// </summary>
     public bool AreIn(string? authorization)
     {
@@ -58,8 +58,8 @@ public sealed class AdministratorCredentials(GatewayOptions options)
     }
 
     /// <summary>
-    /// Whether a user without restrictions is an administrator, which takes a password: nothing is signed over HTTP, and no certificate is asked for. What a
-    /// tenant may do is to do with the tenant alone.
+    /// Whether a listed user is an administrator. The user must be unrestricted and have a password, since HTTP requests carry no signature or certificate.
+    /// Users of a tenant's account never qualify: their rights end at that account.
     /// </summary>
     private static bool CanGive(GatewayOptions options, GatewayUser user) =>
         user is { IsKey: false, Password.Length: > 0, Permissions.AreUnrestricted: true }

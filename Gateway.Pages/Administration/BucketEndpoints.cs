@@ -10,13 +10,13 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>Key-value buckets, their keys, and changes of them. Values are no part of any log.</summary>
+/// <summary>Pages and actions for key-value buckets and their keys. Values are never logged.</summary>
 internal sealed class BucketEndpoints(IBucketAdministration administration)
 {
-    /// <summary>As long as a line of a client may be.</summary>
+    /// <summary>The maximum length of a client's protocol line.</summary>
     private const int MaxKeyLength = 4096;
 
-    /// <summary>Characters of keys, as clients check them.</summary>
+    /// <summary>Characters that client libraries allow in keys.</summary>
     private static readonly SearchValues<char> KeyCharacters =
         SearchValues.Create("-./0123456789=ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz");
 
@@ -81,7 +81,7 @@ internal sealed class BucketEndpoints(IBucketAdministration administration)
     private Task<AdminResult> Delete(DeleteKeyRequest request) => Change(request.Bucket, request.Key, request.Revision, (bucket, key, revision) =>
         administration.DeleteAsync(bucket, key, revision, request.DryRun));
 
-    /// <summary>Makes a change if the request says which revision of which key it is about.</summary>
+    /// <summary>Checks that the request names a bucket, a valid key and a revision, then makes the change.</summary>
     private static Task<AdminResult> Change(string? bucket, string? key, ulong? revision, Func<string, string, ulong, Task<AdminResult>> change) =>
         string.IsNullOrEmpty(bucket) ? AdministrationResponder.Missing("bucket")
         : key is null ? AdministrationResponder.Missing("key")
@@ -117,13 +117,13 @@ internal sealed record DeleteKeyRequest : IActionRequest
 
     public string? Key { get; init; }
 
-    /// <summary>The revision that the key has.</summary>
+    /// <summary>The key's current revision.</summary>
     public ulong? Revision { get; init; }
 
     public bool DryRun { get; init; }
 }
 
-/// <summary>The body of <c>/bayou/buckets/put</c>; the value is a text or bytes.</summary>
+/// <summary>The body of <c>/bayou/buckets/put</c>; the value is either text or bytes.</summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record PutKeyRequest : IActionRequest
 {
@@ -131,7 +131,7 @@ internal sealed record PutKeyRequest : IActionRequest
 
     public string? Key { get; init; }
 
-    /// <summary>The revision that the value takes the place of; 0 for a new key.</summary>
+    /// <summary>The revision that the value replaces; 0 for a new key.</summary>
     public ulong? Revision { get; init; }
 
     public string? Text { get; init; }

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>The channels, their subscriptions and durables.</summary>
+/// <summary>Pages and actions for channels, their subscriptions and durables.</summary>
 internal sealed class ChannelEndpoints(IChannelAdministration administration, Partition? partition = null)
 {
     /// <summary>
@@ -114,10 +114,10 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Pa
         Task.FromResult(new AdminResult { Outcome = outcome, Message = message, Allowed = allowed });
 }
 
-/// <summary>Which channels a page is asked for.</summary>
+/// <summary>Selects the channels that a page shows.</summary>
 internal sealed record ChannelFilter(string Pattern, int Offset, int Limit)
 {
-    /// <exception cref="MonitoringQueryException">The query asks for what there is not.</exception>
+    /// <exception cref="MonitoringQueryException">The query is invalid.</exception>
     public static ChannelFilter Parse(IQueryCollection query)
     {
         string? pattern = query["channel"];

@@ -15,16 +15,16 @@ internal sealed record ChannelOverview
 
     public required ulong LastSeq { get; init; }
 
-    /// <summary>Subscriptions; a queue group is one.</summary>
+    /// <summary>Number of subscriptions; a queue group counts as one.</summary>
     public required int Subscriptions { get; init; }
 
-    /// <summary>Those of them that are durables without a receiver.</summary>
+    /// <summary>Number of durables without a receiver.</summary>
     public required int Offline { get; init; }
 
-    /// <summary>Messages that the one of them has not been sent that is the farthest behind.</summary>
+    /// <summary>Messages not yet sent to the subscription that is farthest behind.</summary>
     public required ulong MaxLag { get; init; }
 
-    /// <summary>Messages that were sent and not acknowledged, of all of them.</summary>
+    /// <summary>Messages that were sent and not acknowledged, summed over all subscriptions.</summary>
     public required long Pending { get; init; }
 
     public static ChannelOverview Of(ChannelFigures channel)
@@ -50,6 +50,6 @@ internal sealed record ChannelsReport : PagedReport
 {
     public required IReadOnlyList<ChannelOverview> Channels { get; init; }
 
-    /// <summary>Nodes that did not answer in time: what they lead is shown as the one that answers knows it.</summary>
+    /// <summary>Nodes that did not answer in time; the channels that they lead are shown as the answering node knows them.</summary>
     public required IReadOnlyList<string> Unanswered { get; init; }
 }

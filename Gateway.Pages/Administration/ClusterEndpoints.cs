@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>The cluster and its groups.</summary>
+/// <summary>Pages and actions for the cluster and its groups.</summary>
 internal sealed class ClusterEndpoints(IClusterAdministration administration)
 {
     /// <summary>
@@ -69,6 +69,6 @@ internal sealed record GroupsReport : PagedReport
 
     public required IReadOnlyList<GroupSummary> Groups { get; init; }
 
-    /// <summary>Nodes that did not answer in time: what only they know is missing.</summary>
+    /// <summary>Nodes that did not answer in time; data that only they have is missing.</summary>
     public required IReadOnlyList<string> Unanswered { get; init; }
 }

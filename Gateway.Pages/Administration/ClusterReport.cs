@@ -8,7 +8,7 @@ internal sealed record ClusterReport : Report
     /// <summary>The node that answers.</summary>
     public required string NodeId { get; init; }
 
-    /// <summary>This server belongs to a cluster; if not, the rest is empty.</summary>
+    /// <summary>Whether this server belongs to a cluster; if not, the rest is empty.</summary>
     public required bool Formed { get; init; }
 
     /// <inheritdoc cref="ClusterSummary.Level"/>
@@ -18,7 +18,7 @@ internal sealed record ClusterReport : Report
 
     public required GroupCounts Groups { get; init; }
 
-    /// <summary>Nodes that did not answer in time: what only they know is missing.</summary>
+    /// <summary>Nodes that did not answer in time; data that only they have is missing.</summary>
     public required IReadOnlyList<string> Unanswered { get; init; }
 }
 

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>Which groups <c>/bayou/groups</c> is asked for.</summary>
+/// <summary>Selects the groups that <c>/bayou/groups</c> shows.</summary>
 internal sealed record GroupFilter(int Offset, int Limit, Func<GroupSummary, bool> Matches)
 {
     private static readonly SortedDictionary<string, Func<GroupSummary, bool>> States = new(StringComparer.Ordinal)
@@ -16,7 +16,7 @@ internal sealed record GroupFilter(int Offset, int Limit, Func<GroupSummary, boo
         ["under_replicated"] = group => group.UnderReplicated,
     };
 
-    /// <exception cref="MonitoringQueryException">The query asks for what there is not.</exception>
+    /// <exception cref="MonitoringQueryException">The query is invalid.</exception>
     public static GroupFilter Parse(IQueryCollection query)
     {
         string? channel = query["channel"];

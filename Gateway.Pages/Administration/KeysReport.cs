@@ -7,13 +7,13 @@ internal sealed record KeysReport : Report
 {
     public required string Bucket { get; init; }
 
-    /// <summary>The channel that holds the values: <c>/bayou/messages/payload</c> has them whole.</summary>
+    /// <summary>The channel that holds the values; <c>/bayou/messages/payload</c> returns them in full.</summary>
     public required string Channel { get; init; }
 
     /// <summary>Keys or revisions on this page.</summary>
     public required int Count { get; init; }
 
-    /// <summary>The last key of this page, where others follow.</summary>
+    /// <summary>The last key of this page, if more keys follow.</summary>
     public string? Next { get; init; }
 
     public required IReadOnlyList<KeyReport> Keys { get; init; }
@@ -30,6 +30,6 @@ internal sealed record KeysReport : Report
 
 /// <summary>A revision of a key.</summary>
 /// <param name="Key">The key.</param>
-/// <param name="Deleted">With this revision it was deleted.</param>
+/// <param name="Deleted">Whether this revision deleted the key.</param>
 /// <param name="Value">The value as a message, whose sequence is the revision.</param>
 internal sealed record KeyReport(string Key, bool? Deleted, MessageReport Value);

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>Pages with the messages of a channel. Contents are no part of any log.</summary>
+/// <summary>Pages with the messages of a channel. Payloads are never logged.</summary>
 internal sealed class MessageEndpoints(IMessageAdministration administration)
 {
     /// <summary>Maps <c>GET /bayou/messages</c> and <c>GET /bayou/messages/payload</c>.</summary>

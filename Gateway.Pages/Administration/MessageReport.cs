@@ -5,12 +5,12 @@ using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>A message as <c>/bayou/messages</c> shows it. It has a text or, if it is none, bytes.</summary>
+/// <summary>A message as <c>/bayou/messages</c> shows it: the payload as text or, if it is binary, as base64.</summary>
 internal sealed record MessageReport
 {
     public required ulong Sequence { get; init; }
 
-    /// <summary>When it was stored.</summary>
+    /// <summary>When the message was stored.</summary>
     public required string Time { get; init; }
 
     /// <summary>Bytes of the whole payload.</summary>
@@ -20,7 +20,7 @@ internal sealed record MessageReport
 
     public string? Base64 { get; init; }
 
-    /// <summary>This is only the beginning.</summary>
+    /// <summary>Whether the payload is truncated.</summary>
     public bool? Cut { get; init; }
 
     /// <summary>Whether the message was encrypted with a key that the server does not have.</summary>
@@ -48,7 +48,7 @@ internal sealed record MessagesReport : Report
 {
     public required string Channel { get; init; }
 
-    /// <summary>Sequence of the oldest message in the channel; one more than the newest where it holds none.</summary>
+    /// <summary>Sequence of the oldest message in the channel; the last sequence plus one if the channel is empty.</summary>
     public required ulong FirstSeq { get; init; }
 
     public required ulong LastSeq { get; init; }
@@ -60,12 +60,12 @@ internal sealed record MessagesReport : Report
     public required IReadOnlyList<MessageReport> Messages { get; init; }
 }
 
-/// <summary>Tells payloads that are text from those that people are better shown as bytes.</summary>
+/// <summary>Decides whether a payload is shown as text or as bytes.</summary>
 public static class TextPayload
 {
     private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    /// <summary>False if it is no UTF-8, or has control characters that texts do not have.</summary>
+    /// <summary>Decodes a payload as text; false if it is not UTF-8, or has control characters that are unusual in text.</summary>
     public static bool TryRead(ReadOnlySpan<byte> payload, [NotNullWhen(true)] out string? text)
     {
         try
@@ -78,13 +78,13 @@ public static class TextPayload
         }
         catch (DecoderFallbackException)
         {
-            // No text.
+            // Not UTF-8, so the payload is binary.
         }
 
         text = null;
         return false;
     }
 
-    /// <summary>All but BEL to CR, and ESC, which colours the lines of logs.</summary>
+    /// <summary>Whether a character is a control character other than BEL to CR and ESC, which colours log lines.</summary>
     private static bool IsBinary(char character) => character is < '\a' or (> '\r' and < ' ' and not '\e') or '\x7f';
 }

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>The copies of another server's channels.</summary>
+/// <summary>The page and the action for channels that mirror those of another server.</summary>
 internal sealed class MirrorEndpoints(IMirrorAdministration administration)
 {
     /// <summary>Maps <c>GET /bayou/mirror</c> and <c>POST /bayou/mirror/finish</c>.</summary>
@@ -31,10 +31,10 @@ internal sealed class MirrorEndpoints(IMirrorAdministration administration)
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record FinishMirrorRequest : IActionRequest
 {
-    /// <summary>The channel that is finished; all that are copied if missing.</summary>
+    /// <summary>The channel whose mirroring ends; if missing, all mirrored channels.</summary>
     public string? Channel { get; init; }
 
-    /// <summary>Also if something is missing, or cannot be known.</summary>
+    /// <summary>Finish even if the mirror lacks something, or that cannot be checked.</summary>
     public bool Force { get; init; }
 
     public bool DryRun { get; init; }
@@ -45,6 +45,6 @@ internal sealed record MirrorReport : Report
 {
     public required IReadOnlyList<MirroredChannel> Channels { get; init; }
 
-    /// <summary>Why it is not known how far the other server is; null if it is.</summary>
+    /// <summary>Why the other server's position is unknown; null if it is known.</summary>
     public string? Problem { get; init; }
 }

@@ -12,18 +12,18 @@ internal sealed record MoveDurableRequest : IActionRequest
 
     public string? DurableName { get; init; }
 
-    /// <summary>Whose it is; of a durable that one client has.</summary>
+    /// <summary>The client that owns the durable; not for a queue group.</summary>
     public string? ClientId { get; init; }
 
-    /// <summary>Which queue group it is; of a durable that many clients share.</summary>
+    /// <summary>The queue group that shares the durable; not for a single client.</summary>
     public string? QueueGroup { get; init; }
 
-    /// <summary>With which message it goes on: <c>first</c>, <c>newest</c>, a sequence or a time.</summary>
+    /// <summary>Where the durable continues: <c>first</c>, <c>newest</c>, a sequence or a time.</summary>
     public string? To { get; init; }
 
     public bool DryRun { get; init; }
 
-    /// <summary>Null if <see cref="To"/> makes no sense.</summary>
+    /// <summary>Parses <see cref="To"/>; null if it is invalid.</summary>
     public DurablePosition? ReadPosition() => To switch
     {
         "first" => new DurablePosition { Sequence = 0 },

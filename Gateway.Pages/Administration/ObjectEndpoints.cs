@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>Object stores and what is in them.</summary>
+/// <summary>Pages for object stores and their objects.</summary>
 internal sealed class ObjectEndpoints(IObjectAdministration administration)
 {
     /// <summary>Maps <c>GET /bayou/object_stores</c>, <c>/bayou/object_stores/objects</c> and <c>/bayou/object_stores/content</c>.</summary>

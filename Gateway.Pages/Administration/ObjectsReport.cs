@@ -30,6 +30,6 @@ internal sealed record ObjectsReport : Report
 /// <param name="Name">Its name.</param>
 /// <param name="Size">Bytes of its content.</param>
 /// <param name="Time">When it was stored, or deleted.</param>
-/// <param name="Deleted">Only its name is left.</param>
-/// <param name="Link">The store and the object that it stands for.</param>
+/// <param name="Deleted">Whether the object was deleted, so that only its name is left.</param>
+/// <param name="Link">For a link, the store and the object that it points to.</param>
 internal sealed record ObjectReport(string Name, long Size, string Time, bool? Deleted, string? Link);

@@ -18,13 +18,13 @@ internal sealed record SubscriptionOverview
     /// <summary>Sequence of the last message that was sent to any member.</summary>
     public required ulong LastSent { get; init; }
 
-    /// <summary>Messages that it has not been sent yet.</summary>
+    /// <summary>Messages not yet sent to the subscription.</summary>
     public required ulong Lag { get; init; }
 
-    /// <summary>Messages that it was sent and that were not acknowledged.</summary>
+    /// <summary>Messages that were sent and not acknowledged.</summary>
     public required long Pending { get; init; }
 
-    /// <summary>Receivers; of an offline subscription, those that it had last.</summary>
+    /// <summary>The receivers; for an offline subscription, the last ones that it had.</summary>
     public required IReadOnlyList<SubscriptionMember> Members { get; init; }
 
     public static IEnumerable<SubscriptionOverview> AllOf(ChannelFigures channel) =>
@@ -51,7 +51,9 @@ internal sealed record SubscriptionOverview
         };
     }
 
-    /// <summary>A durable group is shown to NATS Streaming's tools as <c>durable:group</c>; its durable name has no colon.</summary>
+    /// <summary>
+    /// Finds the durable and group names. A durable group's queue name is <c>durable:group</c>, as in NATS Streaming; the first colon splits it.
+    /// </summary>
     private static (string? Durable, string? Group) NamesOf(MemberView view)
     {
         if (view.QueueName.Length == 0)
@@ -64,16 +66,16 @@ internal sealed record SubscriptionOverview
     }
 }
 
-/// <summary>How a subscription fares.</summary>
+/// <summary>The state of a subscription.</summary>
 internal enum SubscriptionHealth
 {
-    /// <summary>A receiver takes more messages.</summary>
+    /// <summary>At least one receiver can take more messages.</summary>
     Active,
 
-    /// <summary>A durable whose client, or whose group's last one, is gone.</summary>
+    /// <summary>A durable whose client, or the last member of whose group, is gone.</summary>
     Offline,
 
-    /// <summary>Every receiver has as many messages in flight as it may.</summary>
+    /// <summary>Every receiver has reached its limit of messages in flight.</summary>
     Stalled,
 }
 
@@ -90,17 +92,17 @@ internal sealed record SubscriptionsReport : PagedReport
 {
     public required IReadOnlyList<SubscriptionOverview> Subscriptions { get; init; }
 
-    /// <summary>Nodes that did not answer in time: what they lead is shown as the one that answers knows it.</summary>
+    /// <summary>Nodes that did not answer in time; the channels that they lead are shown as the answering node knows them.</summary>
     public required IReadOnlyList<string> Unanswered { get; init; }
 }
 
-/// <summary>Which subscriptions <c>/bayou/subscriptions</c> is asked for.</summary>
+/// <summary>Selects the subscriptions that <c>/bayou/subscriptions</c> shows.</summary>
 internal static class SubscriptionFilter
 {
     private static readonly IReadOnlyDictionary<string, SubscriptionHealth> States = Enum.GetValues<SubscriptionHealth>()
         .ToDictionary(static state => state.ToString().ToLowerInvariant());
 
-    /// <exception cref="MonitoringQueryException">The query asks for what there is not.</exception>
+    /// <exception cref="MonitoringQueryException">The query is invalid.</exception>
     public static Func<SubscriptionOverview, bool> Parse(IQueryCollection query)
     {
         string? client = query["client"];

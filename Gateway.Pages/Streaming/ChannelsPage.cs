@@ -69,13 +69,13 @@ internal sealed record ChannelszReport
     public int Count { get; init; }
     public int Total { get; init; }
 
-    /// <summary>Nodes that did not answer in time, so that the page may lack something; left out where all did.</summary>
+    /// <summary>Nodes that did not answer in time, so the page may be incomplete; left out if all answered.</summary>
     public IReadOnlyList<string>? Unanswered { get; init; }
     public IReadOnlyList<string>? Names { get; init; }
     public IReadOnlyList<ChannelReport>? Channels { get; init; }
 }
 
-/// <summary>Which part of a list a page is asked for. What cannot be understood counts as not given, as in NATS Streaming.</summary>
+/// <summary>The paging parameters of a request. A value that cannot be parsed counts as not given, as in NATS Streaming.</summary>
 internal readonly record struct PageQuery(int Offset, int Limit, bool WithSubscriptions)
 {
     private const int DefaultLimit = 1024;
@@ -85,7 +85,7 @@ internal readonly record struct PageQuery(int Offset, int Limit, bool WithSubscr
         Number(query, "limit") is var limit and > 0 ? limit : DefaultLimit,
         Text(query, "subs") == "1");
 
-    /// <summary>The first value of that name; null where there is none or an empty one.</summary>
+    /// <summary>The first value of a query parameter; null if it is missing or empty.</summary>
     public static string? Text(IQueryCollection query, string name) =>
         query[name] is [{ Length: > 0 } first, ..] ? first : null;
 

@@ -52,7 +52,7 @@ internal sealed record ClientsReport
     public int Count { get; init; }
     public int Total { get; init; }
 
-    /// <summary>Nodes that did not answer in time, so that the page may lack something; left out where all did.</summary>
+    /// <summary>Nodes that did not answer in time, so the page may be incomplete; left out if all answered.</summary>
     public IReadOnlyList<string>? Unanswered { get; init; }
     public required IReadOnlyList<ClientReport> Clients { get; init; }
 }

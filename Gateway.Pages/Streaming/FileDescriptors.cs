@@ -3,21 +3,21 @@ using System.Runtime.InteropServices;
 
 namespace Bayou.Gateway.Pages.Streaming;
 
-/// <summary>How many files and sockets this process has open, and may have.</summary>
+/// <summary>The number of files and sockets that this process has open, and its limit.</summary>
 public readonly partial record struct FileDescriptors(long OpenCount, long MaxCount)
 {
     private const string LimitName = "Max open files";
     private const int MacLimit = 8; // RLIMIT_NOFILE
     private const long MacNoLimit = long.MaxValue; // RLIM_INFINITY
 
-    /// <summary>As the system tells it; null on Windows, which has no limit.</summary>
+    /// <summary>Reads both numbers from the operating system; null on Windows, which has no limit.</summary>
     public static FileDescriptors? Measure() =>
         OperatingSystem.IsLinux()
             ? new FileDescriptors(Directory.GetFileSystemEntries("/proc/self/fd").Length, ParseSoftLimit(File.ReadLines("/proc/self/limits")))
         : OperatingSystem.IsMacOS() ? new FileDescriptors(Directory.GetFileSystemEntries("/dev/fd").Length, ReadMacLimit())
         : null;
 
-    /// <summary>The first of the two limits in the line; 0 where there is no limit.</summary>
+    /// <summary>Reads the soft limit of open files from the lines of <c>/proc/self/limits</c>; 0 if there is no limit.</summary>
     internal static long ParseSoftLimit(IEnumerable<string> lines)
     {
         var line = lines.FirstOrDefault(line => line.StartsWith(LimitName, StringComparison.Ordinal)) ?? string.Empty;

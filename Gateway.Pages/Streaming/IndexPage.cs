@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Pages.Streaming;
 
-/// <summary>The page that leads to the others.</summary>
+/// <summary>The page that links to the other pages.</summary>
 internal static class IndexPage
 {
     public const string Html = """

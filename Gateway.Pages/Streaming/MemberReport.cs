@@ -21,7 +21,7 @@ internal sealed record MemberReport
     public long PendingCount { get; init; }
     public bool IsStalled { get; init; }
 
-    /// <summary>Null, and so left out of the page, where there are none.</summary>
+    /// <summary>Builds the reports of the members; null, and so left out of the page, if there are none.</summary>
     public static IReadOnlyList<MemberReport>? List(IReadOnlyList<MemberView> views) =>
         views.Count == 0 ? null : [.. views.Select(Of)];
 

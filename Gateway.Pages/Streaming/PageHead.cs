@@ -17,7 +17,7 @@ internal sealed class PageHead(StreamingOptions options, ServerIdentity identity
 
     public Moment Now => Moment.Now(time);
 
-    /// <summary>A list that is left out where it is empty.</summary>
+    /// <summary>Turns an empty list into null, so that it is left out of the page.</summary>
     public static IReadOnlyList<string>? OrNull(IReadOnlyList<string> list) => list.Count == 0 ? null : list;
 
     public string NowText => GoFormat.Time(Now.Utc);

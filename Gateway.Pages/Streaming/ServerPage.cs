@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Pages.Streaming;
 
-/// <summary><c>/streaming/serverz</c>: the server as a whole. What went in and out are messages of channels alone; <c>/varz</c> has the others.</summary>
+/// <summary><c>/streaming/serverz</c>: the server as a whole. The traffic counts cover channel messages only; <c>/varz</c> has the rest.</summary>
 internal sealed class ServerPage(Func<IMonitoringGrain> monitoring, StreamingTraffic traffic, PageHead head)
 {
     public async Task AnswerAsync(HttpContext context)

@@ -9,7 +9,7 @@ internal sealed record ServerReport
     public required string Go { get; init; }
     public string State { get; init; } = "STANDALONE";
 
-    /// <summary>Leader for the server that leads the metadata, else Follower; null for a server alone.</summary>
+    /// <summary>Leader for the server that leads the metadata, else Follower; null for a standalone server.</summary>
     public string? Role { get; init; }
 
     public string? NodeId { get; init; }
@@ -28,6 +28,6 @@ internal sealed record ServerReport
     public long? OpenFds { get; init; }
     public long? MaxFds { get; init; }
 
-    /// <summary>Nodes that did not answer in time, so that the sums may lack something; left out where all did.</summary>
+    /// <summary>Nodes that did not answer in time, so the totals may be incomplete; left out if all answered.</summary>
     public IReadOnlyList<string>? Unanswered { get; init; }
 }

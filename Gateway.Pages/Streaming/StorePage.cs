@@ -25,7 +25,7 @@ internal sealed class StorePage(Func<IMonitoringGrain> monitoring, StreamingOpti
         });
     }
 
-    /// <summary>The store of a server in a cluster has a name of its own, though here it is the same store.</summary>
+    /// <summary>The store type. A clustered file store is reported as <c>RAFT_FILE</c>, although in Bayou it is the same store.</summary>
     private string TypeOf(StreamingTotals totals) =>
         options.Store == StoreKind.File && totals.Role is not null ? "RAFT_FILE" : options.Store.ToString().ToUpperInvariant();
 }
@@ -49,7 +49,7 @@ internal record ChannelLimitsReport
     public long MaxInactivity { get; }
 }
 
-/// <summary>The limits of the server, in <c>/streaming/storez</c>: those of any channel, between how many there may be and the exceptions.</summary>
+/// <summary>The limits in <c>/streaming/storez</c>, in this order: the number of channels, the default channel limits, the per-channel overrides.</summary>
 internal sealed record StoreLimitsReport : ChannelLimitsReport
 {
     public StoreLimitsReport(LimitFigures figures)
@@ -81,6 +81,6 @@ internal sealed record StoreReport
     public long TotalMsgs { get; init; }
     public long TotalBytes { get; init; }
 
-    /// <summary>Nodes that did not answer in time, so that the sums may lack something; left out where all did.</summary>
+    /// <summary>Nodes that did not answer in time, so the totals may be incomplete; left out if all answered.</summary>
     public IReadOnlyList<string>? Unanswered { get; init; }
 }

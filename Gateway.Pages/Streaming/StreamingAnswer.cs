@@ -18,7 +18,7 @@ internal static class StreamingAnswer
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
     };
 
-    /// <summary>A page. Property names become snake_case; null properties are left out.</summary>
+    /// <summary>Writes a page as JSON. Property names become snake_case; null properties are left out.</summary>
     public static Task PageAsync<T>(HttpContext context, T page)
     {
         var json = EscapeMarkup(JsonSerializer.Serialize(page, Indented));
@@ -34,7 +34,7 @@ internal static class StreamingAnswer
     public static Task HtmlAsync(HttpContext context, string html) =>
         WriteAsync(context, StatusCodes.Status200OK, "text/html; charset=utf-8", html);
 
-    /// <summary>An error in one line of plain text, which ignores <c>callback</c>.</summary>
+    /// <summary>Writes an error as one line of plain text, ignoring <c>callback</c>.</summary>
     public static Task ErrorAsync(HttpContext context, int statusCode, string reason)
     {
         context.Response.Headers.XContentTypeOptions = "nosniff";
@@ -44,7 +44,7 @@ internal static class StreamingAnswer
     public static Task NotFoundAsync(HttpContext context, string reason) =>
         ErrorAsync(context, StatusCodes.Status404NotFound, reason);
 
-    /// <summary>These three occur in JSON only inside strings; escaped, they can do no harm where the page lands in a browser.</summary>
+    /// <summary>Escapes the HTML markup characters, so that the page is harmless in a browser. In JSON they occur only inside strings.</summary>
     private static string EscapeMarkup(string json) => json
         .Replace("<", @"\u003c", StringComparison.Ordinal)
         .Replace(">", @"\u003e", StringComparison.Ordinal)

@@ -11,8 +11,8 @@ public static class StreamingMonitoringEndpoints
 {
     /// <summary>
     /// Maps <c>/streaming</c>, <c>/streaming/serverz</c>, <c>storez</c>, <c>clientsz</c>, <c>channelsz</c> and <c>isFTActive</c>
-    /// as NATS Streaming has them. Paths are exact, which ASP.NET's routing is not about case and a last slash; so everything
-    /// below <c>/streaming</c> goes to one place that compares them itself.
+    /// as NATS Streaming has them. Paths must match exactly, but ASP.NET's routing ignores case and a trailing slash; so everything below <c>/streaming</c>
+    /// goes to one handler that compares the paths itself.
     /// </summary>
     public static IEndpointRouteBuilder MapStreamingMonitoring(this IEndpointRouteBuilder endpoints)
     {
@@ -22,7 +22,7 @@ public static class StreamingMonitoringEndpoints
         return endpoints;
     }
 
-    /// <summary>Maps what a server says that stands by for the one that has the channels: that it does.</summary>
+    /// <summary>Maps the pages of a standby server, which only report that it is on standby for the active server.</summary>
     public static IEndpointRouteBuilder MapStandbyMonitoring(this IEndpointRouteBuilder endpoints)
     {
         var head = ActivatorUtilities.CreateInstance<PageHead>(endpoints.ServiceProvider);

@@ -47,12 +47,12 @@ internal sealed class StreamingPages
         }
         catch (Exception exception) when (exception is OrleansException or TimeoutException && !context.Response.HasStarted)
         {
-            // The silo starts, or stops.
+            // The silo is starting or stopping.
             await StreamingAnswer.ErrorAsync(context, StatusCodes.Status503ServiceUnavailable, "Streaming is not available");
         }
     }
 
-    /// <summary>200 says: the active one of a group of servers on one store. A server that is in no such group never is.</summary>
+    /// <summary>Answers 200 for the active server of a fault tolerance group, else 204. A server outside such a group is never active.</summary>
     internal static Task AnswerFaultToleranceAsync(HttpContext context, bool isActive)
     {
         context.Response.StatusCode = isActive ? StatusCodes.Status200OK : StatusCodes.Status204NoContent;

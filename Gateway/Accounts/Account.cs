@@ -23,13 +23,13 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
     /// <summary>Subscriptions in the account.</summary>
     public SubjectRouter Router { get; } = router;
 
-    /// <summary>Answers to requests that come from other accounts.</summary>
+    /// <summary>Routes replies to requests that came from other accounts.</summary>
     internal ServiceReplies Replies { get; } = new(router, time ?? TimeProvider.System);
 
-    /// <summary>Messages that its clients hear of other accounts.</summary>
+    /// <summary>The streams that this account imports from other accounts.</summary>
     internal StreamImport[] StreamImports => _streamImports;
 
-    /// <summary>Options of the account; null for one of which only other servers know, and for those that are always there.</summary>
+    /// <summary>Options of the account; null for an account that only other servers know, and for the built-in accounts.</summary>
     public AccountOptions? Options
     {
         get => _options;
@@ -38,17 +38,17 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
 
     public AccountLimits Limits => _options?.Limits ?? NoLimits;
 
-    /// <summary>Counts how often its limits have kept its clients from something.</summary>
+    /// <summary>Counts how often the account's limits have refused or slowed its clients.</summary>
     public LimitCounts Counts { get; init; } = new();
 
-    /// <summary>Whether its clients have streams: those without an account do.</summary>
+    /// <summary>Whether the account may use JetStream. The global account always may.</summary>
     public bool HasJetStream => Name == AccountNames.Global || _options is { Storage.Count: > 0 };
 
-    /// <summary>Limits for a stream with so many replicas; null where the account may have no such stream.</summary>
+    /// <summary>Limits for a stream with this number of replicas; null if the account may have no such stream.</summary>
     public StorageLimits? FindStorage(int replicas) => Name == AccountNames.Global ? NoStorageLimits
         : _options?.Storage?.FirstOrDefault(limits => limits.Replicas == 0 || limits.Replicas == replicas);
 
-    /// <summary>Counts what one of its clients has published, and says how long nothing more is to be read from it.</summary>
+    /// <summary>Counts what a client has published, and returns how long to pause reading from that client.</summary>
     public TimeSpan Pace(long messages, long bytes)
     {
         var limits = Limits;
@@ -57,16 +57,16 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
         return forMessages > forBytes ? forMessages : forBytes;
     }
 
-    /// <summary>Clients that are in it.</summary>
+    /// <summary>Number of clients that are in the account now.</summary>
     public int ClientCount => Volatile.Read(ref _clientCount);
 
-    /// <summary>Clients that are or were in it.</summary>
+    /// <summary>Number of clients that are in the account now, plus those that have disconnected.</summary>
     public long TotalClientCount => ClientCount + Interlocked.Read(ref _closedClientCount);
 
-    /// <summary>Traffic of its connections that have ended. Guarded by the lock of <see cref="ConnectionRegistry"/>.</summary>
+    /// <summary>Traffic of the account's closed connections. Guarded by the lock of <see cref="ConnectionRegistry"/>.</summary>
     internal ConnectionTotals ClosedTotals { get; set; }
 
-    /// <summary>Whether a request that its clients send to a subject is for another account.</summary>
+    /// <summary>Whether a subject belongs to a service that is imported from another account.</summary>
     public bool HasImported(ReadOnlySpan<byte> subject)
     {
         foreach (var import in _serviceImports)
@@ -80,12 +80,12 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
         return false;
     }
 
-    /// <summary>Whether it uses something of one of these accounts.</summary>
+    /// <summary>Whether this account imports from any of the given accounts.</summary>
     public bool IsConcernedBy(HashSet<string> accounts) =>
         _options is { Imports: { Count: > 0 } imports } && imports.Any(import => accounts.Contains(import.Account));
 
-    /// <summary>Uses what it is to use now of other accounts, and leaves alone what it has used before. One thread at a time.</summary>
-    /// <returns>Whether <see cref="StreamImports"/> are others now.</returns>
+    /// <summary>Brings the imports in line with the current options, keeping those that are unchanged. One thread at a time.</summary>
+    /// <returns>Whether <see cref="StreamImports"/> has changed.</returns>
     public bool TakeImports(AccountTable accounts)
     {
         var wanted = (_options?.Imports ?? []).ToHashSet();
@@ -122,7 +122,7 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
         return !before.SequenceEqual(_streamImports);
     }
 
-    /// <summary>False if it is full.</summary>
+    /// <summary>Counts a client in; false if the account has reached its connection limit.</summary>
     public bool TryEnter()
     {
         if (Interlocked.Increment(ref _clientCount) <= (Limits.MaxConnections ?? int.MaxValue))
@@ -135,17 +135,17 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
         return false;
     }
 
-    /// <summary>A client goes to another account.</summary>
+    /// <summary>Counts a client out that moves to another account.</summary>
     public void Leave() => Interlocked.Decrement(ref _clientCount);
 
-    /// <summary>A client has ended its connection.</summary>
+    /// <summary>Counts a client out whose connection has closed.</summary>
     public void Close()
     {
         Interlocked.Increment(ref _closedClientCount);
         Leave();
     }
 
-    /// <summary>The largest payload that a client of it may send to a server that takes this much.</summary>
+    /// <summary>The largest payload that a client may send: the lower of the server's and the account's limit.</summary>
     public int LimitPayload(int serverBytes) => Math.Min(serverBytes, Limits.MaxPayloadBytes ?? int.MaxValue);
 
     public override string ToString() => Name;
@@ -163,22 +163,22 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
 }
 
 /// <summary>
-/// Paces what the clients of an account publish to this server, in messages or in bytes. One second's worth may come at once. What is beyond it has been read
-/// already, and is paid for with a pause before more is. Any thread.
+/// Limits the rate at which the clients of an account publish to this server, in messages or in bytes. A burst of one second's worth is free. Any excess has
+/// been read already, and is paid for with a pause before the next read. Any thread.
 /// </summary>
 internal sealed class PublishPace(TimeProvider time)
 {
     private static readonly TimeSpan Burst = TimeSpan.FromSeconds(1);
 
-    /// <summary>Clients must be heard now and then, or they and the server would take each other for dead.</summary>
+    /// <summary>The server must read from a client now and then, or each would take the other for dead.</summary>
     private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
 
-    /// <summary>When all that was read would have come at the right pace.</summary>
+    /// <summary>When everything read so far would have arrived at the permitted rate.</summary>
     private TimeSpan _due;
 
-    /// <summary>Counts what one client has published, and says how long nothing more is to be read from it.</summary>
+    /// <summary>Counts what a client has published, and returns how long to pause reading from that client.</summary>
     public TimeSpan Take(long count, long perSecond)
     {
         var now = Moment.ReadMonotonic(time);

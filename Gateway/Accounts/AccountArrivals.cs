@@ -2,17 +2,17 @@ using System.Collections.Concurrent;
 
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>Says which accounts are used here, so that a server does nothing for tenants that never come, or were deleted. Any thread.</summary>
+/// <summary>Tracks which accounts are in use here, so that the server does no work for accounts that are unused or deleted. Any thread.</summary>
 internal sealed class AccountArrivals
 {
-    /// <summary>The accounts in use, with what undoes their greetings.</summary>
+    /// <summary>The accounts in use, each with the actions to run when it is deleted.</summary>
     private readonly ConcurrentDictionary<Account, List<Action>> _arrived = new();
     private readonly List<Func<Account, Action>> _greetings = [];
     private readonly Lock _gate = new();
 
     /// <summary>
-    /// Has <paramref name="greet"/> called once for each account, at once where it is used already, and else before its first client can do anything. Its
-    /// result is called when the account is deleted. Neither may block or throw.
+    /// Calls <paramref name="greet"/> once for each account: at once for accounts already in use, otherwise before the account's first client can do anything.
+    /// The action that it returns is called when the account is deleted. Neither may block or throw.
     /// </summary>
     public void Greet(Func<Account, Action> greet)
     {
@@ -26,7 +26,7 @@ internal sealed class AccountArrivals
         }
     }
 
-    /// <summary>A client has come to an account, or another account uses its services.</summary>
+    /// <summary>Marks an account as in use, because a client has joined it or another account imports its services.</summary>
     public void Note(Account account)
     {
         if (_arrived.ContainsKey(account))
@@ -43,7 +43,7 @@ internal sealed class AccountArrivals
         }
     }
 
-    /// <summary>An account was deleted. If it comes back, it is greeted again.</summary>
+    /// <summary>Runs the clean-up actions of a deleted account. If the account comes back, it is greeted again.</summary>
     public void Forget(Account account)
     {
         lock (_gate)

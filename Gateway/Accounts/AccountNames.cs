@@ -2,7 +2,7 @@ using Bayou.Grains.Interfaces.Identity;
 
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>The accounts that are there without a configuration.</summary>
+/// <summary>Names of the built-in accounts, which exist without being configured.</summary>
 public static class AccountNames
 {
     /// <summary>Name for clients without an account.</summary>

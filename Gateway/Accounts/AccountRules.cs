@@ -8,17 +8,17 @@ namespace Bayou.Gateway.Accounts;
 /// <summary>Rules for the configuration of accounts.</summary>
 public static class AccountRules
 {
-    /// <summary>Every mistake, each in a line.</summary>
+    /// <summary>Checks the accounts, and returns one line for each mistake.</summary>
     public static IEnumerable<string> Check(IReadOnlyList<AccountOptions> accounts)
     {
-        // There may be thousands.
+        // Index by name, since there may be thousands of accounts.
         var byName = accounts.DistinctBy(static account => account.Name).ToDictionary(static account => account.Name, StringComparer.Ordinal);
         return accounts
             .SelectMany(account => CheckExports(account, byName).Concat(CheckImports(account, byName)).Concat(CheckMappings(account.Mappings)))
             .Concat(FindCycles(byName));
     }
 
-    /// <summary>The same for mappings alone.</summary>
+    /// <summary>Checks subject mappings, and returns one line for each mistake.</summary>
     public static IEnumerable<string> CheckMappings(IEnumerable<MappingOptions> mappings)
     {
         foreach (var (source, destinations) in mappings)
@@ -81,7 +81,7 @@ public static class AccountRules
                 continue;
             }
 
-            // A service has its name here to itself; a stream comes once from each account.
+            // A local subject may name only one service; a stream may be imported once from each account.
             var isNew = seen.Add(import.IsService ? (true, "", import.LocalSubject) : (false, import.Account, import.Subject));
             var problem = SubjectRenaming.Parse(import.Subject, import.LocalSubject, out _)
                 ?? (FindExport(exporter, account.Name, import) is null ? $"account \"{exporter.Name}\" does not export it to \"{account.Name}\""

@@ -6,8 +6,8 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>
-/// Every account that this server has heard of: its own, and those in which other servers want something. An account that is not configured stays for as
-/// long as anything refers to it or to its router, so a configuration that brings it later finds what the others want there.
+/// Every account that this server has heard of: its own, and those in which other servers have subscriptions. An account that is not configured stays for as
+/// long as anything refers to it or to its router, so those subscriptions are still there if a later configuration adds the account.
 /// </summary>
 public sealed class AccountTable : IStorageQuotas
 {
@@ -19,12 +19,12 @@ public sealed class AccountTable : IStorageQuotas
     private readonly HashSet<Account> _configured = [];
     private readonly Lock _adding = new();
 
-    /// <summary>With so many names, those of accounts that are gone are removed.</summary>
+    /// <summary>Number of entries at which the names of garbage-collected accounts are removed.</summary>
     private int _sweepCount = 64;
 
-    /// <param name="global">The subjects of clients that have no account.</param>
-    /// <param name="time">Measures how long answers may take.</param>
-    /// <param name="counts">Count what limits refuse.</param>
+    /// <param name="global">The router of the global account.</param>
+    /// <param name="time">The clock for reply timeouts and latencies.</param>
+    /// <param name="counts">Counters of what account limits have refused.</param>
     public AccountTable(SubjectRouter global, TimeProvider? time = null, LimitCounts? counts = null)
     {
         Time = time ?? TimeProvider.System;
@@ -39,25 +39,25 @@ public sealed class AccountTable : IStorageQuotas
     /// <summary>The global account, for clients that are not assigned to another one.</summary>
     public Account Global { get; }
 
-    /// <summary>The account of those who look after the server.</summary>
+    /// <summary>The system account, for the server's administrators.</summary>
     public Account System { get; private set; }
 
-    /// <summary>Those that are used.</summary>
+    /// <summary>Tracks which accounts are in use.</summary>
     internal AccountArrivals Arrivals { get; } = new();
 
-    /// <summary>Measures how long answers take.</summary>
+    /// <summary>The clock for reply timeouts and latencies.</summary>
     public TimeProvider Time { get; }
 
-    /// <summary>Counts of what their limits have refused.</summary>
+    /// <summary>Counters of what account limits have refused.</summary>
     public LimitCounts Counts { get; }
 
-    /// <summary>Times of services whose responders are at other servers.</summary>
+    /// <summary>Latency measurements of services whose responders are on other servers.</summary>
     internal RemoteLatencies Latencies { get; }
 
     /// <summary>The name of this server; null if none was set.</summary>
     public string? ServerName { get; init; }
 
-    /// <summary>The name of its cluster, where one is configured.</summary>
+    /// <summary>The name of this server's cluster, if one is configured.</summary>
     public string? ClusterName { get; private set; }
 
     /// <summary>
@@ -65,10 +65,10 @@ public sealed class AccountTable : IStorageQuotas
     /// </summary>
     public bool HasRemoteClients { get; init; }
 
-    /// <summary>Where to look for accounts that are needed and not known; null for nowhere.</summary>
+    /// <summary>Source from which unknown accounts are fetched on demand; null for none.</summary>
     internal IAccountSource? Source { get; set; }
 
-    /// <summary>All accounts. The names of those that are gone are removed on the way.</summary>
+    /// <summary>All accounts. Enumerating them also removes the names of garbage-collected accounts.</summary>
     public IEnumerable<Account> All
     {
         get
@@ -87,14 +87,14 @@ public sealed class AccountTable : IStorageQuotas
         }
     }
 
-    /// <summary>Those that clients of this server can be in, by name.</summary>
+    /// <summary>The accounts that clients of this server can be in, sorted by name.</summary>
     public IEnumerable<Account> Own => All
         .Where(account => account == Global || account == System || account.Options is not null)
         .OrderBy(static account => account.Name, StringComparer.Ordinal);
 
     /// <summary>
-    /// Has clients served: those without an account from now on, and others from when the first one of their account comes. The system account is for other
-    /// things. <paramref name="leave"/> is called when an account was deleted.
+    /// Calls <c>serve</c> for the global account at once, and for each other account when it comes into use, but not for the system account.
+    /// <paramref name="leave"/> is called when an account is deleted.
     /// </summary>
     public void Serve(Action<Account> serve, Action<Account> leave)
     {
@@ -121,7 +121,7 @@ public sealed class AccountTable : IStorageQuotas
     {
         if (Find(account) is not { Options: { } options } known)
         {
-            // Where accounts are fetched, this one is known in a moment.
+            // If accounts are fetched on demand, start fetching this one: it will be known in a moment.
             Source?.TryFetch(account, out _);
             return NoQuota;
         }
@@ -131,8 +131,8 @@ public sealed class AccountTable : IStorageQuotas
 
     public Account GetOrAdd(string name) => GetOrAdd(Encoding.UTF8.GetBytes(name));
 
-    /// <summary>Has those be there that are configured now, as they are configured. One thread at a time.</summary>
-    /// <returns>Those of which the clients have to look again what they hear of others.</returns>
+    /// <summary>Brings all accounts in line with the settings. One thread at a time.</summary>
+    /// <returns>The accounts whose stream imports have changed, so that their clients must update their subscriptions.</returns>
     public IReadOnlyCollection<Account> Apply(GatewaySettings settings)
     {
         var options = settings.Options;
@@ -142,7 +142,7 @@ public sealed class AccountTable : IStorageQuotas
         var changed = new HashSet<string>(StringComparer.Ordinal);
         foreach (var account in All)
         {
-            // There may be thousands, of which one has changed.
+            // Skip unchanged accounts: there may be thousands, of which only one has changed.
             var next = configured.GetValueOrDefault(account);
             if (next != account.Options || account == Global)
             {
@@ -154,7 +154,9 @@ public sealed class AccountTable : IStorageQuotas
         return All.Where(account => (changed.Contains(account.Name) || account.IsConcernedBy(changed)) && account.TakeImports(this)).ToHashSet();
     }
 
-    /// <summary>The same for some of an operator's accounts, from which no others import.</summary>
+    /// <summary>
+    /// Applies changes to some of an operator's accounts, from which no other account imports. Returns those whose stream imports have changed.
+    /// </summary>
     public IReadOnlyCollection<Account> Apply(IEnumerable<string> changes, Func<string, AccountOptions?> findOptions)
     {
         var changed = changes.Select(GetOrAdd).ToList();
@@ -213,8 +215,8 @@ public sealed class AccountTable : IStorageQuotas
 /// <summary>Source from which this server fetches accounts on demand.</summary>
 internal interface IAccountSource
 {
-    /// <summary>Looks for an account. False where that is of no use now, as it was done a moment ago.</summary>
+    /// <summary>Starts fetching an account. False if that is pointless now, because it was tried a moment ago.</summary>
     /// <param name="account">The account.</param>
-    /// <param name="search">Completes when it is known, or cannot be found.</param>
+    /// <param name="search">Completes when the account is known, or cannot be found.</param>
     bool TryFetch(string account, out Task search);
 }

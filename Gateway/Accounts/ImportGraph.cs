@@ -1,8 +1,8 @@
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>
-/// Imports of all accounts, among which loops are found. An import leads on to those of its exporter that take in what it brings there; what comes back to
-/// where it was goes round for ever. There may be thousands, so each account has a tree of their subjects.
+/// Finds cycles among the imports of all accounts. An import leads on to those imports of its exporter whose subjects overlap its own; a message on a path that
+/// returns to its start would circle for ever. There may be thousands of imports, so each account has a tree of their subjects.
 /// </summary>
 internal sealed class ImportGraph
 {
@@ -18,7 +18,7 @@ internal sealed class ImportGraph
         tree.Add(LocalTokens(import), import);
     }
 
-    /// <summary>Whether an import leads back to itself by way of those that are here, itself among them or not.</summary>
+    /// <summary>Whether an import leads back to itself through the imports in the graph. The import itself need not have been added.</summary>
     public bool IsInCycle(string importer, ImportOptions import)
     {
         var local = string.Join('.', LocalTokens(import));
@@ -43,7 +43,7 @@ internal sealed class ImportGraph
         return false;
     }
 
-    /// <summary>Imports of the exporter that take in what an import brings there.</summary>
+    /// <summary>Finds the exporter's own imports whose local subjects overlap the subject of this import.</summary>
     private List<ImportOptions> FindNext(ImportOptions import)
     {
         var found = new List<ImportOptions>();
@@ -55,7 +55,7 @@ internal sealed class ImportGraph
         return found;
     }
 
-    /// <summary>Tokens of the subject in the importer's account, with wildcards for the places of others.</summary>
+    /// <summary>Tokens of the subject in the importer's account, with placeholders such as <c>$1</c> turned into wildcards.</summary>
     private static string[] LocalTokens(ImportOptions import) =>
         [.. import.LocalSubject.Split('.').Select(static token => token is ['$', >= '1' and <= '9', ..] ? "*" : token)];
 
@@ -81,7 +81,7 @@ internal sealed class ImportGraph
             child.Add(tokens[1..], import);
         }
 
-        /// <summary>Finds those below here that have a subject in common with a pattern.</summary>
+        /// <summary>Finds the imports below this node whose subjects overlap a pattern.</summary>
         public void Find(ReadOnlySpan<string> tokens, List<ImportOptions> found)
         {
             if (tokens.IsEmpty)
@@ -92,7 +92,7 @@ internal sealed class ImportGraph
 
             foreach (var (token, child) in ChildrenLike(tokens[0]))
             {
-                // What is open takes in all that follows on the other side.
+                // A ">" on either side matches all remaining tokens of the other side.
                 if (tokens[0] == ">" || token == ">")
                 {
                     child.AddAll(found);

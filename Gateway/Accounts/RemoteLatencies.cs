@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>
-/// Has the servers of a cluster tell each other who has answered a request to a service that is timed: only the responder's server knows. They do so in the
+/// Lets the servers of a cluster tell each other which client answered a timed service request, since only the responder's server knows. They do so in the
 /// system account, as nats-server does. The reply subject of such a request ends with a token for the requester's server and a <c>T</c>.
 /// </summary>
 internal sealed class RemoteLatencies(AccountTable accounts) : IInternalSubscriber
@@ -20,10 +20,10 @@ internal sealed class RemoteLatencies(AccountTable accounts) : IInternalSubscrib
     private readonly ConcurrentDictionary<Account, RemoteRequests> _requests = new();
     private int _isListening;
 
-    /// <summary>Whether the answer to a request is timed at another server.</summary>
+    /// <summary>Whether a reply subject belongs to a request that is timed at another server.</summary>
     public static bool AreWanted(ReadOnlySpan<byte> replyTo) => replyTo.EndsWith(".T"u8) && replyTo.StartsWith("_R_."u8);
 
-    /// <summary>Has others say who answers the requests of this server.</summary>
+    /// <summary>Subscribes to the reports of other servers about who answered this server's requests.</summary>
     public void Listen()
     {
         if (Interlocked.Exchange(ref _isListening, 1) == 0)
@@ -36,7 +36,7 @@ internal sealed class RemoteLatencies(AccountTable accounts) : IInternalSubscrib
 
     public void Forget(byte[] replyTo) => _awaited.TryRemove(Encoding.ASCII.GetString(replyTo), out _);
 
-    /// <summary>A request has come whose requester is at another server.</summary>
+    /// <summary>Records the arrival of a timed request whose requester is on another server.</summary>
     public void Note(ReadOnlySpan<byte> account, ReadOnlySpan<byte> replyTo)
     {
         if (accounts.Find(account) is { } exporter)
@@ -58,16 +58,16 @@ internal sealed class RemoteLatencies(AccountTable accounts) : IInternalSubscrib
         }
         catch (JsonException)
         {
-            // Another version of nats-server says it otherwise: then it is told without the responder.
+            // Another version of nats-server may use another format. The measurement is then published without the responder.
         }
     }
 
     public void OnReadCompleted(Connection publisher)
     {
-        // Each is told already.
+        // Nothing to flush: OnMessage has already handed over each report.
     }
 
-    /// <summary>Tells the requester's server who answers.</summary>
+    /// <summary>Reports the responder and its response time to the requester's server.</summary>
     public void Tell(Account exporter, ReadOnlySpan<byte> replyTo, long begun, ClientConnection responder)
     {
         var subject = Encoding.ASCII.GetString(replyTo);

@@ -3,10 +3,10 @@ using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>Requests to services of an account that are timed at other servers, until a client of this one answers.</summary>
+/// <summary>Tracks requests to an account's services that are timed at other servers, until a client of this server answers them.</summary>
 internal sealed class RemoteRequests : IForwarder
 {
-    /// <summary>The oldest are forgotten first. nats-server has no bound; this one is some megabytes.</summary>
+    /// <summary>Requests that are tracked; the oldest are forgotten first. nats-server has no limit; this one amounts to a few megabytes.</summary>
     private const int MaxCount = 16 * 1024;
 
     private readonly Account _exporter;
@@ -34,7 +34,7 @@ internal sealed class RemoteRequests : IForwarder
         }
     }
 
-    /// <summary>Looks at an answer, which finds its way without this.</summary>
+    /// <summary>Reports the responder of a timed request. Only observes the reply, which is delivered by other means.</summary>
     public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher)
     {
         if (message.Publisher is not ClientConnection responder)

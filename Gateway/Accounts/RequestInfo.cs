@@ -8,7 +8,8 @@ using Bayou.Gateway.Routing;
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>
-/// Sender of a request that comes from another account, in a header as nats-server has it: the account, and where the importer shares that, the client.
+/// The sender of a request from another account, as in nats-server's <c>Nats-Request-Info</c> header: the account and, if the importer shares them, the
+/// client's details.
 /// </summary>
 internal sealed record RequestInfo
 {
@@ -30,7 +31,7 @@ internal sealed record RequestInfo
     public string? Kind { get; init; }
     public string? ClientType { get; init; }
 
-    /// <summary>A client with all that is known of it.</summary>
+    /// <summary>Describes a client in full.</summary>
     public static RequestInfo Of(ClientConnection client, AccountTable accounts) => new()
     {
         Start = GoFormat.Time(client.Statistics.Start.Utc),
@@ -48,15 +49,15 @@ internal sealed record RequestInfo
         ClientType = "nats",
     };
 
-    /// <summary>A client as another account knows it: with all that is known of it if its account shares that.</summary>
+    /// <summary>Describes a client to another account: in full if the import is shared, otherwise only its account and round-trip time.</summary>
     public static RequestInfo Of(ClientConnection client, AccountTable accounts, bool isShared) =>
         isShared ? Of(client, accounts) : new RequestInfo { Acc = client.Account.Name, Rtt = RoundTripOf(client) };
 
-    /// <summary>The headers of a request that goes to another account. What a client says of itself there is left out.</summary>
+    /// <summary>Builds the headers of a request that goes to another account. A request info header that the client set itself is dropped.</summary>
     /// <param name="message">The request.</param>
-    /// <param name="importer">Whose import it passes.</param>
-    /// <param name="accounts">Know the server.</param>
-    /// <param name="isShared">Whether the service is told of the client.</param>
+    /// <param name="importer">The account whose import the request passes through.</param>
+    /// <param name="accounts">Supplies the server's and the cluster's name.</param>
+    /// <param name="isShared">Whether the service is told the client's details.</param>
     public static ReadOnlySpan<byte> Add(in PublishedMessage message, Account importer, AccountTable accounts, bool isShared)
     {
         if (message.Publisher is not ClientConnection client)

@@ -4,7 +4,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>A service of another account under a subject of this one: what is published there goes on to that account, and answers come back.</summary>
+/// <summary>
+/// A service of another account under a local subject. Forwards requests to the exporting account, and arranges for the replies to come back.
+/// </summary>
 internal sealed class ServiceImport(AccountTable accounts, Account importer, Account exporter, ImportOptions options) : IForwarder
 {
     private static ReadOnlySpan<byte> AckPrefix => "$JS.ACK."u8;
@@ -16,7 +18,7 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
     /// <summary>Export that the answers come from.</summary>
     public ExportOptions Export { get; set; } = new();
 
-    /// <summary>The subscription that it is in the importer's account.</summary>
+    /// <summary>The subscription that receives the requests in the importer's account.</summary>
     public InternalSubscription? Subscription { get; private set; }
 
     public void Begin()
@@ -28,11 +30,12 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
 
     public void End() => importer.Router.Unsubscribe(Subscription!);
 
-    /// <summary>Whether it is for what clients of the importer publish to a subject.</summary>
+    /// <summary>Whether this import covers a subject in the importer's account.</summary>
     public bool Takes(ReadOnlySpan<byte> subject) => SubjectRules.Matches(_renaming.Here, subject);
 
     /// <summary>
-    /// Whether a message from another account keeps its reply subject. That of a JetStream message says which one it is, and where clients acknowledge it.
+    /// Whether a message from another account keeps its reply subject. A JetStream message does: its reply subject identifies it, and is where clients send the
+    /// ack.
     /// </summary>
     public static bool KeepsReply(ReadOnlySpan<byte> replyTo) => replyTo.IsEmpty || replyTo.StartsWith(AckPrefix);
 

@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>Message about the answer to a request, in the form that nats-server gives it. Times are nanoseconds.</summary>
+/// <summary>A latency report for one request, in nats-server's format. Times are nanoseconds.</summary>
 internal sealed record ServiceLatency
 {
     public string Type { get; init; } = "io.nats.server.metric.v1.service_latency";
@@ -17,8 +17,8 @@ internal sealed record ServiceLatency
     public long Total { get; init; }
 }
 
-/// <summary>Message of the responder's server to that of the requester.</summary>
-/// <param name="Account">Whose service it is.</param>
-/// <param name="ReqId">Where the answer goes.</param>
-/// <param name="M2">What the responder's server knows: who answers, and after how long.</param>
+/// <summary>The report that the responder's server sends to the requester's server.</summary>
+/// <param name="Account">The account that exports the service.</param>
+/// <param name="ReqId">The reply subject, which identifies the request.</param>
+/// <param name="M2">The responder, and how long it took to answer.</param>
 internal sealed record RemoteLatency(string Account, string ReqId, ServiceLatency M2);

@@ -6,10 +6,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>A request to a service of another account whose answer is timed. What becomes of it is published once, in the exporting account.</summary>
+/// <summary>Measures the latency of one request to another account's service. The result is published once, in the exporting account.</summary>
 internal sealed class ServiceMeasurement
 {
-    /// <summary>How long the server of the responder may take to say who that is.</summary>
+    /// <summary>How long to wait for the responder's server to report the responder.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private readonly LatencyOptions _options;
@@ -36,10 +36,10 @@ internal sealed class ServiceMeasurement
     /// <summary>Begins to time a request; null for one that is not to be measured.</summary>
     /// <param name="message">The request.</param>
     /// <param name="export">The service.</param>
-    /// <param name="exporter">Its account.</param>
-    /// <param name="isShared">Whether that account is told who asks.</param>
-    /// <param name="accounts">Know the server.</param>
-    /// <param name="dispatcher">Chooses by chance.</param>
+    /// <param name="exporter">The account that exports the service.</param>
+    /// <param name="isShared">Whether the exporter is told the requester's details.</param>
+    /// <param name="accounts">Supplies the clock and the server's details.</param>
+    /// <param name="dispatcher">Supplies the random number for sampling.</param>
     public static ServiceMeasurement? Begin(
         in PublishedMessage message, ExportOptions export, Account exporter, bool isShared, AccountTable accounts, MessageDispatcher dispatcher)
     {
@@ -62,14 +62,14 @@ internal sealed class ServiceMeasurement
         return new ServiceMeasurement(export, exporter, accounts, requestor, headers);
     }
 
-    /// <summary>The answer will go to this subject. If it comes over another server, that one says from whom it is.</summary>
+    /// <summary>Registers the reply subject, so that another server can report the responder if the reply comes from there.</summary>
     public void Await(byte[] replyTo)
     {
         _replyTo = replyTo;
         _accounts.Latencies.Await(replyTo, this);
     }
 
-    /// <summary>The first answer has come.</summary>
+    /// <summary>Records the arrival of the first reply.</summary>
     public void Complete(Connection? responder)
     {
         var elapsed = GoFormat.Nanoseconds(Moment.Now(_accounts.Time) - _begun);
@@ -93,7 +93,7 @@ internal sealed class ServiceMeasurement
         End();
     }
 
-    /// <summary>The server of the responder has said who answers, before the answer or after it.</summary>
+    /// <summary>Takes the report of the responder's server, which may arrive before or after the reply.</summary>
     public void Take(ServiceLatency remote)
     {
         lock (_gate)
@@ -111,7 +111,7 @@ internal sealed class ServiceMeasurement
     /// <summary>Ends the measurement with an error status: the request got no reply, or the reply found no subscriber.</summary>
     public void Fail(int status, string description) => Tell(new ServiceLatency { Status = status, Description = description });
 
-    /// <summary>Tells what is known by now.</summary>
+    /// <summary>Publishes the measurement with the data that has arrived so far.</summary>
     private void End()
     {
         long? answered;
@@ -137,7 +137,7 @@ internal sealed class ServiceMeasurement
 
     /// <param name="elapsed">Time until the answer came.</param>
     /// <param name="responder">The client that replied; null if it is unknown.</param>
-    /// <param name="service">How long that took there.</param>
+    /// <param name="service">How long the responder took.</param>
     /// <param name="system">How long the message was on its way between servers.</param>
     private void Tell(long elapsed, RequestInfo? responder, long service, long system) => Tell(new ServiceLatency
     {

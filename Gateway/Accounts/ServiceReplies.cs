@@ -12,12 +12,12 @@ namespace Bayou.Gateway.Accounts;
 /// </summary>
 internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : IForwarder
 {
-    /// <summary>Requests of which the answer is awaited; the oldest are forgotten first. nats-server has no bound; this one is some megabytes.</summary>
+    /// <summary>Requests that await a reply; the oldest are forgotten first. nats-server has no limit; this one amounts to a few megabytes.</summary>
     private const int MaxCount = 64 * 1024;
 
     private const int NameBytes = 12;
 
-    /// <summary>Tells the servers of a cluster apart, so that an answer comes to the one that knows of the request.</summary>
+    /// <summary>Random token of this server in reply subjects, so that a reply reaches the server that knows the request.</summary>
     public static readonly string Server = Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(6));
 
     private static readonly byte[] Prefix = Encoding.ASCII.GetBytes($"_R_.{Server}.");
@@ -30,7 +30,7 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
 
     private SubjectRouter Router => router;
 
-    /// <summary>Has answers come here, also from other servers.</summary>
+    /// <summary>Subscribes to the replies, including those from other servers.</summary>
     public void Listen()
     {
         lock (_gate)
@@ -46,10 +46,10 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
         router.Subscribe([.. Prefix, (byte)'>'], this, InterestScope.Cluster);
     }
 
-    /// <summary>A reply subject for a request from another account.</summary>
-    /// <param name="requester">That account.</param>
-    /// <param name="replyTo">Where the answer is awaited there.</param>
-    /// <param name="export">How many answers there may be, and when.</param>
+    /// <summary>Registers a request from another account, and returns the reply subject to use in this account.</summary>
+    /// <param name="requester">The reply router of the requesting account.</param>
+    /// <param name="replyTo">The original reply subject in the requesting account.</param>
+    /// <param name="export">Says how many replies may come, and for how long.</param>
     /// <param name="measurement">Measures the latency of the first reply; null if this request is not measured.</param>
     public byte[] Expect(ServiceReplies requester, ReadOnlySpan<byte> replyTo, ExportOptions export, ServiceMeasurement? measurement = null)
     {
@@ -119,7 +119,7 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
         var replyTo = message.ReplyTo;
         if (!ServiceImport.KeepsReply(replyTo))
         {
-            // An answer may ask something in its turn.
+            // A reply may have a reply subject of its own, which must be routed back in turn.
             request.Requester.Listen();
             replyTo = request.Requester.Expect(this, replyTo, request.Export);
         }

@@ -2,25 +2,25 @@ using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>Limits for what an account stores (<c>jetstream { }</c> of an account). Null is no limit, the default of all.</summary>
+/// <summary>Limits for what an account stores (<c>jetstream { }</c> of an account). Null, the default of each, means no limit.</summary>
 public sealed record StorageLimits
 {
-    /// <summary>Replicas of the streams that they are for, where the account has limits for each number of them; 0 for all streams.</summary>
+    /// <summary>The number of replicas of the streams that these limits apply to, if the account has tiered limits; 0 for all streams.</summary>
     public int Replicas { get; init; }
 
     /// <summary>Bytes that streams with memory storage may reserve (<c>max_mem</c>).</summary>
     public long? MaxMemoryBytes { get; init; }
 
     /// <summary>
-    /// Bytes of all messages, since all are on disk (<c>max_file</c>). Where it is 0, and the account may have streams with memory storage alone,
-    /// <see cref="MaxMemoryBytes"/> takes its place.
+    /// Bytes of all messages, since all are stored on disk (<c>max_file</c>). If it is 0, so that the account may only have streams with memory storage,
+    /// <see cref="MaxMemoryBytes"/> applies instead.
     /// </summary>
     public long? MaxFileBytes { get; init; }
 
     /// <summary>Streams, and channels of NATS Streaming (<c>max_streams</c>).</summary>
     public int? MaxStreams { get; init; }
 
-    /// <summary>Consumers of each of them (<c>max_consumers</c>).</summary>
+    /// <summary>Consumers per stream or channel (<c>max_consumers</c>).</summary>
     public int? MaxConsumers { get; init; }
 
     /// <summary>Messages of a consumer that may wait for their acks (<c>max_ack_pending</c>).</summary>

@@ -3,14 +3,14 @@ using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>Messages that clients of an account hear of another one. Each of their subscriptions that it concerns has a shadow there.</summary>
+/// <summary>A stream imported from another account. Each local subscription that overlaps it gets a shadow subscription in the exporting account.</summary>
 internal sealed class StreamImport(Account exporter, ImportOptions options)
 {
     private readonly SubjectRenaming _renaming = SubjectRenaming.Of(options);
 
     public ImportOptions Options { get; } = options;
 
-    /// <summary>Where the shadows are.</summary>
+    /// <summary>The exporter's router, which holds the shadow subscriptions.</summary>
     public SubjectRouter Router => exporter.Router;
 
     /// <summary>The shadow of a subscription; null where none of its subjects is imported.</summary>
@@ -22,6 +22,6 @@ internal sealed class StreamImport(Account exporter, ImportOptions options)
             : null;
     }
 
-    /// <summary>Subject in this account for one of the other account.</summary>
+    /// <summary>Translates a subject of the exporting account into the local subject.</summary>
     public bool TryBring(ReadOnlySpan<byte> there, out ReadOnlySpan<byte> here) => _renaming.TryBring(there, out here);
 }

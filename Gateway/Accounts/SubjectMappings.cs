@@ -7,18 +7,18 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>
-/// Where the messages of an account's clients go instead of where they were published. A cached match holds the mapping in place of receivers.
+/// The mappings that redirect an account's published messages to other subjects. A cached match holds the mapping in place of receivers.
 /// </summary>
 internal sealed class SubjectMappings
 {
     private readonly Mapping[] _mappings;
 
-    /// <param name="options">The mappings. Of several for a subject the one that names it wins, then the first.</param>
+    /// <param name="options">The mappings. If several match a subject, a literal one wins, otherwise the first.</param>
     /// <param name="cluster">The cluster that the server belongs to; null for none.</param>
     public SubjectMappings(IEnumerable<MappingOptions> options, string? cluster) =>
         _mappings = [.. options.Select(mapping => new Mapping(mapping, cluster)).OrderBy(static mapping => !mapping.IsLiteral)];
 
-    /// <summary>Finds the subscription that takes messages to a subject; null where they stay.</summary>
+    /// <summary>Finds the subscription of the mapping that matches a subject; null if the subject is not mapped.</summary>
     public InternalSubscription? Find(ReadOnlySpan<byte> subject)
     {
         foreach (var mapping in _mappings)
@@ -53,7 +53,7 @@ internal sealed class SubjectMappings
 
         public bool IsLiteral { get; }
 
-        /// <summary>Stands in matches; it is in no tree.</summary>
+        /// <summary>Represents the mapping in match results; it is not in any subject tree.</summary>
         public InternalSubscription Subscription { get; }
 
         public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher)
@@ -73,7 +73,7 @@ internal sealed class SubjectMappings
                     return default;
                 }
 
-                // As with nats-server, it counts whether the client may publish where the message goes.
+                // As in nats-server, the client needs permission to publish to the mapped subject.
                 if (message.Publisher is ClientConnection { Permissions: { } permissions } client && !permissions.AllowPublish(subject))
                 {
                     client.Session?.RefusePublish(subject);
@@ -83,11 +83,11 @@ internal sealed class SubjectMappings
                 return dispatcher.ForwardMapped(message, subject);
             }
 
-            // A part of the messages is meant to get lost.
+            // The weights leave this share of the messages to be dropped on purpose.
             return default;
         }
 
-        /// <summary>A subject that is mapped to itself stays as it is.</summary>
+        /// <summary>Builds the transform for a destination; null if the subject is mapped to itself.</summary>
         private static SubjectTransform? Read(string source, string destination) =>
             source == destination ? null : SubjectTransform.Of(new SubjectMapping(source, destination));
     }

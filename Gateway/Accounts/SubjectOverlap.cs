@@ -1,9 +1,9 @@
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>Common part of two subjects or patterns, which is again one pattern.</summary>
+/// <summary>Computes the intersection of two subjects or patterns, which is itself a pattern.</summary>
 internal static class SubjectOverlap
 {
-    /// <summary>Null where no subject is described by both.</summary>
+    /// <summary>Returns the intersection; null if no subject matches both.</summary>
     public static string? Find(string one, string other)
     {
         var (left, right) = (one.Split('.'), other.Split('.'));

@@ -4,7 +4,7 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>Subjects that are called otherwise in another account: each name there has one here, and the other way round.</summary>
+/// <summary>Translates subjects one to one, in both directions, between the exporting account ("there") and the importing account ("here").</summary>
 internal sealed class SubjectRenaming
 {
     private readonly SubjectTransform? _toHere;
@@ -13,14 +13,14 @@ internal sealed class SubjectRenaming
     private SubjectRenaming(byte[] there, byte[] here, SubjectTransform? toHere, SubjectTransform? toThere) =>
         (There, Here, _toHere, _toThere) = (there, here, toHere, toThere);
 
-    /// <summary>The pattern in the other account.</summary>
+    /// <summary>The pattern in the exporting account.</summary>
     public byte[] There { get; }
 
-    /// <summary>The pattern in this one.</summary>
+    /// <summary>The pattern in the importing account.</summary>
     public byte[] Here { get; }
 
     /// <summary>Reads a renaming.</summary>
-    /// <returns>What is wrong with it; null for nothing.</returns>
+    /// <returns>The error; null on success.</returns>
     public static string? Parse(string there, string here, out SubjectRenaming? renaming)
     {
         renaming = null;
@@ -38,7 +38,7 @@ internal sealed class SubjectRenaming
             return null;
         }
 
-        // In the name there, each wildcard is the one that has its number here.
+        // For the reverse direction, each wildcard of the exporter's pattern refers to the position of its placeholder in the local pattern.
         string[] places = [.. tokens.Where(IsPlace)];
         string[] numbered = [.. Number(there.Split('.'))];
         if (!numbered.Where(IsPlace).Order().SequenceEqual(places.Order()))
@@ -58,10 +58,10 @@ internal sealed class SubjectRenaming
         ? throw new ArgumentException(problem, nameof(import))
         : renaming!;
 
-    /// <summary>Subject here for one there; false for one that the pattern does not describe.</summary>
+    /// <summary>Translates an exporter's subject into the local one; false if it does not match the pattern.</summary>
     public bool TryBring(ReadOnlySpan<byte> there, out ReadOnlySpan<byte> here) => TryRename(_toHere, there, out here);
 
-    /// <summary>Subject there for one here, or for a pattern that is no wider than that of this renaming.</summary>
+    /// <summary>Translates a local subject, or a pattern no wider than the local pattern, into the exporter's.</summary>
     public bool TrySend(ReadOnlySpan<byte> here, out ReadOnlySpan<byte> there) => TryRename(_toThere, here, out there);
 
     private static bool TryRename(SubjectTransform? transform, ReadOnlySpan<byte> subject, out ReadOnlySpan<byte> renamed)
@@ -75,7 +75,7 @@ internal sealed class SubjectRenaming
         return true;
     }
 
-    /// <summary>Names wildcards by their number.</summary>
+    /// <summary>Replaces the <c>*</c> wildcards with <c>$1</c>, <c>$2</c> and so on.</summary>
     private static IEnumerable<string> Number(IEnumerable<string> tokens)
     {
         var count = 0;

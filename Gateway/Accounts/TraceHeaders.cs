@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>Headers by which tracing systems mark the requests that they follow, judged as nats-server does.</summary>
+/// <summary>Recognises the headers with which tracing systems mark traced requests, by the same rules as nats-server.</summary>
 internal static class TraceHeaders
 {
     private const string Jaeger = "Uber-Trace-Id";
@@ -13,7 +13,7 @@ internal static class TraceHeaders
 
     private static readonly string[] OfZipkin = [ZipkinSampled, ZipkinTrace, "X-B3-ParentSpanId", "X-B3-SpanId"];
 
-    /// <summary>The headers that say that a request is followed; null where none does.</summary>
+    /// <summary>Finds the tracing headers of a request; null if the request is not traced.</summary>
     public static Dictionary<string, string[]>? Find(ReadOnlySpan<byte> block)
     {
         var headers = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
@@ -39,7 +39,7 @@ internal static class TraceHeaders
         _ => [],
     };
 
-    /// <summary>Whether the flags, the last of four parts in hexadecimal, say so.</summary>
+    /// <summary>Whether a Jaeger id has the sampled bit set in its flags, the last of its four hexadecimal parts.</summary>
     private static bool IsFollowedByJaeger(string id) =>
         id.Split(':') is [_, _, _, [.., var last]] && char.IsAsciiHexDigit(last) && Convert.ToInt32(last.ToString(), 16) % 2 == 1;
 }

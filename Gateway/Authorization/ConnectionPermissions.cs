@@ -5,7 +5,7 @@ using Bayou.Gateway.Routing;
 namespace Bayou.Gateway.Authorization;
 
 /// <summary>
-/// Permissions of one connection, with the requests that it has received. A connection that may do everything has none, and pays a look at that for each
+/// Permissions of one connection, with the requests that it has received. An unrestricted connection has no such object, and pays only a null check per
 /// message.
 /// </summary>
 public sealed class ConnectionPermissions
@@ -25,16 +25,16 @@ public sealed class ConnectionPermissions
     /// <summary>The permissions as they were given.</summary>
     public UserPermissions Granted => _rules.Permissions;
 
-    /// <summary>Whether it may publish there. Only its read loop asks.</summary>
+    /// <summary>Whether the client may publish to a subject. Called only by the connection's read loop.</summary>
     public bool AllowPublish(ReadOnlySpan<byte> subject) =>
         _publish is null || _publish.Allow(subject) || (_replies is not null && _replies.TryTake(subject));
 
-    /// <summary>Whether its message to a subject may name something, see <see cref="PublishRules.AllowNaming"/>. Any thread.</summary>
+    /// <summary>Whether the client's message to a subject may name a longer subject, see <see cref="PublishRules.AllowNaming"/>. Any thread.</summary>
     public bool AllowNaming(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) => _rules.Publish.AllowNaming(subject, below);
 
     /// <summary>
-    /// Whether it may subscribe. From the first subscription with wildcards on, messages are kept from it that it may not see. nats-server
-    /// does so only where the wildcards take in all of a denied pattern; where they meet half way, it lets through what is denied.
+    /// Whether the client may subscribe. From its first wildcard subscription on, messages on denied subjects are filtered out. nats-server filters only if the
+    /// wildcards cover a whole denied pattern; if they overlap it in part, it lets denied messages through.
     /// </summary>
     public bool AllowSubscribe(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup)
     {
@@ -51,7 +51,7 @@ public sealed class ConnectionPermissions
         return true;
     }
 
-    /// <summary>Whether a message may be delivered to it, whose reply subject it may then answer. Any thread.</summary>
+    /// <summary>Whether a message may be delivered to the client. If so, records the reply subject that the client may answer. Any thread.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public bool AllowDelivery(in PublishedMessage message)
     {

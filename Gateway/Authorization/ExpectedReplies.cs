@@ -3,12 +3,12 @@ using Bayou.Gateway.Routing;
 namespace Bayou.Gateway.Authorization;
 
 /// <summary>
-/// The requests that a connection received and may still answer. Publishers on any thread add to it; the connection's read loop asks.
+/// The requests that a connection received and may still answer. Publishers add requests on any thread; the connection's read loop looks them up.
 /// </summary>
 internal sealed class ExpectedReplies(ResponsePermission permission, TimeProvider time)
 {
     /// <summary>
-    /// Unanswered requests that one connection may have; the oldest are forgotten first. nats-server has no bound; this one is some megabytes.
+    /// Unanswered requests that one connection may have; the oldest are forgotten first. nats-server has no limit; this one amounts to a few megabytes.
     /// </summary>
     public const int MaxCount = 64 * 1024;
 
@@ -38,7 +38,7 @@ internal sealed class ExpectedReplies(ResponsePermission permission, TimeProvide
         }
     }
 
-    /// <summary>Whether an answer may be published there, which then counts.</summary>
+    /// <summary>Whether a reply may be published to a subject. If so, counts the reply against the request's limit.</summary>
     public bool TryTake(ReadOnlySpan<byte> subject)
     {
         lock (_gate)

@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace Bayou.Gateway.Authorization;
 
 /// <summary>
-/// Compares passwords with bcrypt hashes, a few at a time and off the threads that read from connections: a comparison takes tenths of a
-/// second, and a crowd of clients that comes back together must not take every processor for that long. Each connection waits for one at most.
+/// Compares passwords with bcrypt hashes, a few at a time and off the threads that read from connections. A comparison takes tenths of a second, and many
+/// clients that reconnect together must not occupy every processor. Each connection waits for one comparison at most.
 /// </summary>
 internal sealed class PasswordChecks : IDisposable
 {
@@ -12,14 +12,16 @@ internal sealed class PasswordChecks : IDisposable
     private readonly ConcurrentDictionary<LoginAttempt, Lazy<Task<bool>>> _shared = new();
 
     /// <summary>
-    /// Comparisons at once: half of the processors at most, so that the other half is there for clients that have logged in, and no more than two.
+    /// Parallel comparisons: at most two, and at most half of the processors, which leaves the rest for clients that have logged in.
     /// </summary>
     private static int MaxParallel => Math.Clamp(Environment.ProcessorCount / 2, 1, 2);
 
-    /// <summary>Compares in its turn. <paramref name="isPointless"/> is asked then: a client that has gone meanwhile costs nothing.</summary>
+    /// <summary>
+    /// Waits for a turn, then checks the credentials. <paramref name="isPointless"/> is asked first, so a client that has left costs nothing.
+    /// </summary>
     public Task<bool> VerifyAsync(LoginAttempt attempt, Func<bool> isPointless) => TakeTurnAsync(() => !isPointless() && attempt.IsTrue());
 
-    /// <summary>Does something else for a login that takes a processor for a while.</summary>
+    /// <summary>Waits for a turn, then runs other processor-heavy work for a login.</summary>
     public async Task<T> TakeTurnAsync<T>(Func<T> work)
     {
         await _turns.WaitAsync();
@@ -33,7 +35,7 @@ internal sealed class PasswordChecks : IDisposable
         }
     }
 
-    /// <summary>The same for many connections that ask at the same time whether the same password is right: it is found out once.</summary>
+    /// <summary>Checks the credentials once for all connections that present the same ones at the same time.</summary>
     public async Task<bool> VerifySharedAsync(LoginAttempt attempt)
     {
         var question = attempt.Question;

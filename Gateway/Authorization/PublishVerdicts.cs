@@ -3,8 +3,8 @@ using Bayou.Gateway.Routing;
 namespace Bayou.Gateway.Authorization;
 
 /// <summary>
-/// Whether a connection may publish to the subjects that it used last: 128 of them, as in nats-server. Owned by its read loop. It keeps its
-/// memory, so that a message costs no allocation even where subjects push each other out.
+/// Caches whether a connection may publish to its recent subjects: 128 of them, as in nats-server. Owned by the connection's read loop. Slots reuse their
+/// buffers, so a message costs no allocation even when subjects evict each other.
 /// </summary>
 internal sealed class PublishVerdicts(PublishRules rules)
 {
@@ -13,7 +13,7 @@ internal sealed class PublishVerdicts(PublishRules rules)
     /// <summary>Longer subjects are checked on every publish: caching them would take too much memory per connection.</summary>
     private const int MaxSubjectBytes = 256;
 
-    // Most connections never publish.
+    // Allocated on first use, since most connections never publish.
     private Slot[]? _slots;
 
     public bool Allow(ReadOnlySpan<byte> subject)

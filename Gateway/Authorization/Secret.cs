@@ -4,7 +4,7 @@ using BCrypt.Net;
 
 namespace Bayou.Gateway.Authorization;
 
-/// <summary>Compares what was configured, plain or as a bcrypt hash, with what was given.</summary>
+/// <summary>Compares a configured password or token, plain or as a bcrypt hash, with the one that a client gave.</summary>
 public static class Secret
 {
     private const int HashLength = 60;
@@ -19,7 +19,7 @@ public static class Secret
         return CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(expected), Encoding.UTF8.GetBytes(given));
     }
 
-    /// <summary>Whether comparing takes long by intention: tenths of a second for a hash of usual strength.</summary>
+    /// <summary>Whether the secret is a bcrypt hash, which is deliberately slow to compare: tenths of a second at the usual cost.</summary>
     public static bool IsSlow(string expected) =>
         expected is ['$', '2', 'a' or 'b' or 'x' or 'y', '$', >= '0' and <= '9', >= '0' and <= '9', '$', ..];
 
@@ -31,7 +31,7 @@ public static class Secret
         }
         catch (Exception e) when (e is SaltParseException or ArgumentException)
         {
-            // It begins like a hash and is none, so that no password belongs to it.
+            // The secret starts like a hash but is malformed, so no password matches it.
             return false;
         }
     }

@@ -5,8 +5,7 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Gateway.Authorization;
 
 /// <summary>
-/// A handful of subjects and patterns. They are gone through one by one: lists of permissions are short, and where a connection asks again and
-/// again it remembers the answer.
+/// A short list of subjects and patterns, searched one by one: permission lists are short, and a connection caches the results that it needs repeatedly.
 /// </summary>
 internal sealed class SubjectPatterns(IEnumerable<string> patterns)
 {
@@ -14,7 +13,7 @@ internal sealed class SubjectPatterns(IEnumerable<string> patterns)
 
     public bool IsEmpty => _patterns.Length == 0;
 
-    /// <summary>Whether one of them describes the subject. A wildcard in the subject is a token like another.</summary>
+    /// <summary>Whether any pattern matches the subject. A wildcard in the subject counts as an ordinary token.</summary>
     public bool Match(ReadOnlySpan<byte> subject)
     {
         foreach (var pattern in _patterns)
@@ -28,7 +27,7 @@ internal sealed class SubjectPatterns(IEnumerable<string> patterns)
         return false;
     }
 
-    /// <summary>Whether one of them describes every subject that this one, which may have wildcards, describes.</summary>
+    /// <summary>Whether a single pattern matches everything that the subject, which may have wildcards, matches.</summary>
     public bool Cover(ReadOnlySpan<byte> subject)
     {
         foreach (var pattern in _patterns)
@@ -42,14 +41,14 @@ internal sealed class SubjectPatterns(IEnumerable<string> patterns)
         return false;
     }
 
-    /// <summary>Whether one of them describes a subject that this one, which may have wildcards, describes, too.</summary>
+    /// <summary>Whether any pattern overlaps the subject, which may have wildcards.</summary>
     public bool Overlap(ReadOnlySpan<byte> subject)
     {
         var other = Encoding.UTF8.GetString(subject);
         return Array.Exists(_patterns, pattern => ChannelPattern.Overlap(Encoding.UTF8.GetString(pattern), other));
     }
 
-    /// <summary>Whether one of them speaks of subjects that begin with this one and have more tokens.</summary>
+    /// <summary>Whether any pattern has more tokens than the subject, and its leading tokens match the subject.</summary>
     public bool ReachBelow(ReadOnlySpan<byte> subject)
     {
         var depth = subject.Count(SubjectRules.Separator);
@@ -64,7 +63,7 @@ internal sealed class SubjectPatterns(IEnumerable<string> patterns)
         return false;
     }
 
-    /// <summary>Token by token, as for a literal subject; but a rest of any length is covered by such a rest alone.</summary>
+    /// <summary>Matches token by token, as for a literal subject, except that a full wildcard is covered only by a full wildcard.</summary>
     public static bool Covers(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> subject) =>
         SubjectRules.Matches(pattern, subject) && (!HasOpenEnd(subject) || HasOpenEnd(pattern));
 

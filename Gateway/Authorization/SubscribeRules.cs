@@ -5,13 +5,13 @@ namespace Bayou.Gateway.Authorization;
 
 /// <summary>Subjects that a user may subscribe to.</summary>
 /// <remarks>
-/// A member of a queue group is judged by the entries that name groups where these speak of its subject, else like everybody:
+/// A member of a queue group is judged by the entries that name a group if any of them matches its subject, otherwise by the plain entries:
 /// <code>
 /// allow: "a"             a, alone or in any group
 /// allow: "a g"           a, in group g only
 /// allow: ["a", "a g"]    a, alone or in group g
 /// </code>
-/// and the same way round for what is denied. A subscription with wildcards may take in denied subjects; their messages do not reach it.
+/// The deny list works the same way. A wildcard subscription may include denied subjects; their messages are not delivered to it.
 /// </remarks>
 internal sealed class SubscribeRules
 {
@@ -50,7 +50,7 @@ internal sealed class SubscribeRules
         return isAllowed && !(isGroupDenied ?? Denied.Match(subject));
     }
 
-    /// <summary>Entries by whether they name a group.</summary>
+    /// <summary>Splits the entries into words, and groups them by whether they name a queue group.</summary>
     private static ILookup<bool, string[]> Split(IReadOnlyList<string> entries) => entries
         .Select(static entry => entry.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
         .ToLookup(static words => words.Length > 1);
@@ -61,16 +61,16 @@ internal sealed class SubscribeRules
         entries[true].Select(static words => (words[0], words[1]));
 }
 
-/// <summary>Permissions that speak of members of queue groups: a subject, and the name or pattern of a group.</summary>
+/// <summary>Permission entries for members of queue groups: a subject, and the name or pattern of a group.</summary>
 internal sealed class QueuePermissions(IEnumerable<(string Subject, string QueueGroup)> entries)
 {
     private readonly (byte[] Subject, byte[] QueueGroup)[] _entries =
         [.. entries.Select(static entry => (Encoding.UTF8.GetBytes(entry.Subject), Encoding.UTF8.GetBytes(entry.QueueGroup)))];
 
-    /// <summary>Whether the group is one that they name for this subject; null where they do not speak of the subject.</summary>
+    /// <summary>Whether an entry for this subject names the group; null if no entry matches the subject.</summary>
     /// <param name="subject">The subject, perhaps with wildcards.</param>
     /// <param name="queueGroup">Name of the group.</param>
-    /// <param name="whole">Whether they must speak of all that the subject describes.</param>
+    /// <param name="whole">Whether an entry must cover everything that the subject's wildcards match.</param>
     public bool? Find(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, bool whole)
     {
         bool? isNamed = null;

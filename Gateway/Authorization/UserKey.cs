@@ -5,7 +5,7 @@ using NATS.NKeys;
 namespace Bayou.Gateway.Authorization;
 
 /// <summary>
-/// The public key (NKey) of a user, or of an account or operator. A client shows that it has the private key by signing what it was told in INFO.
+/// The public key (NKey) of a user, account or operator. A client proves that it has the private key by signing the nonce from INFO.
 /// </summary>
 public sealed class UserKey
 {
@@ -16,7 +16,7 @@ public sealed class UserKey
 
     private UserKey(KeyPair key) => _key = key;
 
-    /// <summary>Reads a key; null where the text is none, or is the key of something else than a user, or than was asked for.</summary>
+    /// <summary>Parses a public key; null if the text is not a valid key of the requested kind, by default a user key.</summary>
     public static UserKey? TryParse(string text, PrefixByte kind = PrefixByte.User)
     {
         try
@@ -25,12 +25,12 @@ public sealed class UserKey
         }
         catch (Exception e) when (e is NKeysException or ArgumentException)
         {
-            // It has another checksum, or is no base32.
+            // The checksum is wrong, or the text is not base32.
             return null;
         }
     }
 
-    /// <summary>Whether the signature, base64 of either alphabet and with or without padding, is one of these bytes by the owner of the key.</summary>
+    /// <summary>Whether the key's owner has signed these bytes. The signature is base64 in either alphabet, with or without padding.</summary>
     public bool HasSigned(ReadOnlyMemory<byte> signed, string signature)
     {
         var bytes = new byte[SignatureBytes];

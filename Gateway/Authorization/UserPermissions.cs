@@ -1,27 +1,27 @@
 namespace Bayou.Gateway.Authorization;
 
-/// <summary>Permissions of the clients of a user. By default that is everything.</summary>
+/// <summary>Permissions of a user's clients. By default everything is allowed.</summary>
 public sealed record UserPermissions
 {
-    /// <summary>Where they may publish.</summary>
+    /// <summary>Subjects that the clients may publish to.</summary>
     public SubjectPermissions Publish { get; init; } = new();
 
     /// <summary>
-    /// Subjects that they may subscribe to. A subject may be followed by a blank and the name or pattern of a queue group: it then speaks of members of such
-    /// groups alone.
+    /// Subjects that the clients may subscribe to. A subject may be followed by a space and the name or pattern of a queue group; the entry then applies only
+    /// to members of such groups.
     /// </summary>
     public SubjectPermissions Subscribe { get; init; } = new();
 
     /// <summary>
-    /// Whether they may also answer requests that they received; null for no. Where they may, an empty list of what may be published to means nothing else.
+    /// Permission to reply to received requests; null for none. If it is set, an empty allow list for publishing allows nothing but those replies.
     /// </summary>
     public ResponsePermission? Responses { get; init; }
 
-    /// <summary>Whether they may do everything.</summary>
+    /// <summary>Whether the clients may do everything.</summary>
     public bool AreUnrestricted => Publish.AreUnrestricted && Subscribe.AreUnrestricted && Responses is null;
 }
 
-/// <summary>Subjects that are allowed, and those of them that are not. Patterns may have wildcards.</summary>
+/// <summary>Allowed subjects, and the denied exceptions among them. Patterns may have wildcards.</summary>
 public sealed record SubjectPermissions
 {
     /// <summary>Subjects that are allowed; empty for all.</summary>
@@ -34,12 +34,12 @@ public sealed record SubjectPermissions
     public bool AreUnrestricted => Allow.Count == 0 && Deny.Count == 0;
 }
 
-/// <summary>How a client may answer a request that it received, at a subject where it may not publish otherwise.</summary>
+/// <summary>Lets a client reply to a request that it received, even on a subject that it may not otherwise publish to.</summary>
 public sealed record ResponsePermission
 {
     /// <summary>Answers to one request; negative for no limit. Default 1.</summary>
     public int MaxMessages { get; init; } = 1;
 
-    /// <summary>How long after the request; negative for no limit. Default 2 minutes.</summary>
+    /// <summary>How long after the request a reply is allowed; negative for no limit. Default 2 minutes.</summary>
     public TimeSpan Expires { get; init; } = TimeSpan.FromMinutes(2);
 }

@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Authorization;
 
-/// <summary>The permissions of a user, made ready for questions. All its connections share them.</summary>
+/// <summary>The permissions of a user, prepared for fast checks. All connections of the user share them.</summary>
 internal sealed class UserRules(UserPermissions permissions)
 {
     /// <summary>The permissions as they were given.</summary>
@@ -20,14 +20,14 @@ internal sealed class PublishRules(UserPermissions permissions)
     private readonly SubjectPatterns _allowed = new(permissions.Publish.Allow);
     private readonly SubjectPatterns _denied = new(permissions.Publish.Deny);
 
-    /// <summary>Whether there is nothing to ask for.</summary>
+    /// <summary>Whether every subject is allowed, so that no check is needed.</summary>
     public bool AllowAll => _isAllAllowed && _denied.IsEmpty;
 
     public bool Allow(ReadOnlySpan<byte> subject) => (_isAllAllowed || _allowed.Match(subject)) && !_denied.Match(subject);
 
     /// <summary>
-    /// Whether a message to <paramref name="subject"/> may name what <paramref name="below"/> is as a subject: that one with more tokens behind it, which may
-    /// be wildcards, for all that they take in. Where nothing that is allowed speaks of such subjects, all may be named.
+    /// Whether a message to <paramref name="subject"/> may name <paramref name="below"/>: the same subject with more tokens, whose wildcards stand for all that
+    /// they match. The longer subject must not overlap a denied one, and must be covered by the allow list, unless no allowed pattern reaches that deep.
     /// </summary>
     public bool AllowNaming(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) =>
         !_denied.Overlap(below) && (_isAllAllowed || _allowed.Cover(below) || !_allowed.ReachBelow(subject));

@@ -10,16 +10,17 @@ using NATS.NKeys;
 namespace Bayou.Gateway.Callouts;
 
 /// <summary>
-/// Asks services whether clients may log in, each in its account; it may be connected to any server of the cluster. While there is no answer no thread waits,
-/// and there are no more questions than connections. To write one takes a turn with passwords; answers do not queue behind the questions of others.
+/// Asks auth callout services whether clients may log in. Each service is asked in its own account, and may be connected to any server of the cluster. No
+/// thread blocks on an answer, and there are never more open requests than connections. Writing a request shares the turns of the password checks; reading an
+/// answer does not, so answers never queue behind other clients' requests.
 /// </summary>
 internal sealed class CalloutClient(
     AccountTable accounts, CalloutMessages messages, PasswordChecks turns, CurrentSettings settings, TimeProvider time) : ICalloutClient, IInternalSubscriber
 {
-    /// <summary>How often a service is looked for that is not there. After a restart of the server it comes back together with everybody else.</summary>
+    /// <summary>How often to retry while no service is subscribed. After a server restart, the service reconnects together with all other clients.</summary>
     private static readonly TimeSpan SearchInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How often a look is taken whether the client is to wait any longer.</summary>
+    /// <summary>How often to check, while waiting for the answer, whether the client has closed or timed out.</summary>
     private static readonly TimeSpan WaitInterval = TimeSpan.FromSeconds(1);
 
     private readonly string _inbox = $"$SYS._INBOX.{ServerIdentity.NewName()}.";

@@ -8,21 +8,21 @@ using NATS.NKeys;
 
 namespace Bayou.Gateway.Callouts;
 
-/// <summary>Writes questions as nats-server does, and reads answers. Both are signed, and encrypted where the service has a key for that.</summary>
+/// <summary>Writes auth callout requests as nats-server does, and reads the answers. Both are signed, and encrypted if the service has a curve key.</summary>
 internal sealed class CalloutMessages(
     AccountTable accounts, ServerIdentity identity, AdvertisedAddresses addresses, CurrentSettings settings, TimeProvider time)
 {
     private readonly Lazy<KeyPair> _curve = new(static () => KeyPair.CreatePair(PrefixByte.Curve));
 
-    /// <summary>Headers of a question; none for a plain one.</summary>
+    /// <summary>Headers of a request; empty if the request is not encrypted.</summary>
     public byte[] HeadersOf(CalloutQuestion question) =>
         question.EncryptionKey is null ? [] : Encoding.ASCII.GetBytes($"NATS/1.0\r\nNats-Server-Xkey: {_curve.Value.GetPublicKey()}\r\n\r\n");
 
-    /// <summary>Writes a question.</summary>
+    /// <summary>Writes the request for a question.</summary>
     /// <param name="question">The question.</param>
-    /// <param name="client">The client that it is about.</param>
-    /// <param name="user">Key that the user in the answer must have: a new one each time, so that no answer can be used again.</param>
-    /// <exception cref="NKeysException">It cannot be encrypted.</exception>
+    /// <param name="client">The client that wants to log in.</param>
+    /// <param name="user">Key that the user in the answer must have. It is new for each request, so that no answer can be replayed.</param>
+    /// <exception cref="NKeysException">The request cannot be encrypted.</exception>
     public byte[] Write(CalloutQuestion question, ClientConnection client, string user)
     {
         var now = time.GetUtcNow().ToUnixTimeSeconds();

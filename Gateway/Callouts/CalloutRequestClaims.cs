@@ -4,10 +4,10 @@ using NATS.NKeys;
 
 namespace Bayou.Gateway.Callouts;
 
-/// <summary>Content of the JWT by which a server asks about a client.</summary>
+/// <summary>Content of the JWT that the server sends to an auth callout service about a client.</summary>
 internal sealed record CalloutRequestClaims : IClaims
 {
-    /// <summary>Receiver of such a JWT.</summary>
+    /// <summary>The audience of such a JWT.</summary>
     public const string Audience = "nats-authorization-request";
 
     public static string Kind => "authorization_request";
@@ -16,7 +16,7 @@ internal sealed record CalloutRequestClaims : IClaims
 
     public ServerClaims ServerId { get; init; } = new();
 
-    /// <summary>Public key that the user in the answer must have. It is made up for each request, so that no answer can be used again.</summary>
+    /// <summary>Public key that the user in the answer must have. It is new for each request, so that no answer can be replayed.</summary>
     public string UserNkey { get; init; } = "";
 
     public ClientClaims ClientInfo { get; init; } = new();
@@ -88,7 +88,7 @@ internal sealed record CredentialClaims
     };
 }
 
-/// <summary>How the client is encrypted, and its certificates, each as PEM.</summary>
+/// <summary>The client's TLS version and cipher, and its certificates, each as PEM.</summary>
 internal sealed record EncryptionClaims
 {
     public string? Version { get; init; }

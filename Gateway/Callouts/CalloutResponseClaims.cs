@@ -10,13 +10,13 @@ internal sealed record CalloutResponseClaims : IClaims
 
     public static PrefixByte Issuer => PrefixByte.Account;
 
-    /// <summary>The JWT of the user that the client is; empty where it may not log in.</summary>
+    /// <summary>The user JWT for the client; empty if the login is refused.</summary>
     public string Jwt { get; init; } = "";
 
-    /// <summary>Why it may not; empty where it may.</summary>
+    /// <summary>Why the login is refused; empty if it is accepted.</summary>
     public string Error { get; init; } = "";
 
-    /// <summary>The account, where one of its signing keys has signed.</summary>
+    /// <summary>The issuing account, if one of its signing keys signed the response.</summary>
     public string IssuerAccount { get; init; } = "";
 
     public string Type { get; init; } = "";

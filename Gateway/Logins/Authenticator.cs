@@ -10,25 +10,25 @@ using NATS.NKeys;
 
 namespace Bayou.Gateway.Logins;
 
-/// <summary>Knows who may be a client.</summary>
-/// <param name="options">Says it.</param>
+/// <summary>Decides which clients may log in, and as which user.</summary>
+/// <param name="options">The configured users and credentials.</param>
 /// <param name="accounts">Accounts of an operator; null for none.</param>
-/// <param name="areMappedElsewhere">Whether clients that connect in another way are the users of their certificates.</param>
+/// <param name="areMappedElsewhere">Whether the other kind of connection (TCP or WebSocket) maps certificates to users.</param>
 internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? accounts = null, bool areMappedElsewhere = false)
 {
     private readonly FrozenDictionary<string, Login> _users = options.Users.ToFrozenDictionary(
         static user => user.Name, user => Login.Of(user, RulesFor(user.Account, user.Permissions, options)), StringComparer.Ordinal);
 
-    /// <summary>Rules for clients that are none of several users; null for none.</summary>
+    /// <summary>Rules for clients that do not log in as a listed user; null for no restrictions.</summary>
     private readonly UserRules? _rules = RulesFor(AccountNames.Global, new UserPermissions(), options);
 
-    /// <summary>Users that a service lets in; null where there is none, or the accounts of an operator have their own.</summary>
+    /// <summary>Users that an auth callout service admits; null if none is configured. An operator's accounts have their own services.</summary>
     private readonly CalloutUsers? _callouts = options.Callout is { } callout ? new CalloutUsers(options, callout) : null;
 
-    /// <summary>Users by the subject of their certificate; null where a certificate says nothing about the user.</summary>
+    /// <summary>User names by certificate subject; null if certificates are not mapped to users.</summary>
     private readonly Dictionary<string, string>? _subjects = options is { Tls.MapUsers: true, Users.Count: > 0 } ? SubjectsOf(options.Users) : null;
 
-    /// <summary>Users that are kept from one of the two kinds of connections.</summary>
+    /// <summary>Users that may not use one of the two kinds of connections, TCP or WebSocket.</summary>
     private readonly HashSet<(string User, bool IsWebSocket)> _barred =
     [
         .. options.Users.Where(static user => !user.MayConnectPlainly).Select(static user => (user.Name, false)),
@@ -38,13 +38,13 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     /// <summary>Whether clients must give credentials.</summary>
     public bool IsRequired => options.IsLoginRequired;
 
-    /// <summary>Whether clients are told so: they may say nothing of themselves where that makes them a user.</summary>
+    /// <summary>Whether clients are told to give credentials. They are not if a client without credentials is admitted anyway.</summary>
     public bool IsAskedFor => IsRequired && !options.IsOpen && !(options.NoAuthUser is { } guest && _users.ContainsKey(guest));
 
-    /// <summary>Whether clients need something to sign.</summary>
+    /// <summary>Whether clients need a nonce to sign.</summary>
     public bool TakesSignatures { get; } = options.Operator.IsUsed || options.Users.Any(static user => user.IsKey);
 
-    /// <summary>Users of an operator's accounts, who are asked about clients instead of this; null where there is no operator.</summary>
+    /// <summary>Authenticates clients in place of this class when there is an operator; otherwise null.</summary>
     public OperatorUsers? OperatorUsers { get; } = accounts is null ? null : new OperatorUsers(accounts, options.SystemAccount);
 
     /// <summary>
@@ -77,12 +77,12 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     }
 
     /// <summary>
-    /// Finds out what has to be checked before a client is let in; null where it is refused whatever it gave as its secret. <paramref name="nonce"/> is what it
-    /// was told to sign, if anything.
+    /// Finds what must be checked before a client is let in; null if the client is refused whatever secret it gave. <paramref name="nonce"/> is the text that
+    /// the client was told to sign, if any.
     /// </summary>
     public LoginAttempt? Find(ConnectOptions connect, string? nonce)
     {
-        // The user says which account it is; a client may not choose one.
+        // The user determines the account; a client may not choose one.
         if (options.Operator.IsUsed || connect.NewAccount || !string.IsNullOrEmpty(connect.Account))
         {
             return null;
@@ -98,7 +98,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
             return null;
         }
 
-        // Beside several users a token is for those who say of themselves nothing else.
+        // If there is also a list of users, the token applies only to clients that give neither a user name nor an nkey.
         if (options.AuthToken is { } token && (_users.Count == 0 || string.IsNullOrEmpty(connect.User + connect.NKey)))
         {
             return new PasswordAttempt(token, connect.AuthToken ?? "", _rules);
@@ -112,16 +112,16 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
         return TakesSignatures && !string.IsNullOrEmpty(connect.NKey) ? FindKey(connect, nonce) : FindUser(connect);
     }
 
-    /// <summary>Question to a service before a client is let in; null where none has a say.</summary>
-    /// <param name="given">What the client says of itself.</param>
-    /// <param name="connect">The same as <see cref="Identify"/> has made it.</param>
-    /// <param name="accepted">The user that it is here; null for none.</param>
+    /// <summary>The question to ask an auth callout service before a client is let in; null if no service has a say.</summary>
+    /// <param name="given">The client's CONNECT options as it sent them.</param>
+    /// <param name="connect">The same options after <see cref="Identify"/>.</param>
+    /// <param name="accepted">The login that this server has accepted; null for none.</param>
     public CalloutQuestion? FindQuestion(ConnectOptions given, ConnectOptions connect, LoginAttempt? accepted) =>
         OperatorUsers is null ? _callouts?.FindQuestion(given, connect, accepted)
         : accepted is null ? null
         : OperatorUsers.FindQuestion(given, accepted);
 
-    /// <summary>Finds out whether a client may be who a service says it is.</summary>
+    /// <summary>Checks whether a client may log in as the user that the auth callout service named.</summary>
     /// <param name="answer">The answer.</param>
     /// <param name="address">Address of the client; null if it is unknown.</param>
     /// <param name="now">The time in seconds since 1970.</param>
@@ -166,11 +166,11 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
             ? new PasswordAttempt(IsGuest(connect) ? "" : found.Password, connect.Password ?? "", found.Rules) { Account = found.Account }
             : null;
 
-    /// <summary>Whether a certificate, which is not asked for here, is all that proves who this user is.</summary>
+    /// <summary>Whether the user's only proof of identity is a certificate, which this kind of connection does not map to users.</summary>
     private bool NeedsCertificate(Login user, ConnectOptions connect) => areMappedElsewhere && _subjects is null && user.Password.Length == 0
         && !_barred.Contains((connect.User!, !connect.IsWebSocket));
 
-    /// <summary>Whether this user is that of clients without credentials, whose name alone opens no other door.</summary>
+    /// <summary>Whether the client names the <c>no_auth_user</c> without a password. That grants no more than giving no credentials at all.</summary>
     private bool IsGuest(ConnectOptions connect) =>
         _subjects is null && options.NoAuthUser is { } guest && connect.User == guest && string.IsNullOrEmpty(connect.Password);
 
@@ -184,7 +184,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     }
 }
 
-/// <summary>With a JWT: its account must have signed it, and the user what it was told, unless the JWT is enough.</summary>
+/// <summary>A login with a JWT. The account must have signed the JWT, and the user must have signed the nonce, unless the JWT is a bearer token.</summary>
 internal sealed record JwtAttempt(string Jwt, string Issuer, string User, bool IsBearer, string? Nonce, string? Signature, UserRules? Rules)
     : LoginAttempt(Rules)
 {
@@ -194,7 +194,7 @@ internal sealed record JwtAttempt(string Jwt, string Issuer, string User, bool I
         && (IsBearer || (Nonce is not null && Signature is not null && key.HasSigned(Encoding.ASCII.GetBytes(Nonce), Signature)));
 }
 
-/// <summary>Authenticators of clients over TCP and of those that speak WebSocket, for whom other rules may hold.</summary>
+/// <summary>The authenticators for TCP clients and for WebSocket clients, which may have different rules.</summary>
 internal sealed class ClientAuthenticators(GatewayOptions options, OperatorAccounts? accounts = null)
 {
     private readonly Authenticator _others = new(options, accounts, areMappedElsewhere: options.WebSocket.MapsUsers);

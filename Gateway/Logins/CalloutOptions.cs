@@ -3,22 +3,22 @@ using Bayou.Gateway.Accounts;
 namespace Bayou.Gateway.Logins;
 
 /// <summary>
-/// A service that decides in the place of the server who may log in (<c>auth_callout</c>). It is asked over NATS, and answers with the JWT of a user.
+/// A service that decides in the server's place who may log in (<c>auth_callout</c>). It is asked over NATS, and answers with a user JWT.
 /// </summary>
 public sealed record CalloutOptions
 {
     /// <summary>Public key of the account that signs the users.</summary>
     public string Issuer { get; init; } = "";
 
-    /// <summary>Account in which the service is asked. Default: that of clients without an account.</summary>
+    /// <summary>Account in which the service is asked. Default: the global account.</summary>
     public string Account { get; init; } = AccountNames.Global;
 
-    /// <summary>Configured users about whom it is not asked: those as which it logs in itself, above all.</summary>
+    /// <summary>Configured users that bypass the service, above all those that the service itself logs in as.</summary>
     public IReadOnlyList<string> AuthUsers { get; init; } = [];
 
-    /// <summary>Public curve key of the service, for which questions are encrypted; null for plain ones.</summary>
+    /// <summary>Public curve key of the service, for which requests are encrypted; null for unencrypted requests.</summary>
     public string? EncryptionKey { get; init; }
 
-    /// <summary>Accounts about whose configured users it is asked as well; empty for all.</summary>
+    /// <summary>Accounts whose configured users also go through the service; empty for all.</summary>
     public IReadOnlyList<string> AllowedAccounts { get; init; } = [];
 }

@@ -7,16 +7,16 @@ using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Logins;
 
-/// <summary>Users that a service lets into configured accounts.</summary>
+/// <summary>Users that an auth callout service admits to configured accounts.</summary>
 internal sealed class CalloutUsers(GatewayOptions options, CalloutOptions callout)
 {
     private readonly HashSet<string> _accounts =
         new([AccountNames.Global, options.SystemAccount, .. options.Accounts.Select(static account => account.Name)], StringComparer.Ordinal);
 
     /// <summary>Question about a client; null where the service has no say.</summary>
-    /// <param name="given">What the client gave.</param>
-    /// <param name="connect">The same with the user that it is here, by its certificate or because it gave nothing.</param>
-    /// <param name="accepted">The configured user that it is; null for none.</param>
+    /// <param name="given">The client's CONNECT options as it sent them.</param>
+    /// <param name="connect">The same options with the user that the server derived from a certificate or from <c>no_auth_user</c>.</param>
+    /// <param name="accepted">The accepted login as a configured user; null for none.</param>
     public CalloutQuestion? FindQuestion(ConnectOptions given, ConnectOptions connect, LoginAttempt? accepted)
     {
         var name = (string.IsNullOrEmpty(connect.Login) ? given.Login : connect.Login) ?? "";
@@ -27,7 +27,7 @@ internal sealed class CalloutUsers(GatewayOptions options, CalloutOptions callou
             : new CalloutQuestion(callout.Account, callout.Issuer, callout.EncryptionKey, Complete(given, connect.User));
     }
 
-    /// <summary>Finds out whether a user that the service has named may be one here. Who asked has checked the signatures.</summary>
+    /// <summary>Checks whether the user that the service named may log in here. The callout client has already verified the signatures.</summary>
     public LoginAttempt Find(CalloutAnswer answer, Jwt<UserClaims> user, IPAddress? address, long now)
     {
         if (user.Issuer != callout.Issuer || user.Claims.IssuerAccount.Length > 0)
@@ -58,7 +58,7 @@ internal sealed class CalloutUsers(GatewayOptions options, CalloutOptions callou
         };
     }
 
-    /// <summary>A client that is a configured user without having said so has the name of that user here, and the guest also the password.</summary>
+    /// <summary>Fills in the name of the configured user that the server chose for the client and, for the <c>no_auth_user</c>, also the password.</summary>
     private ConnectOptions Complete(ConnectOptions given, string? name) => string.IsNullOrEmpty(name) ? given : given with
     {
         User = name,

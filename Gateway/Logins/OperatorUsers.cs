@@ -6,22 +6,22 @@ using NATS.NKeys;
 
 namespace Bayou.Gateway.Logins;
 
-/// <summary>Users of accounts that an operator has signed. The server knows none of them: each brings what its account has signed about it.</summary>
+/// <summary>Authenticates users of accounts that an operator has signed. The server stores no users: each client brings a JWT signed by its account.</summary>
 /// <param name="accounts">The accounts.</param>
-/// <param name="systemAccount">The account of those who look after the server, to whom it is always open.</param>
+/// <param name="systemAccount">The system account, which is open to its users even if it is not pinned.</param>
 internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAccount)
 {
     private readonly OperatorAccounts _accounts = accounts;
     private readonly string _systemAccount = systemAccount;
 
-    /// <summary>Finds out what is left to check before a client is let in: signatures.</summary>
-    /// <param name="connect">What it says of itself.</param>
-    /// <param name="nonce">What it was told to sign.</param>
+    /// <summary>Checks a client's JWT, and returns a login attempt in which only the signatures are left to verify.</summary>
+    /// <param name="connect">The client's CONNECT options.</param>
+    /// <param name="nonce">The text that the client was told to sign.</param>
     /// <param name="address">Address of the client; null if it is unknown.</param>
     /// <param name="now">The time in seconds since 1970.</param>
     public LoginAttempt Find(ConnectOptions connect, string? nonce, IPAddress? address, long now)
     {
-        // The JWT says which account it is; a client may not choose one.
+        // The JWT determines the account; a client may not choose one.
         if (connect.Jwt is not { Length: > 0 } text || connect.NewAccount || !string.IsNullOrEmpty(connect.Account))
         {
             return new RefusedAttempt("Authentication requires a user JWT");
@@ -48,9 +48,9 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
                 user, account!, rights, new UserPlace(connect.IsWebSocket, address, now));
     }
 
-    /// <summary>Question to the service of a client's account; null where there is none, or the client is one of its own users.</summary>
-    /// <param name="connect">What the client says of itself.</param>
-    /// <param name="accepted">The user that it is.</param>
+    /// <summary>The question for the auth callout service of a client's account; null if there is no service, or the client is one of its auth users.</summary>
+    /// <param name="connect">The client's CONNECT options.</param>
+    /// <param name="accepted">The login that this server has accepted.</param>
     public CalloutQuestion? FindQuestion(ConnectOptions connect, LoginAttempt accepted)
     {
         var service = _accounts.Find(accepted.Account)?.Claims.Authorization;
@@ -59,7 +59,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
             : new CalloutQuestion(accepted.Account, accepted.Account, service.Xkey.Length > 0 ? service.Xkey : null, connect);
     }
 
-    /// <summary>The same as for a client's own JWT for the one in the answer of a service. Who asked has checked its signatures.</summary>
+    /// <summary>Checks the user JWT in a service's answer like a client's own JWT. The callout client has already verified its signatures.</summary>
     public LoginAttempt Find(CalloutAnswer answer, Jwt<UserClaims> user, IPAddress? address, long now)
     {
         if (_accounts.Find(answer.Question.Account) is not { Claims.Authorization: { AuthUsers.Count: > 0 } service } asked)
@@ -89,7 +89,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
                 new AnsweredAttempt(user.Name), user, account!, rights!.WithOpenLimits(), new UserPlace(answer.Question.Client.IsWebSocket, address, now));
     }
 
-    /// <summary>Whether clients in an account have the same rights there as they had before.</summary>
+    /// <summary>Whether clients of an account have the same rights as before.</summary>
     public bool AreSameFor(string account, OperatorUsers before) =>
         before._systemAccount == _systemAccount && _accounts.AreSameFor(account, before._accounts);
 
@@ -97,7 +97,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
 
     /// <param name="user">The user.</param>
     /// <param name="isSigned">Whether the user JWT has a valid signature: only then is an unknown account worth fetching.</param>
-    /// <param name="account">Its account.</param>
+    /// <param name="account">The user's account.</param>
     private RefusedAttempt? FindAccount(Jwt<UserClaims> user, Func<bool> isSigned, out SignedAccount? account)
     {
         var name = AccountOf(user);
@@ -111,7 +111,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
             : new RefusedAttempt($"Account {name} rests on a claim that nobody has signed") { Account = name, MayChange = true };
     }
 
-    /// <summary>The user's own rights, or those that its signing key gives.</summary>
+    /// <summary>Finds the user's rights: those in its own JWT, or those from the template of its signing key.</summary>
     private static RefusedAttempt? FindRights(Jwt<UserClaims> user, SignedAccount account, out RightsClaims? rights)
     {
         rights = user.Claims;
@@ -150,7 +150,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
             : null;
     }
 
-    /// <summary>The attempt with all that the user may do, or why it may not be there.</summary>
+    /// <summary>Completes the attempt with the user's permissions, limits and expiry, or returns a refusal.</summary>
     private static LoginAttempt Admit(LoginAttempt attempt, Jwt<UserClaims> user, SignedAccount account, RightsClaims rights, UserPlace place)
     {
         LoginEnd? end = null;

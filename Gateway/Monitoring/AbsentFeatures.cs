@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.Monitoring;
 
 /// <summary>
-/// <c>/jsz</c>, <c>/leafz</c> and <c>/gatewayz</c>, with what nats-server says while JetStream, leaf nodes and gateways are off: tools ask for all pages.
+/// <c>/jsz</c>, <c>/leafz</c> and <c>/gatewayz</c> as nats-server answers them with JetStream, leaf nodes and gateways off. Tools request every page.
 /// </summary>
 internal sealed class AbsentFeatures(ServerIdentity identity, TimeProvider time)
 {

@@ -15,7 +15,7 @@ internal record AccountStatistics
     public long SlowConsumers { get; init; }
 }
 
-/// <summary>The same as servers tell it each other.</summary>
+/// <summary>An account's statistics as the event that servers send each other.</summary>
 internal sealed record AccountEvent : AccountStatistics
 {
     [SetsRequiredMembers]

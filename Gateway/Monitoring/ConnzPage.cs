@@ -85,7 +85,7 @@ internal sealed class ConnzPage(ConnectionRegistry registry, ServerIdentity iden
         return view.Subjects.Any(pattern => SubjectRules.Matches(Encoding.UTF8.GetBytes(pattern), subject));
     }
 
-    /// <summary>By identity and start the oldest come first; by everything that counts up, the largest.</summary>
+    /// <summary>Sorts the connections: oldest first by id or start time, largest first by any counter.</summary>
     private static IEnumerable<ConnectionView> Sort(IEnumerable<ConnectionView> views, ConnzQuery query, Moment now) => query.Sort switch
     {
         "start" => views.OrderBy(static view => view.Statistics.Start.Monotonic),

@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Monitoring;
 
-/// <summary>How busy this process was since it was last asked, in per cent of one core.</summary>
+/// <summary>Measures the processor use of this process since the last measurement, in per cent of one core.</summary>
 internal sealed class CpuUsage(TimeProvider time)
 {
     private readonly Lock _gate = new();

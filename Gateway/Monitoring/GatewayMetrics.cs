@@ -8,7 +8,7 @@ namespace Bayou.Gateway.Monitoring;
 /// <summary>Metrics of the gateway, which are read only when a collector asks for them. docs/TELEMETRY.md lists them.</summary>
 public sealed class GatewayMetrics
 {
-    /// <summary>The meter that they belong to.</summary>
+    /// <summary>The name of the meter that holds these metrics.</summary>
     public const string MeterName = "Bayou.Gateway";
 
     internal GatewayMetrics(

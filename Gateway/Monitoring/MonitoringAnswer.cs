@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Monitoring;
 
-/// <summary>How every page answers: indented JSON that any site may read, wrapped in a call where <c>?callback=</c> asks for it.</summary>
+/// <summary>The response format of every page: indented JSON that any site may read, wrapped as JSONP if <c>?callback=</c> is given.</summary>
 public static class MonitoringAnswer
 {
     private static readonly JsonSerializerOptions Indented = new(ReportJson.Compact) { WriteIndented = true };
@@ -23,6 +23,6 @@ public static class MonitoringAnswer
             : Results.Text(Encoding.UTF8.GetBytes($"{callback}({json})"), "application/javascript", statusCode);
     }
 
-    /// <summary>The answer to a query that makes no sense.</summary>
+    /// <summary>The response to an invalid query.</summary>
     public static IResult BadRequest(string reason) => Results.Text(reason, "text/plain", Encoding.UTF8, StatusCodes.Status400BadRequest);
 }

@@ -22,7 +22,7 @@ public static class MonitoringEndpoints
         ("subsz", "Subscriptions"), ("routez", "Routes"), ("leafz", "Leaf nodes"), ("gatewayz", "Gateways"), ("healthz", "Health probe"),
     ];
 
-    /// <summary>Maps the pages and their index, for every method, as nats-server does: probes ask by HEAD. Others may map more beside them.</summary>
+    /// <summary>Maps the pages and their index for every HTTP method, as nats-server does, since probes use HEAD. Callers may map further pages.</summary>
     public static IEndpointRouteBuilder MapMonitoring(this IEndpointRouteBuilder endpoints)
     {
         Map(endpoints, "/varz", static async context =>
@@ -86,7 +86,8 @@ public static class MonitoringEndpoints
     }
 
     /// <summary>
-    /// A rolling update goes on to the next server when the plain page answers. The probes that decide about the life of a pod ask for less, as at nats-server.
+    /// Answers <c>/healthz</c>. A rolling update moves to the next server once the plain page succeeds, so that page requires the JetStream cluster. Liveness
+    /// probes pass a parameter that skips this check, as with nats-server.
     /// </summary>
     private static IResult AnswerHealth(HttpContext context) =>
         context.RequestServices.GetService<IJetStreamReports>() is { LacksCluster: true }
@@ -145,8 +146,8 @@ internal sealed class RequestCounter
 }
 
 /// <summary>
-/// Takes <c>//varz</c> for <c>/varz</c>, before anything looks at the path: tools put it behind an address that ends in a slash. nats-server redirects them,
-/// which not every tool follows.
+/// Rewrites <c>//varz</c> to <c>/varz</c> before routing, since tools append the path to an address that ends in a slash. nats-server redirects instead, which
+/// not every tool follows.
 /// </summary>
 internal sealed class RepeatedSlashes : IStartupFilter
 {

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Monitoring;
 
-/// <summary>Typed access to the query of a page, with nats-server's words for what cannot be understood.</summary>
+/// <summary>Typed access to the query of a page, with nats-server's error messages for invalid values.</summary>
 public static class MonitoringQuery
 {
     public static int GetInt(this IQueryCollection query, string name, int missing = 0)
@@ -50,7 +50,7 @@ public static class MonitoringQuery
     }
 }
 
-/// <summary>A query parameter that makes no sense; the message is what the client is told.</summary>
+/// <summary>An invalid query parameter; the message is sent to the client.</summary>
 public sealed class MonitoringQueryException : Exception
 {
     public MonitoringQueryException(string message)

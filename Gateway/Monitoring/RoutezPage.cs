@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Monitoring;
 
-/// <summary><c>/routez</c>: the routes to other servers, and with <c>?subs=1</c> or <c>?subs=detail</c> what these want of this one.</summary>
+/// <summary><c>/routez</c>: the routes to other servers, and with <c>?subs=1</c> or <c>?subs=detail</c> the subscriptions of those servers.</summary>
 internal sealed class RoutezPage(RouteMesh? mesh, ServerIdentity identity, TimeProvider time)
 {
     public RoutezReport Build(IQueryCollection query)

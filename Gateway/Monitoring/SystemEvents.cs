@@ -21,7 +21,7 @@ internal sealed record SystemAnswer(SystemServer Server, object? Data = null, Sy
 
 internal sealed record SystemError(int Code, string Description);
 
-/// <summary>Statistics that servers send when they are all asked who is there, and every ten seconds.</summary>
+/// <summary>Statistics that a server sends in reply to a ping, and every ten seconds.</summary>
 internal sealed record SystemStatistics(SystemServer Server, SystemFigures Statsz);
 
 internal sealed record SystemFigures
@@ -40,7 +40,7 @@ internal sealed record SystemFigures
     public int ActiveServers { get; init; }
 }
 
-/// <summary>A client has come, gone, or been refused.</summary>
+/// <summary>The event that a client has connected, disconnected or been refused.</summary>
 internal sealed record ClientEvent
 {
     public required string Type { get; init; }
@@ -53,7 +53,7 @@ internal sealed record ClientEvent
     public string? Reason { get; init; }
 }
 
-/// <summary>Name and permissions of a client; permissions are left out where it may do everything.</summary>
+/// <summary>Name and permissions of a client; the permissions are left out if the client is unrestricted.</summary>
 internal sealed record UserDescription(string User, string Account, UserPermissionsReport? Permissions);
 
 internal sealed record UserPermissionsReport(SubjectsReport Publish, SubjectsReport Subscribe, ResponsesReport? Responses);

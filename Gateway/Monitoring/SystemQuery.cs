@@ -4,7 +4,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace Bayou.Gateway.Monitoring;
 
-/// <summary>Request in the system account: the query of a page, as JSON, and which servers are meant.</summary>
+/// <summary>A request in the system account: the query of a page as JSON, and filters for the servers that should answer.</summary>
 internal sealed class SystemQuery
 {
     private readonly Dictionary<string, StringValues> _values;
@@ -13,7 +13,7 @@ internal sealed class SystemQuery
 
     public IQueryCollection Query => new QueryCollection(_values);
 
-    /// <exception cref="JsonException">It is no JSON object.</exception>
+    /// <exception cref="JsonException">The body is not a JSON object.</exception>
     public static SystemQuery Parse(ReadOnlySpan<byte> body)
     {
         var values = new Dictionary<string, StringValues>(StringComparer.OrdinalIgnoreCase);
@@ -30,14 +30,14 @@ internal sealed class SystemQuery
 
     public SystemQuery With(string name, string value) => new(new Dictionary<string, StringValues>(_values, _values.Comparer) { [name] = value });
 
-    /// <summary>Whether this server is one of those that are meant.</summary>
+    /// <summary>Whether a server passes the request's filters.</summary>
     public bool Concerns(SystemServer server) =>
         IsPartOf("server_name", server.Name) && IsPartOf("host", server.Host) && IsPartOf("cluster", server.Cluster) && IsPartOf("domain", server.Domain);
 
     private bool IsPartOf(string filter, string? value) =>
         !_values.TryGetValue(filter, out var wanted) || (value ?? "").Contains(wanted.ToString(), StringComparison.Ordinal);
 
-    /// <summary>Some have other names than over HTTP.</summary>
+    /// <summary>Adds a JSON property as a query parameter, translating the names and values that differ over HTTP.</summary>
     private static void Add(Dictionary<string, StringValues> values, string name, JsonElement value)
     {
         var text = value.ValueKind switch

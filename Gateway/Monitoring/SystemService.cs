@@ -65,7 +65,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
     public void Dispose() => _timer?.Dispose();
 
-    /// <summary>Begins to serve the accounts that have come. One thread at a time.</summary>
+    /// <summary>Subscribes to the requests that the current settings call for, unless already subscribed. One thread at a time.</summary>
     public void Follow()
     {
         var options = _settings.Options;
@@ -95,7 +95,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         _timer = _time.CreateTimer(_ => Publish(StatisticsSubject, Measure), null, StatisticsInterval, StatisticsInterval);
     }
 
-    /// <summary>Pages take a moment, which is not for the thread that reads from the client.</summary>
+    /// <summary>Answers on the thread pool: building a page is too slow for the thread that reads from the client.</summary>
     public void OnMessage(in PublishedMessage message)
     {
         var (subject, replyTo, body) = (Encoding.UTF8.GetString(message.Subject), message.ReplyTo.ToArray(), message.Payload.ToArray());
@@ -117,14 +117,14 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
     public void OnReadCompleted(Connection publisher)
     {
-        // Each is on its way.
+        // Nothing to flush: each request is answered by its own task.
     }
 
     private static DataFigures Sent(ConnectionTotals totals) => new(totals.OutMessageCount, totals.OutBytes);
 
     private static DataFigures Received(ConnectionTotals totals) => new(totals.InMessageCount, totals.InBytes);
 
-    /// <summary>Answers with the page that the request asks for; a part of it is which servers are to answer.</summary>
+    /// <summary>Answers with the requested page, if this server passes the request's filters.</summary>
     private async Task AnswerAsync(string subject, byte[] body, byte[] replyTo)
     {
         object? answer;
@@ -162,7 +162,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
         if (page is "RELOAD" or "KICK" or "LDM")
         {
-            // One server is meant, not all of them.
+            // These commands must address one server, not all of them.
             return tokens[3] == AllServers ? null
                 : Execute(page, wishes.Query) is { } problem ? throw new MonitoringQueryException(problem)
                 : new SystemAnswer(Describe());
@@ -171,7 +171,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         return await BuildAsync(page, wishes.Query) is { } data ? new SystemAnswer(Describe(), data) : null;
     }
 
-    /// <summary>The same about an account, or about all of them.</summary>
+    /// <summary>Builds the answer to a request about one account, or about all accounts.</summary>
     private async Task<object?> AnswerAsync(string account, string page, SystemQuery wishes)
     {
         var isOne = account != AllServers;
@@ -202,7 +202,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         : !account.HasJetStream ? throw new MonitoringQueryException($"account \"{name}\" not jetstream enabled")
         : JsonElement.Parse(await jetStream.BuildAsync(account, query));
 
-    /// <summary>Reloads the configuration, or ends or sends away a client. Null if that is done, or why not, in the words of nats-server.</summary>
+    /// <summary>Reloads the configuration, kicks a client or sends it a lame duck notice. Returns null on success, else nats-server's error message.</summary>
     private string? Execute(string request, IQueryCollection query)
     {
         if (request == "RELOAD")
@@ -277,7 +277,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
             return;
         }
 
-        // What the client has sent is what it received from its own point of view, and the other way round; so nats-server has it.
+        // The event counts from the client's point of view, as in nats-server: what the server received is what the client sent, and vice versa.
         var totals = ConnectionTotals.Of(client);
         Publish(isRefused ? $"$SYS.SERVER.{_identity.Id}.CLIENT.AUTH.ERR" : $"$SYS.ACCOUNT.{client.Account.Name}.DISCONNECT", () => new ClientEvent
         {

@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Monitoring;
 
-/// <summary>The content of <c>/varz</c>. Durations are nanoseconds where nats-server has it so.</summary>
+/// <summary>The content of <c>/varz</c>. Durations are in nanoseconds wherever nats-server uses nanoseconds.</summary>
 internal sealed record VarzReport
 {
     public required string ServerId { get; init; }
@@ -59,7 +59,7 @@ internal sealed record VarzReport
     public required string ConfigLoadTime { get; init; }
     public required string SystemAccount { get; init; }
 
-    /// <summary>A part of nats-server that is not there or not configured: <c>{}</c>.</summary>
+    /// <summary>The section of a nats-server feature that is unsupported or not configured: <c>{}</c>.</summary>
     internal sealed class EmptySection
     {
         public static readonly EmptySection Instance = new();

@@ -3,7 +3,7 @@ using Bayou.Gateway.WebSockets;
 
 namespace Bayou.Gateway.Monitoring;
 
-/// <summary>The section <c>websocket</c> of <c>/varz</c>; empty where there are no such clients.</summary>
+/// <summary>The section <c>websocket</c> of <c>/varz</c>; empty if there is no WebSocket port.</summary>
 internal sealed record WebSocketReport
 {
     public string? Host { get; init; }

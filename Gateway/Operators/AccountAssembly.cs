@@ -4,8 +4,7 @@ using Bayou.Grains.Interfaces;
 namespace Bayou.Gateway.Operators;
 
 /// <summary>
-/// Makes the options of accounts from what is signed about them. An import that its exporter does not allow is left out, and the account does without, as with
-/// nats-server.
+/// Builds the options of accounts from their JWTs. As in nats-server, an import that its exporter does not allow is left out, and the account works without it.
 /// </summary>
 /// <param name="accounts">All accounts by name.</param>
 /// <param name="now">The time in seconds since 1970.</param>
@@ -14,25 +13,25 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
     private readonly Dictionary<string, List<AllowedImport>> _imports = new(StringComparer.Ordinal);
     private readonly ImportGraph _graph = new();
 
-    /// <summary>Names that tell the imports of an account apart.</summary>
+    /// <summary>Keys of the imports added so far, to detect duplicates.</summary>
     private readonly HashSet<(string Importer, string Exporter, string Subject)> _names = [];
 
-    /// <summary>Importers of exports that want an activation.</summary>
+    /// <summary>For each export that requires an activation, the importers that have one.</summary>
     private readonly Dictionary<ExportClaims, List<string>> _activated = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>Imports that accounts may have, by account; none where there are none.</summary>
+    /// <summary>The allowed imports by account; an account without any has no entry.</summary>
     public IReadOnlyDictionary<string, List<AllowedImport>> Imports => _imports;
 
-    /// <summary>Imports that were left out, each in a line.</summary>
+    /// <summary>One line for each import that was left out.</summary>
     public List<string> Problems { get; } = [];
 
-    /// <summary>When the first activation ends; null for never.</summary>
+    /// <summary>When the first activation expires; null for never.</summary>
     public long? NextEnd { get; private set; }
 
-    /// <summary>Whether some import only because others let them, whose options say so.</summary>
+    /// <summary>Whether any import relies on an activation, which also affects the exporter's options.</summary>
     public bool HasActivations => _activated.Count > 0;
 
-    /// <summary>Makes the options of some of the accounts, or of all.</summary>
+    /// <summary>Builds the options of the given accounts, which may be some or all of them.</summary>
     public IEnumerable<AccountOptions> Build(IReadOnlyCollection<SignedAccount> some)
     {
         foreach (var account in some)
@@ -71,7 +70,7 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
             return "import not authorized";
         }
 
-        // A service has its name here to itself; a stream comes once from each account.
+        // A local subject may name only one service; a stream may be imported once from each account.
         var name = options.IsService ? (importer.Name, "", options.LocalSubject) : (importer.Name, options.Account, options.Subject);
         if (_names.Contains(name))
         {
@@ -94,11 +93,11 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
         return null;
     }
 
-    /// <param name="export">What is imported.</param>
-    /// <param name="exporter">Whose it is.</param>
-    /// <param name="importer">The account that wants it.</param>
-    /// <param name="import">What it asks for.</param>
-    /// <param name="needed">Signature of the activation that this takes; null where it takes none.</param>
+    /// <param name="export">The export to be imported.</param>
+    /// <param name="exporter">The exporting account.</param>
+    /// <param name="importer">The name of the importing account.</param>
+    /// <param name="import">The requested import.</param>
+    /// <param name="needed">Signature of the activation that the import relies on; null if it needs none.</param>
     private bool Allows(ExportClaims export, SignedAccount exporter, string importer, SignedImport import, out JwtSignature? needed)
     {
         needed = null;
@@ -153,5 +152,5 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
 
 /// <summary>An import that an account may have.</summary>
 /// <param name="Options">The import.</param>
-/// <param name="Activation">Signature of the exporter's activation, where it takes one.</param>
+/// <param name="Activation">Signature of the exporter's activation, if the import needs one.</param>
 internal readonly record struct AllowedImport(ImportOptions Options, JwtSignature? Activation);

@@ -14,9 +14,9 @@ internal sealed class AccountCache(AccountTable table, TimeProvider time)
     /// <summary>For each account: its total client count when it was last seen in use, and the time of that.</summary>
     private readonly Dictionary<string, (long ClientCount, long Used)> _uses = new(StringComparer.Ordinal);
 
-    /// <summary>Accounts that need not be kept. To be asked every few seconds: a use counts for the time at which it is noticed.</summary>
-    /// <param name="accounts">All that are kept.</param>
-    /// <param name="options">Say how many may be, and for how long.</param>
+    /// <summary>Finds the accounts to evict. Call it every few seconds: a use is dated to the call that notices it.</summary>
+    /// <param name="accounts">All cached accounts.</param>
+    /// <param name="options">Say how many accounts may be cached, and for how long.</param>
     public IReadOnlyList<string> FindUnused(OperatorAccounts accounts, GatewayOptions options)
     {
         var inUse = accounts.All.Where(account => account.Name == options.SystemAccount || table.Find(account.Name)?.ClientCount > 0)

@@ -21,7 +21,7 @@ internal sealed record AccountClaims : IClaims
 
     public IReadOnlyList<SigningKeyClaims> SigningKeys { get; init; } = [];
 
-    /// <summary>Users of whom no JWT holds that is as old as the time here, in seconds since 1970, or older.</summary>
+    /// <summary>Revoked users, each with a time in seconds since 1970. A user's JWTs issued at or before that time are invalid.</summary>
     public RevocationClaims Revocations { get; init; } = [];
 
     /// <summary>Permissions of users that have none of their own.</summary>
@@ -40,7 +40,7 @@ internal sealed record AccountClaims : IClaims
     public AccountLimits ToLimits() =>
         new() { MaxConnections = LimitOf(Limits.Conn), MaxSubscriptions = LimitOf(Limits.Subs), MaxPayloadBytes = LimitOf(Limits.Payload) };
 
-    /// <summary>Limits for what it stores. Where none allows any storage, the account has no JetStream.</summary>
+    /// <summary>The account's storage limits. If none of them allows any storage, the account has no JetStream.</summary>
     public IReadOnlyList<StorageLimits> ToStorage()
     {
         if (Limits.AllowStorage)
@@ -60,7 +60,7 @@ internal sealed record AccountClaims : IClaims
     public IEnumerable<MappingOptions> ToMappings() => Mappings.Select(static one => new MappingOptions(
         one.Key, [.. one.Value.Select(static to => new MappingDestination(to.Subject, to.Weight == 0 ? 100 : to.Weight, to.Cluster))]));
 
-    /// <summary>Limits are written as -1 for none; one that is left out is 0, and lets nothing through.</summary>
+    /// <summary>Converts a JWT limit, in which -1 means no limit. An omitted limit is 0, and allows nothing.</summary>
     public static int? LimitOf(long value) => value < 0 ? null : (int)Math.Min(value, int.MaxValue);
 
     /// <summary>Replicas in the name of a tier, <c>R3</c>; 0 for any other name.</summary>
@@ -82,7 +82,7 @@ internal record StorageClaims
 
     public bool AllowStorage => MemStorage != 0 || DiskStorage != 0;
 
-    /// <summary>For storage 0 is nothing; for the rest it is no limit.</summary>
+    /// <summary>Converts the claims to limits. For memory and disk storage 0 allows nothing; for the other limits 0 means no limit.</summary>
     public StorageLimits ToLimits(int replicas) => new()
     {
         Replicas = replicas,
@@ -106,29 +106,29 @@ internal sealed record LimitClaims : StorageClaims
     public long Imports { get; init; }
     public long Exports { get; init; }
 
-    /// <summary>Whether it may export patterns.</summary>
+    /// <summary>Whether the account may export subjects with wildcards.</summary>
     public bool Wildcards { get; init; }
 
     public bool DisallowBearer { get; init; }
 
-    /// <summary>Limits for streams by the number of replicas, as <c>R3</c>, instead of those for all.</summary>
+    /// <summary>Limits for streams by number of replicas, such as <c>R3</c>, used in place of the account-wide limits.</summary>
     public IReadOnlyDictionary<string, StorageClaims> TieredLimits { get; init; } = new Dictionary<string, StorageClaims>();
 }
 
 internal sealed record DestinationClaims(string Subject = "", int Weight = 0, string? Cluster = null);
 
-/// <summary>A service that decides in the place of the server who may log in (auth callout). It is there where it has users.</summary>
+/// <summary>A service that decides in the server's place who may log in (auth callout). It is enabled if it has auth users.</summary>
 internal sealed record CalloutClaims
 {
     private const string Any = "*";
 
-    /// <summary>Users that log in without it.</summary>
+    /// <summary>Users that bypass the service.</summary>
     public IReadOnlyList<string> AuthUsers { get; init; } = [];
 
-    /// <summary>Other accounts into which it may let clients; <c>*</c> for all.</summary>
+    /// <summary>Other accounts to which the service may admit clients; <c>*</c> for all.</summary>
     public IReadOnlyList<string> AllowedAccounts { get; init; } = [];
 
-    /// <summary>Public key for which it wants to be asked; empty for plain questions.</summary>
+    /// <summary>Public key for which requests are encrypted; empty for unencrypted requests.</summary>
     public string Xkey { get; init; } = "";
 
     public bool Allow(string account) => AllowedAccounts is [Any] || AllowedAccounts.Contains(account);
@@ -136,11 +136,11 @@ internal sealed record CalloutClaims
 
 /// <summary>A key that signs in the name of an account.</summary>
 /// <param name="Key">The public key.</param>
-/// <param name="Template">Rights of all users that it signs; null where each has its own.</param>
+/// <param name="Template">Rights of all users that the key signs; null if each user has its own.</param>
 [JsonConverter(typeof(SigningKeyConverter))]
 internal sealed record SigningKeyClaims(string Key, RightsClaims? Template);
 
-/// <summary>A key without a template stands as text alone.</summary>
+/// <summary>Reads a signing key: a plain string, or an object if the key has a template.</summary>
 internal sealed class SigningKeyConverter : JsonConverter<SigningKeyClaims>
 {
     public override SigningKeyClaims Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
@@ -165,12 +165,12 @@ internal sealed class SigningKeyConverter : JsonConverter<SigningKeyClaims>
     }
 }
 
-/// <summary>Keys whose JWTs are taken back, each with the time of the last one.</summary>
+/// <summary>Revoked keys, each with the issue time up to which its JWTs are revoked.</summary>
 internal sealed class RevocationClaims : Dictionary<string, long>
 {
     private const string Everybody = "*";
 
-    /// <summary>Whether what was signed for a key at that time is taken back.</summary>
+    /// <summary>Whether a JWT that was issued for a key at the given time is revoked.</summary>
     public bool Include(string key, long issuedAt) =>
         (TryGetValue(key, out var last) && last >= issuedAt) || (TryGetValue(Everybody, out last) && last >= issuedAt);
 }

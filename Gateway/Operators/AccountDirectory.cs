@@ -2,13 +2,13 @@ using System.Text;
 
 namespace Bayou.Gateway.Operators;
 
-/// <summary>A directory of accounts, each with its JWT in a file under its name, as that of nats-server.</summary>
+/// <summary>A directory with one JWT file per account, named after the account, as in nats-server.</summary>
 internal static class AccountDirectory
 {
     private const string Extension = ".jwt";
 
-    /// <summary>Files of all accounts. A directory that is not there yet has none.</summary>
-    /// <exception cref="InvalidDataException">It cannot be read; the message is for an operator.</exception>
+    /// <summary>Lists the files of all accounts; none if the directory does not exist yet.</summary>
+    /// <exception cref="InvalidDataException">The directory cannot be read; the message is for an operator.</exception>
     public static IReadOnlyList<string> Find(string? directory)
     {
         try
@@ -22,7 +22,7 @@ internal static class AccountDirectory
     }
 
     /// <summary>Reads a file.</summary>
-    /// <returns>Why that cannot be done; null where it is.</returns>
+    /// <returns>The error; null on success.</returns>
     public static string? Read(string file, out string jwt)
     {
         jwt = "";
@@ -37,14 +37,14 @@ internal static class AccountDirectory
         }
     }
 
-    /// <summary>Writes accounts, so that after a loss of power there is the old one or the new one of each.</summary>
-    /// <exception cref="IOException">They cannot be written.</exception>
+    /// <summary>Writes account files so that, after a power loss, each holds either the old or the new JWT.</summary>
+    /// <exception cref="IOException">The files cannot be written.</exception>
     public static void Write(string directory, IEnumerable<SignedAccount> accounts)
     {
         Directory.CreateDirectory(directory);
         string[] files = [.. accounts.Select(account => WriteNew(FileOf(directory, account.Name), account.Text))];
 
-        // The disk takes them all with the first one.
+        // Flush only after all files are written: the first flush then takes them all to disk.
         foreach (var file in files)
         {
             using var written = File.OpenHandle(file + ".new", access: FileAccess.Write);
@@ -58,7 +58,7 @@ internal static class AccountDirectory
     }
 
     /// <summary>Deletes an account's file for good, or renames it to .deleted so that an operator can undo a mistaken deletion.</summary>
-    /// <exception cref="IOException">That cannot be done.</exception>
+    /// <exception cref="IOException">The file cannot be deleted or renamed.</exception>
     public static void Delete(string directory, string name, bool isForGood)
     {
         var file = FileOf(directory, name);

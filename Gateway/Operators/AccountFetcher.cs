@@ -7,10 +7,10 @@ namespace Bayou.Gateway.Operators;
 /// <summary>
 /// Fetches an account from elsewhere when it is needed and is unknown here or has expired. An account is asked for once a second at most, whatever the answer.
 /// </summary>
-/// <param name="lookup">Has them.</param>
-/// <param name="store">Takes them.</param>
-/// <param name="time">Says when to ask again.</param>
-/// <param name="logger">Hears what was not found.</param>
+/// <param name="lookup">The source of the accounts.</param>
+/// <param name="store">Receives the fetched accounts.</param>
+/// <param name="time">Times the pause between fetches of an account.</param>
+/// <param name="logger">Logs failed fetches.</param>
 internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore store, TimeProvider time, ILogger logger) : IDisposable
 {
     private const int MaxParallel = 16;
@@ -23,7 +23,7 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
     private readonly Dictionary<string, Task> _fetches = new(StringComparer.Ordinal);
     private List<SignedAccount> _found = [];
 
-    /// <summary>Fetches an account with all that it imports from. False where that is of no use now.</summary>
+    /// <summary>Starts fetching an account and all accounts that it imports from. False if a fetch is pointless now.</summary>
     public bool TryFetch(string account, out Task search)
     {
         search = Task.CompletedTask;
@@ -55,7 +55,7 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
 
     private async Task ForgetAsync(string account, Task search)
     {
-        // The client that waits for the search hears how it has ended.
+        // Errors are ignored here: the client that awaits the search sees them.
         await Task.WhenAll(search, Task.Delay(Pause, time)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_gate)
         {
@@ -87,7 +87,7 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
         }
     }
 
-    /// <summary>Takes in all that has been found, also for others who wait: with many accounts that takes a moment.</summary>
+    /// <summary>Stores the fetched accounts in one batch with those of other waiting fetches, since an update is slow when there are many accounts.</summary>
     private async Task TakeAsync(IEnumerable<SignedAccount> accounts)
     {
         lock (_gate)
@@ -158,7 +158,7 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
     private partial void LogNotKept(string problem);
 }
 
-/// <summary>Place that has accounts of an operator which this server does not know.</summary>
+/// <summary>A source of an operator's accounts that this server does not know yet.</summary>
 internal interface IAccountLookup
 {
     /// <summary>Whether there is a server to ask at the moment.</summary>

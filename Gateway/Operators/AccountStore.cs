@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Operators;
 
-/// <summary>Changes the accounts of an operator while the server runs: for its clients, and in its directory where it has one. Any thread.</summary>
+/// <summary>Changes an operator's accounts while the server runs: in the live settings, and in the account directory if there is one. Any thread.</summary>
 internal sealed class AccountStore(CurrentSettings settings, GatewayReload reload, TimeProvider time)
 {
     private readonly Lock _gate = new();
@@ -14,8 +14,8 @@ internal sealed class AccountStore(CurrentSettings settings, GatewayReload reloa
 
     private long Now => time.GetUtcNow().ToUnixTimeSeconds();
 
-    /// <summary>Takes accounts that are new or take the place of others.</summary>
-    /// <returns>What kept it from taking all of them; null for nothing.</returns>
+    /// <summary>Adds or replaces accounts.</summary>
+    /// <returns>Why not all accounts were stored; null on success.</returns>
     public string? Add(IReadOnlyList<SignedAccount> accounts)
     {
         lock (_gate)
@@ -42,10 +42,10 @@ internal sealed class AccountStore(CurrentSettings settings, GatewayReload reloa
         }
     }
 
-    /// <summary>Does without accounts.</summary>
+    /// <summary>Removes accounts.</summary>
     /// <param name="names">Their names.</param>
-    /// <param name="isForGood">Whether their files are deleted; otherwise they are put aside.</param>
-    /// <returns>What kept it from that; null for nothing.</returns>
+    /// <param name="isForGood">Whether their files are deleted; otherwise they are renamed.</param>
+    /// <returns>The error; null on success.</returns>
     public string? Remove(IReadOnlyCollection<string> names, bool isForGood)
     {
         lock (_gate)
@@ -67,10 +67,10 @@ internal sealed class AccountStore(CurrentSettings settings, GatewayReload reloa
         }
     }
 
-    /// <summary>Leaves out what has expired, or has turned out not to be signed.</summary>
+    /// <summary>Rebuilds the accounts without expired activations, and without JWTs whose signatures have proved invalid.</summary>
     public void Refresh() => reload.Apply(known => known.With([], Now));
 
-    /// <summary>Accounts for which there is room, and those that are known already.</summary>
+    /// <summary>Selects the accounts that are already known, and as many new ones as the limit allows.</summary>
     private IEnumerable<SignedAccount> TakeWithin(int limit, IReadOnlyList<SignedAccount> accounts)
     {
         var count = Accounts.Count;

@@ -23,12 +23,12 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
     private const string Requests = "$SYS.REQ.CLAIMS.";
     private const string Lookups = "$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP";
 
-    /// <summary>A request of this server to itself.</summary>
+    /// <summary>Subject of the request that the timer queues for periodic upkeep.</summary>
     private const string Tick = "";
 
     private static readonly string[] Updates = ["$SYS.REQ.ACCOUNT.*.CLAIMS.UPDATE", "$SYS.ACCOUNT.*.CLAIMS.UPDATE"];
 
-    /// <summary>How often something may have expired, or be missing.</summary>
+    /// <summary>How often to check for expired imports and missing accounts.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
     private readonly AccountStore _store;
@@ -40,28 +40,28 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
     private readonly Channel<Request> _requests = Channel.CreateBounded<Request>(MaxWaiting);
     private readonly HttpAccounts? _http;
 
-    /// <summary>Fetches accounts from elsewhere; null where there is no elsewhere.</summary>
+    /// <summary>Fetches accounts over HTTP or from the cluster; null if there is no such source.</summary>
     private readonly AccountFetcher? _fetcher;
 
-    /// <summary>Says what need not be kept; null where all accounts are.</summary>
+    /// <summary>Finds the accounts to evict; null if all accounts are kept.</summary>
     private readonly AccountCache? _cache;
 
-    /// <summary>Where other servers send accounts.</summary>
+    /// <summary>The subject to which other servers send their accounts.</summary>
     private readonly string _inbox = $"_INBOX.{ServerIdentity.NewName()}";
 
     /// <summary>Accounts that were deleted a moment ago, and when. A server that was sending its accounts just then must not bring them back.</summary>
     private readonly Dictionary<string, long> _deleted = new(StringComparer.Ordinal);
 
-    /// <summary>When this server has last compared its accounts with others.</summary>
+    /// <summary>When this server last compared its accounts with those of other servers.</summary>
     private long _compared;
 
-    /// <summary>Whether others may have accounts of which this server has not heard.</summary>
+    /// <summary>Whether other servers may have accounts that this server has not heard of.</summary>
     private volatile bool _isBehind;
 
-    /// <summary>Whether others have sent more accounts than could wait here.</summary>
+    /// <summary>Whether accounts from other servers were dropped because the queue was full.</summary>
     private volatile bool _hasMissed;
 
-    /// <exception cref="InvalidDataException">A certificate for the server of accounts cannot be read.</exception>
+    /// <exception cref="InvalidDataException">A certificate for the HTTP account server cannot be read.</exception>
     public ClaimsService(
         AccountStore store, AccountTable accounts, GatewayReload reload, SystemService system, TimeProvider time, ILogger<ClaimsService> logger,
         RouteMesh? mesh = null)
@@ -128,7 +128,8 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
     }
 
     /// <summary>
-    /// Each comes in its turn, since the last one for an account wins. What this server asks others, and what others send that is known here, is none.
+    /// Queues requests in order, since the last update of an account wins. Ignores this server's own requests, and accounts from other servers that are already
+    /// known here.
     /// </summary>
     public void OnMessage(in PublishedMessage message)
     {
@@ -144,7 +145,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
 
     public void OnReadCompleted(Connection publisher)
     {
-        // Each is on its way.
+        // Nothing to flush: OnMessage has already queued each request.
     }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
@@ -152,7 +153,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
         await using var timer = _time.CreateTimer(_ => _requests.Writer.TryWrite(new Request(Tick, [], [])), null, Interval, Interval);
         while (await _requests.Reader.WaitToReadAsync(stoppingToken))
         {
-            // Others send thousands of accounts at once.
+            // Other servers send thousands of accounts at once, so they are stored in batches.
             var merged = new List<SignedAccount>();
             while (_requests.Reader.TryRead(out var request))
             {
@@ -174,7 +175,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
         }
     }
 
-    /// <summary>Accounts as servers send them to each other, a line each: the name, a bar and the JWT.</summary>
+    /// <summary>Parses accounts as servers send them to each other, one per line: the name, a vertical bar and the JWT.</summary>
     private static IEnumerable<(string Name, string Jwt)> ReadLines(string lines) => lines.Split('\n', StringSplitOptions.RemoveEmptyEntries)
         .Select(static line => line.Split('|')).Where(static parts => parts.Length == 2).Select(static parts => (parts[0], parts[1]));
 
@@ -207,7 +208,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
         }
     }
 
-    /// <summary>Takes away imports that have expired and accounts that are not needed, and asks other servers whether they know of other accounts.</summary>
+    /// <summary>Periodic upkeep: drops expired imports, evicts unused accounts, and compares accounts with other servers.</summary>
     private void LookAround()
     {
         foreach (var (name, _) in _deleted.Where(deleted => _time.GetElapsedTime(deleted.Value) >= Interval).ToList())
@@ -233,14 +234,14 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
         }
     }
 
-    /// <summary>Has servers with other accounts send theirs.</summary>
+    /// <summary>Sends this server's hash, so that servers whose accounts differ reply with theirs.</summary>
     private void Compare()
     {
         (_isBehind, _hasMissed, _compared) = (false, false, _time.GetTimestamp());
         _replies.Send(Encoding.UTF8.GetBytes(Requests + "PACK"), Encoding.UTF8.GetBytes(_inbox), Hash());
     }
 
-    /// <summary>Takes an account; where the subject names one, it must be that. A server that keeps only some takes only those.</summary>
+    /// <summary>Stores an updated account, which must be the one that the subject names, if any. A cache updates only accounts that it already holds.</summary>
     private void Update(Request request, string? name)
     {
         var problem = Accounts.Read(request.Text, out var account)
@@ -303,7 +304,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
         Answer(request, null, $"deleted {names.Count} accounts", problem is null ? null : $"delete accounts request failed - {problem}");
     }
 
-    /// <summary>Sends all accounts to who has others, and says then that these were all.</summary>
+    /// <summary>Sends all accounts if the requester's hash differs from this server's, then an empty message to mark the end.</summary>
     private void Pack(Request request)
     {
         if (!request.Body.AsSpan().SequenceEqual(Hash()))
@@ -317,7 +318,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
         _replies.Send(request.ReplyTo, [], []);
     }
 
-    /// <summary>The same for servers with the same accounts.</summary>
+    /// <summary>Hash of all accounts, equal on servers that have the same accounts.</summary>
     private byte[] Hash()
     {
         var all = new byte[32];
@@ -344,7 +345,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
     }
 }
 
-/// <summary>Content of a JWT by which an operator deletes accounts. It names no kind.</summary>
+/// <summary>Content of a JWT by which an operator deletes accounts. Such a JWT has no type.</summary>
 internal sealed record DeletionClaims : IClaims
 {
     public static string Kind => "";

@@ -8,7 +8,7 @@ using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Operators;
 
-/// <summary>The other servers of the cluster, which are asked as nats-server asks them. Those answer that have all accounts in a directory.</summary>
+/// <summary>Looks up accounts on the other servers of the cluster, as nats-server does. Only servers with a full account directory answer.</summary>
 internal sealed class ClusterAccounts : IAccountLookup, IInternalSubscriber
 {
     private readonly RouteMesh _mesh;
@@ -61,7 +61,7 @@ internal sealed class ClusterAccounts : IAccountLookup, IInternalSubscriber
         // Nothing to flush: OnMessage has already handed each reply to the waiting lookup.
     }
 
-    /// <summary>A question to several servers. The first account counts, and nothing once all have none.</summary>
+    /// <summary>A lookup sent to several servers. The first JWT wins; the result is null once every server has answered that it has none.</summary>
     private sealed class Question(int serverCount)
     {
         private readonly TaskCompletionSource<string?> _answer = new(TaskCreationOptions.RunContinuationsAsynchronously);

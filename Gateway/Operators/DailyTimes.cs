@@ -7,8 +7,8 @@ internal static class DailyTimes
 {
     private static readonly TimeSpan Day = TimeSpan.FromDays(1);
 
-    /// <summary>When the time that it is ends, the last of several, in seconds since 1970; null where it is none of them.</summary>
-    /// <param name="times">The times.</param>
+    /// <summary>The end of the current time range, in seconds since 1970; the latest end if several ranges apply, null if none does.</summary>
+    /// <param name="times">The daily time ranges.</param>
     /// <param name="location">Their time zone, as <c>Europe/Berlin</c>; empty for that of this machine.</param>
     /// <param name="now">The time in seconds since 1970.</param>
     public static long? FindEnd(IEnumerable<TimeClaims> times, string location, long now)
@@ -31,7 +31,7 @@ internal static class DailyTimes
             return null;
         }
 
-        // What ends before it begins goes on after midnight.
+        // A range that ends before it starts runs past midnight.
         return start <= end
             ? start < clock && clock < end ? end - clock : null
             : clock < end ? end - clock

@@ -13,8 +13,8 @@ internal static class FirstVersion
     private static readonly string[] Moved = ["type", "tags", "issuer_account"];
     private static readonly string[] Limits = ["subs", "data", "payload"];
 
-    /// <summary>The same content in the version of today.</summary>
-    /// <exception cref="JsonException">It is no content of a JWT.</exception>
+    /// <summary>Converts the content of a version 1 JWT to the current version.</summary>
+    /// <exception cref="JsonException">The bytes are not the content of a JWT.</exception>
     public static byte[] Renew(ReadOnlySpan<byte> content)
     {
         try
@@ -25,7 +25,7 @@ internal static class FirstVersion
                 throw new JsonException();
             }
 
-            // What an activation is for, a stream or a service, stands where the kind of the JWT is today.
+            // Version 1 keeps an activation's kind, stream or service, in the field that now holds the JWT's type.
             claims["kind"] = claims["type"]?.DeepClone();
             foreach (var name in Moved)
             {

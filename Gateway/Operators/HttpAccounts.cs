@@ -12,8 +12,8 @@ internal sealed class HttpAccounts : IAccountLookup, IDisposable
     private readonly string _url;
     private readonly HttpClient _http;
 
-    /// <param name="url">What stands before the public key of an account.</param>
-    /// <param name="options">May name certificates.</param>
+    /// <param name="url">The base URL, to which the public key of an account is appended.</param>
+    /// <param name="options">Supplies the TLS settings.</param>
     /// <exception cref="InvalidDataException">A certificate cannot be read; the message is for an operator.</exception>
     public HttpAccounts(string url, OperatorOptions options)
     {

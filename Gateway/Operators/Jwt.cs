@@ -3,8 +3,8 @@ using NATS.NKeys;
 
 namespace Bayou.Gateway.Operators;
 
-/// <summary>A signed text about an operator, an account or a user, in the names of the format. Times are seconds since 1970; 0 is none.</summary>
-/// <typeparam name="T">What it says.</typeparam>
+/// <summary>A signed token about an operator, an account or a user, with the field names of the JWT format. Times are seconds since 1970; 0 is none.</summary>
+/// <typeparam name="T">The type of its claims.</typeparam>
 internal sealed record Jwt<T>
     where T : class, IClaims, new()
 {
@@ -12,11 +12,11 @@ internal sealed record Jwt<T>
     [JsonPropertyName("iss")]
     public string Issuer { get; init; } = "";
 
-    /// <summary>The public key of whom it is about.</summary>
+    /// <summary>The public key of the operator, account or user that the JWT is about.</summary>
     [JsonPropertyName("sub")]
     public string Subject { get; init; } = "";
 
-    /// <summary>Name of the receiver. A service that lets clients in (auth callout) names their account.</summary>
+    /// <summary>The audience. An auth callout service puts the name of the client's account here.</summary>
     [JsonPropertyName("aud")]
     public string Audience { get; init; } = "";
 
@@ -37,7 +37,7 @@ internal sealed record Jwt<T>
     [JsonPropertyName("nats")]
     public T Claims { get; init; } = new();
 
-    /// <summary>Why it does not hold at this time; null where it does.</summary>
+    /// <summary>Why the JWT is not valid at the given time; null if it is.</summary>
     public string? CheckTime(long now) => Expires > 0 && Expires <= now ? "claim is expired" : NotBefore > now ? "claim is not yet valid" : null;
 }
 
@@ -47,10 +47,10 @@ internal interface IClaims
     /// <summary>The name of the kind.</summary>
     static abstract string Kind { get; }
 
-    /// <summary>Whose keys sign it.</summary>
+    /// <summary>The kind of key that must sign such a JWT.</summary>
     static abstract PrefixByte Issuer { get; }
 
-    /// <summary>The kind that it says to be.</summary>
+    /// <summary>The kind that the JWT itself declares.</summary>
     string Type { get; }
 
     int Version { get; }

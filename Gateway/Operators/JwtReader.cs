@@ -10,13 +10,13 @@ namespace Bayou.Gateway.Operators;
 /// <summary>Reads JWTs as the tools of NATS write them: a header, the content and a signature (Ed25519), each in base64, with dots between them.</summary>
 internal static class JwtReader
 {
-    /// <summary>Characters of the longest one that is read.</summary>
+    /// <summary>Maximum length of a JWT, in characters.</summary>
     public const int MaxLength = 1024 * 1024;
 
     /// <summary>Version of the content.</summary>
     public const int CurrentVersion = 2;
 
-    /// <summary>The header as <c>nsc</c> writes it, so that it need not be read thousands of times.</summary>
+    /// <summary>The header as <c>nsc</c> writes it, so that it need not be parsed thousands of times.</summary>
     public const string UsualHeader = "eyJ0eXAiOiJKV1QiLCJhbGciOiJlZDI1NTE5LW5rZXkifQ";
 
     /// <summary>Algorithm in the header of the first version.</summary>
@@ -31,8 +31,8 @@ internal static class JwtReader
         TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { TakeNullForNothing } },
     };
 
-    /// <summary>Reads one that its issuer has signed. Whether the issuer may do that is up to the caller.</summary>
-    /// <returns>What is wrong with it; null for nothing.</returns>
+    /// <summary>Reads a JWT and verifies its signature. The caller must check that the issuer is trusted.</summary>
+    /// <returns>The error; null on success.</returns>
     public static string? Read<T>(string text, out Jwt<T>? jwt)
         where T : class, IClaims, new()
     {
@@ -41,7 +41,7 @@ internal static class JwtReader
         return problem;
     }
 
-    /// <summary>The same without a look at the signature, which the caller checks later: by <see cref="IsSigned"/> or a <see cref="JwtSignature"/>.</summary>
+    /// <summary>Reads a JWT without verifying its signature. The caller does that later, with <see cref="IsSigned"/> or a <see cref="JwtSignature"/>.</summary>
     public static string? Decode<T>(string text, out Jwt<T>? jwt)
         where T : class, IClaims, new()
     {
@@ -74,7 +74,7 @@ internal static class JwtReader
             : null;
     }
 
-    /// <summary>Whether the owner of a key, which must be one of this kind, has signed the text, which can be read.</summary>
+    /// <summary>Whether the issuer's key is of the given kind and has signed the JWT. The JWT must be well formed.</summary>
     public static bool IsSigned(string text, string issuer, PrefixByte kind)
     {
         // The first version signs the content without the header.
@@ -88,7 +88,7 @@ internal static class JwtReader
     private static T Parse<T>(ReadOnlySpan<byte> json) =>
         HasEmptyItems(json) ? throw new JsonException() : JsonSerializer.Deserialize<T>(json, Format) ?? throw new JsonException();
 
-    /// <summary>An empty list or record may stand there as null: so the tools of NATS write them.</summary>
+    /// <summary>Treats null as the default value of a property, because the NATS tools write empty lists and records as null.</summary>
     private static void TakeNullForNothing(JsonTypeInfo type)
     {
         foreach (var property in type.Properties.Where(static property => property is { Set: not null, IsSetNullable: false, PropertyType.IsValueType: false }))
@@ -105,7 +105,7 @@ internal static class JwtReader
         }
     }
 
-    /// <summary>Whether a list has null for one of its items, which would be one without a subject.</summary>
+    /// <summary>Whether any list contains null, which would be an entry without a subject.</summary>
     private static bool HasEmptyItems(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json);

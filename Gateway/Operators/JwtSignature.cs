@@ -10,7 +10,7 @@ namespace Bayou.Gateway.Operators;
 /// <param name="kind">What kind of key that must be.</param>
 internal sealed class JwtSignature(string text, string issuer, PrefixByte kind)
 {
-    /// <summary>Problem of a JWT without a valid one, in the words of nats-server.</summary>
+    /// <summary>nats-server's error message for an invalid signature.</summary>
     public const string Problem = "claim failed signature verification";
 
     private readonly Lazy<bool> _isValid = new(() => JwtReader.IsSigned(text, issuer, kind));
@@ -18,6 +18,6 @@ internal sealed class JwtSignature(string text, string issuer, PrefixByte kind)
     /// <summary>Whether the owner of the key has signed the text. The first access verifies the signature.</summary>
     public bool IsValid => _isValid.Value;
 
-    /// <summary>Whether it was checked, and is wrong.</summary>
+    /// <summary>Whether the signature has already been verified and found invalid.</summary>
     public bool IsRefuted => _isValid is { IsValueCreated: true, Value: false };
 }

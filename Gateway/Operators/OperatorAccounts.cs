@@ -3,7 +3,7 @@ using Bayou.Gateway.Accounts;
 
 namespace Bayou.Gateway.Operators;
 
-/// <summary>Accounts that operators have signed, as they are at one time, and options made of them. They are replaced as a whole and never changed.</summary>
+/// <summary>An immutable snapshot of the accounts that operators have signed, with the options derived from them.</summary>
 internal sealed class OperatorAccounts
 {
     private readonly OperatorOptions _options;
@@ -44,7 +44,7 @@ internal sealed class OperatorAccounts
         Problems = [.. before.Problems.Union(assembly.Problems)];
     }
 
-    /// <summary>Where to fetch other accounts by HTTP; null for nowhere.</summary>
+    /// <summary>URL from which other accounts are fetched over HTTP; null for none.</summary>
     public string? Url => _options.HasResolver ? _options.Url : _operators.AccountServer;
 
     /// <summary>Whether there may be accounts elsewhere that are not known here.</summary>
@@ -57,16 +57,16 @@ internal sealed class OperatorAccounts
     /// <summary>Options of all accounts.</summary>
     public IEnumerable<AccountOptions> Options => _derived.Values;
 
-    /// <summary>Names of the accounts that are not the same as before; null where any may be others.</summary>
+    /// <summary>Names of the accounts that changed since the previous snapshot; null if any account may have changed.</summary>
     public IReadOnlyCollection<string>? Changes { get; }
 
     /// <summary>Accounts and imports that were left out, each with the reason.</summary>
     public IReadOnlyList<string> Problems { get; }
 
-    /// <summary>When something ends that an account imports, in seconds since 1970; null for never. These accounts are out of date then.</summary>
+    /// <summary>When the first activation of an import expires, in seconds since 1970; null for never. This snapshot is out of date from then on.</summary>
     public long? NextEnd { get; }
 
-    /// <summary>All signatures that they rest on.</summary>
+    /// <summary>The signatures of all account JWTs and activations.</summary>
     public IEnumerable<JwtSignature> Signatures => _accounts.Values.Select(static account => account.Signature)
         .Concat(_imports.Values.SelectMany(static imports => imports).Select(static import => import.Activation).OfType<JwtSignature>());
 
@@ -74,9 +74,9 @@ internal sealed class OperatorAccounts
     /// Reads the accounts in the configuration and in its directory. Startup does not wait for their signatures to be verified:
     /// <see cref="HaveValidSignatures"/> checks those of an account before it is used.
     /// </summary>
-    /// <param name="options">What is configured.</param>
+    /// <param name="options">The operator configuration.</param>
     /// <param name="now">The time in seconds since 1970.</param>
-    /// <param name="before">Accounts before a reload, of which those stay that were fetched; null for none.</param>
+    /// <param name="before">The accounts before a reload, of which the fetched ones are kept; null for none.</param>
     /// <exception cref="InvalidDataException">An operator cannot be trusted, or the directory cannot be read; the message is for an operator.</exception>
     public static OperatorAccounts Load(OperatorOptions options, long now, OperatorAccounts? before = null)
     {
@@ -112,7 +112,7 @@ internal sealed class OperatorAccounts
         (string Source, SignedAccount? Account, string? Problem) ReadFile(string file) =>
             AccountDirectory.Read(file, out var text) is { } problem ? (file, null, problem) : Read(file, text);
 
-        // Clients are connected when a configuration is read again, and what has changed holds for them at once.
+        // On a reload, signatures are verified at once, because changes take effect immediately for connected clients.
         (string Source, SignedAccount? Account, string? Problem) Read(string source, string text)
         {
             if (known.TryGetValue(text, out var same))
@@ -127,14 +127,14 @@ internal sealed class OperatorAccounts
 
     public SignedAccount? Find(string name) => _accounts.GetValueOrDefault(name);
 
-    /// <summary>Whether clients may be in it, where not all accounts are for them.</summary>
+    /// <summary>Whether clients may log in to an account: it is pinned, or no accounts are pinned.</summary>
     public bool IsOpen(string name) => _options.PinnedAccounts.Count == 0 || _options.PinnedAccounts.Contains(name);
 
-    /// <summary>Whether clients in an account have the same rights there as with the accounts before.</summary>
+    /// <summary>Whether clients of an account have the same rights as in the previous snapshot.</summary>
     public bool AreSameFor(string name, OperatorAccounts before) =>
         Find(name) is { } account && account == before.Find(name) && IsOpen(name) == before.IsOpen(name);
 
-    /// <summary>An account and all that it hears of or asks by way of imports.</summary>
+    /// <summary>Finds an account and all accounts that it imports from, directly or indirectly.</summary>
     public IReadOnlyCollection<SignedAccount> FindExporters(SignedAccount account)
     {
         if (!_imports.ContainsKey(account.Name))
@@ -158,27 +158,27 @@ internal sealed class OperatorAccounts
         return found;
     }
 
-    /// <summary>Whether all that an account rests on is signed: itself, what it imports, and from whom. Where not, these accounts are out of date.</summary>
+    /// <summary>Whether the JWTs of an account, its exporters and their activations all have valid signatures. If not, this snapshot is out of date.</summary>
     public bool HaveValidSignatures(SignedAccount account) => FindExporters(account).All(one =>
         one.Signature.IsValid && (_imports.GetValueOrDefault(one.Name) ?? []).TrueForAll(static import => import.Activation is not { IsValid: false }));
 
     /// <inheritdoc cref="SignedAccount.Read"/>
     public string? Read(string text, out SignedAccount? account) => SignedAccount.Read(text, _operators, out account);
 
-    /// <summary>Whether an operator has signed that with this key.</summary>
+    /// <summary>Whether a key may sign accounts for a trusted operator.</summary>
     public bool Trust(string key) => _operators.Trust(key);
 
     /// <summary>Options of an account; null where there is none.</summary>
     public AccountOptions? FindOptions(string name) => _derived.GetValueOrDefault(name);
 
-    /// <summary>The same accounts with these ones, which are new or take the place of others, and without what has turned out not to be signed.</summary>
+    /// <summary>A copy with these accounts added or replaced, and without JWTs whose signatures have proved invalid.</summary>
     public OperatorAccounts With(IReadOnlyCollection<SignedAccount> added, long now) => Change(
         _accounts.SetItems(added.Select(static account => KeyValuePair.Create(account.Name, account))), [.. added.Select(static account => account.Name)], now);
 
-    /// <summary>The same accounts without these ones.</summary>
+    /// <summary>A copy without the named accounts.</summary>
     public OperatorAccounts Without(IReadOnlyCollection<string> names, long now) => Change(_accounts.RemoveRange(names), names, now);
 
-    /// <summary>Options of the server, which has the operators' system account.</summary>
+    /// <summary>Puts the operators' system account into the server options, unless another one is configured.</summary>
     public GatewayOptions ApplyTo(GatewayOptions options) => options with
     {
         SystemAccount = options.SystemAccount == AccountNames.System && _operators.SystemAccounts.Count == 1
@@ -189,7 +189,7 @@ internal sealed class OperatorAccounts
     private static IEnumerable<string> ExportersOf(IEnumerable<SignedAccount> accounts) =>
         accounts.SelectMany(static account => account.Imports).Select(static import => import.Claims.Account);
 
-    /// <summary>Leaves accounts alone that have nothing to do with a change: there may be thousands.</summary>
+    /// <summary>Applies a change, if possible without rebuilding the unaffected accounts: there may be thousands.</summary>
     private OperatorAccounts Change(ImmutableDictionary<string, SignedAccount> accounts, IReadOnlyCollection<string> names, long now)
     {
         string[] changes = [.. names.Distinct()];
@@ -213,7 +213,7 @@ internal sealed class OperatorAccounts
     private bool HasOperatorsOf(OperatorOptions options) =>
         _options.Operators.SequenceEqual(options.Operators) && _options.TrustedKeys.SequenceEqual(options.TrustedKeys);
 
-    /// <summary>Finds the JWT that holds of two for an account: the newer one, if it is signed.</summary>
+    /// <summary>Chooses between two JWTs for one account: the newer one if its signature is valid, else the older one.</summary>
     private static SignedAccount FindNewer(SignedAccount account, SignedAccount other, List<string> problems)
     {
         var (newer, older) = account.Jwt.IssuedAt >= other.Jwt.IssuedAt ? (account, other) : (other, account);

@@ -9,7 +9,7 @@ public static class OperatorRules
 {
     private const string InvalidPreload = "resolver_preload has an invalid JWT of an account";
 
-    /// <summary>Every mistake, each in a line.</summary>
+    /// <summary>Checks the options, and returns one line for each mistake.</summary>
     public static IEnumerable<string> Check(GatewayOptions options)
     {
         var trusted = options.Operator;
@@ -66,7 +66,7 @@ public static class OperatorRules
         }
     }
 
-    /// <summary>Checks the signatures of configured accounts, which a start leaves for later: there may be thousands.</summary>
+    /// <summary>Checks the signatures of the configured accounts. Startup defers this, since there may be thousands.</summary>
     public static IEnumerable<string> CheckSignatures(OperatorOptions options) =>
         options.Accounts.AsParallel().Any(static text => JwtReader.Read<AccountClaims>(text, out _) == JwtSignature.Problem) ? [InvalidPreload] : [];
 

@@ -5,22 +5,22 @@ using Bayou.Gateway.Protocol;
 namespace Bayou.Gateway.Operators;
 
 /// <summary>
-/// Permissions that a signing key gives to all its users. Places in them such as <c>{{name()}}</c> and <c>{{tag(team)}}</c> stand for something of each user
-/// or of the account.
+/// Expands the permissions that a signing key gives to all its users. Placeholders such as <c>{{name()}}</c> and <c>{{tag(team)}}</c> are filled in from the
+/// user's or the account's JWT.
 /// </summary>
 internal sealed partial class PermissionTemplate(Jwt<UserClaims> user, Jwt<AccountClaims> account)
 {
-    /// <summary>Subjects of one list; tags that a user has several times make several of each entry.</summary>
+    /// <summary>Maximum number of subjects in one list. A tag with several values expands an entry into several subjects.</summary>
     private const int MaxCount = 4096;
 
     private static readonly string[] Everything = [">"];
 
-    /// <summary>The permissions of the user; null where a place is unknown, or a subject to be denied cannot be made.</summary>
+    /// <summary>Builds the user's permissions; null if a placeholder is unknown, or a denied subject cannot be expanded.</summary>
     public RightsClaims? Apply(RightsClaims template) => Apply(template.Pub) is { } publish && Apply(template.Sub) is { } subscribe
         ? template with { Pub = publish, Sub = subscribe }
         : null;
 
-    /// <summary>Where nothing is left of what is allowed, that must not become everything.</summary>
+    /// <summary>Expands both lists. An allow list that expands to nothing denies everything, since an empty list would allow everything.</summary>
     private SubjectClaims? Apply(SubjectClaims subjects)
     {
         var (allow, deny) = (Fill(subjects.Allow, isDenied: false), Fill(subjects.Deny, isDenied: true));
@@ -86,7 +86,7 @@ internal sealed partial class PermissionTemplate(Jwt<UserClaims> user, Jwt<Accou
         _ => null,
     };
 
-    /// <summary>Tags are written as <c>key:value</c>.</summary>
+    /// <summary>Finds the values of a tag. Tags are written as <c>key:value</c>.</summary>
     private static List<string> Find(IEnumerable<string> tags, string key) =>
         [.. tags.Where(tag => tag.StartsWith(key + ":", StringComparison.OrdinalIgnoreCase)).Select(tag => tag[(key.Length + 1)..])];
 

@@ -10,11 +10,11 @@ namespace Bayou.Gateway.Operators;
 /// <summary>Permissions and limits of a user: its own, or those of a signing key for all users that it signs.</summary>
 internal record RightsClaims : PermissionClaims
 {
-    /// <summary>Networks that it may come from, as <c>10.0.0.0/8</c>; empty for all.</summary>
+    /// <summary>Networks that the user may connect from, such as <c>10.0.0.0/8</c>; empty for all.</summary>
     [JsonConverter(typeof(NetworkListConverter))]
     public IReadOnlyList<string> Src { get; init; } = [];
 
-    /// <summary>Times of the day at which it may be connected; empty for all.</summary>
+    /// <summary>Times of the day at which the user may be connected; empty for all.</summary>
     public IReadOnlyList<TimeClaims> Times { get; init; } = [];
 
     /// <summary>Time zone of <see cref="Times"/>; empty for that of the server.</summary>
@@ -33,11 +33,11 @@ internal record RightsClaims : PermissionClaims
 
     public IReadOnlyList<string> AllowedConnectionTypes { get; init; } = [];
 
-    /// <summary>Whether nothing is said. So it must be where the signing key says it.</summary>
+    /// <summary>Whether no permission or limit is set. This is required of a user whose signing key has a template.</summary>
     public bool AreEmpty => !HavePermissions && Src.Count == 0 && Times.Count == 0 && TimesLocation.Length == 0 && (Subs, Data, Payload) == (0, 0, 0)
         && !BearerToken && !ProxyRequired && AllowedConnectionTypes.Count == 0;
 
-    /// <summary>The same where a limit that is left out is none: everywhere but in the JWT that a user brings.</summary>
+    /// <summary>A copy in which an omitted limit means no limit. That rule applies everywhere except in the JWT that a client itself presents.</summary>
     public RightsClaims WithOpenLimits() => this with { Subs = Subs == 0 ? -1 : Subs, Payload = Payload == 0 ? -1 : Payload };
 
     /// <summary>Limits of one connection; null for none.</summary>
@@ -56,7 +56,7 @@ internal record PermissionClaims
 
     public bool HavePermissions => Pub.Allow.Count + Pub.Deny.Count + Sub.Allow.Count + Sub.Deny.Count > 0 || Resp is not null;
 
-    /// <summary>Whether each subject is one; that of a subscription may have the name of a queue group behind it.</summary>
+    /// <summary>Whether all subjects are valid. A subscribe entry may be followed by the name of a queue group.</summary>
     public bool AreValid => Pub.Allow.Concat(Pub.Deny).All(static subject => SubjectRules.IsValid(Encoding.UTF8.GetBytes(subject)))
         && Sub.Allow.Concat(Sub.Deny).All(IsSubscription);
 
@@ -78,9 +78,9 @@ internal sealed record SubjectClaims
     public IReadOnlyList<string> Deny { get; init; } = [];
 }
 
-/// <summary>Answers to a request; 0 stands for the default.</summary>
-/// <param name="Max">How many.</param>
-/// <param name="Ttl">For how many nanoseconds.</param>
+/// <summary>Permission to reply to requests; 0 stands for the default.</summary>
+/// <param name="Max">Replies per request.</param>
+/// <param name="Ttl">How long a reply is allowed, in nanoseconds.</param>
 internal sealed record ResponseClaims(int Max = 0, long Ttl = 0)
 {
     public ResponsePermission ToPermission()
@@ -93,10 +93,10 @@ internal sealed record ResponseClaims(int Max = 0, long Ttl = 0)
     }
 }
 
-/// <summary>A time of each day, as <c>15:04:05</c>. It may go past midnight.</summary>
+/// <summary>A daily time range, with times such as <c>15:04:05</c>. It may run past midnight.</summary>
 internal sealed record TimeClaims(string Start = "", string End = "");
 
-/// <summary>A list stands as one, or as text with commas.</summary>
+/// <summary>Reads networks from a JSON array or from a comma-separated string.</summary>
 internal sealed class NetworkListConverter : JsonConverter<IReadOnlyList<string>>
 {
     public override IReadOnlyList<string> Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>

@@ -16,7 +16,7 @@ internal sealed record ExportClaims
     /// <summary>Whether an importer needs an <see cref="ActivationClaims">activation</see>.</summary>
     public bool TokenReq { get; init; }
 
-    /// <summary>Activations that are taken back.</summary>
+    /// <summary>Revoked activations.</summary>
     public RevocationClaims Revocations { get; init; } = [];
 
     public string ResponseType { get; init; } = "";
@@ -26,10 +26,10 @@ internal sealed record ExportClaims
 
     public int AccountTokenPosition { get; init; }
 
-    /// <summary>Where to tell how long answers take; null for nowhere.</summary>
+    /// <summary>Where the service's latency is reported; null for no reports.</summary>
     public LatencyClaims? ServiceLatency { get; init; }
 
-    /// <param name="accounts">Accounts that may import it; empty for all.</param>
+    /// <param name="accounts">Accounts that may import the export; empty for all.</param>
     public ExportOptions ToOptions(IReadOnlyList<string> accounts) => new()
     {
         Subject = Subject,
@@ -42,13 +42,13 @@ internal sealed record ExportClaims
     };
 }
 
-/// <summary>Measurements of a service.</summary>
+/// <summary>Latency tracking of a service.</summary>
 internal sealed record LatencyClaims
 {
-    /// <summary>Percentage of the requests, or <c>headers</c> for those alone whose headers ask for it.</summary>
+    /// <summary>Percentage of the requests to measure, or <c>headers</c> to measure only requests with tracing headers.</summary>
     public JsonElement Sampling { get; init; }
 
-    /// <summary>Subject on which they are published.</summary>
+    /// <summary>Subject on which the measurements are published.</summary>
     public string Results { get; init; } = "";
 
     public int Percentage => Sampling.ValueKind == JsonValueKind.Number && Sampling.TryGetInt32(out var percentage) ? Math.Clamp(percentage, 0, 100) : 0;
@@ -61,13 +61,15 @@ internal sealed record ImportClaims
 
     public string Account { get; init; } = "";
 
-    /// <summary>The JWT of the activation, where the exporter wants one.</summary>
+    /// <summary>The JWT of the activation, if the exporter requires one.</summary>
     public string Token { get; init; } = "";
 
-    /// <summary>An older way to say it: a prefix for a stream; for a service the subject there, so that <see cref="Subject"/> is the one here.</summary>
+    /// <summary>
+    /// The older form of renaming. For a stream it is a prefix; for a service it is the exporter's subject, and <see cref="Subject"/> is local.
+    /// </summary>
     public string To { get; init; } = "";
 
-    /// <summary>The subject here; empty for the same.</summary>
+    /// <summary>The subject in the importing account; empty to keep the exporter's.</summary>
     public string LocalSubject { get; init; } = "";
 
     public string Type { get; init; } = "";

@@ -14,7 +14,7 @@ internal sealed class SignedAccount
     /// <summary>Source of the accounts that are configured.</summary>
     public const string Preload = "resolver_preload";
 
-    /// <summary>Keys that sign its users, with the rights that each gives; null for the user's own.</summary>
+    /// <summary>Keys that may sign the account's users, each with its rights template; null if the user's own rights apply.</summary>
     private readonly Dictionary<string, RightsClaims?> _signers = new(StringComparer.Ordinal);
 
     private AccountOptions? _options;
@@ -38,7 +38,7 @@ internal sealed class SignedAccount
     /// <summary>The JWT as it was given.</summary>
     public string Text { get; }
 
-    /// <summary>Where it stands; empty for one that was sent.</summary>
+    /// <summary>Where the JWT came from, a file or the configuration; empty if it was received at run time.</summary>
     public string Source { get; }
 
     public bool IsConfigured => Source == Preload;
@@ -47,19 +47,19 @@ internal sealed class SignedAccount
 
     public JwtSignature Signature { get; }
 
-    /// <summary>Its public key.</summary>
+    /// <summary>The account's public key.</summary>
     public string Name => Jwt.Subject;
 
     public AccountClaims Claims => Jwt.Claims;
 
-    /// <summary>Subjects of other accounts that it asks for.</summary>
+    /// <summary>The imports that the account's JWT asks for.</summary>
     public IReadOnlyList<SignedImport> Imports { get; }
 
-    /// <summary>Hash of <see cref="Text"/>, by which servers compare what they have.</summary>
+    /// <summary>Hash of <see cref="Text"/>, by which servers compare their accounts.</summary>
     public byte[] Hash => field ??= SHA256.HashData(Encoding.UTF8.GetBytes(Text));
 
-    /// <summary>Reads one that these operators have signed.</summary>
-    /// <returns>What is wrong with it; null for nothing.</returns>
+    /// <summary>Reads an account JWT, and verifies that one of these operators has signed it.</summary>
+    /// <returns>The error; null on success.</returns>
     public static string? Read(string text, TrustedOperators operators, out SignedAccount? account)
     {
         var problem = Decode(text, source: "", operators, out account) ?? (account!.Signature.IsValid ? null : JwtSignature.Problem);
@@ -67,7 +67,9 @@ internal sealed class SignedAccount
         return problem;
     }
 
-    /// <summary>The same without a look at <see cref="Signature"/>. As from nats-server, an account with a mistake in it is none.</summary>
+    /// <summary>
+    /// Reads an account JWT without verifying <see cref="Signature"/>. As in nats-server, any mistake in the claims rejects the whole account.
+    /// </summary>
     public static string? Decode(string text, string source, TrustedOperators operators, out SignedAccount? account)
     {
         account = null;
@@ -91,10 +93,10 @@ internal sealed class SignedAccount
         return mistake;
     }
 
-    /// <summary>Finds a key that signs for it, with the rights of its users where the key has some; false where there is no such key.</summary>
+    /// <summary>Whether a key may sign users of this account. Also returns the key's rights template, if it has one.</summary>
     public bool TryFindSigner(string key, out RightsClaims? rights) => _signers.TryGetValue(key, out rights);
 
-    /// <summary>The export that an import needs: the one for that very subject, or else one that takes it in.</summary>
+    /// <summary>Finds the export for an import: the one with exactly that subject, or else one whose pattern covers it.</summary>
     public ExportClaims? FindExport(ImportOptions import)
     {
         var kind = import.IsService ? ShareKind.Service : ShareKind.Stream;
@@ -104,8 +106,8 @@ internal sealed class SignedAccount
     }
 
     /// <summary>The account's options. The same object is returned while they are unchanged, so that callers need not compare their contents.</summary>
-    /// <param name="imports">Imports that it may have.</param>
-    /// <param name="importersOf">Accounts that may use an export; none for all.</param>
+    /// <param name="imports">The account's allowed imports.</param>
+    /// <param name="importersOf">Returns the accounts that may use an export; an empty list means all.</param>
     public AccountOptions Describe(IReadOnlyList<ImportOptions> imports, Func<ExportClaims, IReadOnlyList<string>> importersOf)
     {
         if (_options is null || !_options.Imports.SequenceEqual(imports)

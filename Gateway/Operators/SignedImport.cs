@@ -19,10 +19,10 @@ internal sealed class SignedImport
 
     public ImportOptions Options { get; }
 
-    /// <summary>Mistake in its subjects; null for none.</summary>
+    /// <summary>The error in the import's subjects; null for none.</summary>
     public string? Mistake { get; }
 
-    /// <summary>Permission of the exporter; null for none that can be read.</summary>
+    /// <summary>The exporter's activation; null if it is missing or cannot be read.</summary>
     public Jwt<ActivationClaims>? Activation { get; }
 
     /// <summary>The signature of <see cref="Activation"/>.</summary>

@@ -9,7 +9,7 @@ internal sealed class TrustedOperators
     private readonly HashSet<string> _keys = new(StringComparer.Ordinal);
     private readonly HashSet<string> _strictKeys = new(StringComparer.Ordinal);
 
-    /// <exception cref="InvalidDataException">One of them cannot be trusted; the message is for an operator.</exception>
+    /// <exception cref="InvalidDataException">An operator's JWT or key is invalid; the message is for an operator.</exception>
     public TrustedOperators(OperatorOptions options)
     {
         foreach (var text in options.Operators)
@@ -79,15 +79,15 @@ internal sealed record OperatorClaims : IClaims
 
     public static PrefixByte Issuer => PrefixByte.Operator;
 
-    /// <summary>Keys that sign in its name.</summary>
+    /// <summary>Keys that sign in the operator's name.</summary>
     public IReadOnlyList<string> SigningKeys { get; init; } = [];
 
     public string SystemAccount { get; init; } = "";
 
-    /// <summary>URL of the server that has its accounts, below <c>accounts</c>; empty for none.</summary>
+    /// <summary>URL of the server that has the operator's accounts, under the path <c>accounts</c>; empty for none.</summary>
     public string AccountServerUrl { get; init; } = "";
 
-    /// <summary>The oldest server that will do; empty for all.</summary>
+    /// <summary>The minimum server version; empty for any.</summary>
     public string AssertServerVersion { get; init; } = "";
 
     /// <summary>Whether only <see cref="SigningKeys"/> sign: neither the operator itself, nor accounts themselves.</summary>

@@ -9,7 +9,7 @@ internal sealed record UserClaims : RightsClaims, IClaims
 
     public static PrefixByte Issuer => PrefixByte.Account;
 
-    /// <summary>The account, where one of its signing keys has signed; empty where the account itself has.</summary>
+    /// <summary>The user's account, if one of its signing keys signed the JWT; empty if the account's own key did.</summary>
     public string IssuerAccount { get; init; } = "";
 
     public IReadOnlyList<string> Tags { get; init; } = [];

@@ -5,17 +5,17 @@ using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Operators;
 
-/// <summary>From where and when a client wants to be a user.</summary>
-/// <param name="IsWebSocket">Whether it speaks WebSocket.</param>
+/// <summary>How, from where and when a client logs in, to be checked against the user's restrictions.</summary>
+/// <param name="IsWebSocket">Whether the client connects over a WebSocket.</param>
 /// <param name="Address">Address of the client; null if it is unknown.</param>
 /// <param name="Now">The time in seconds since 1970.</param>
 internal readonly record struct UserPlace(bool IsWebSocket, IPAddress? Address, long Now)
 {
-    /// <summary>Why the user may not be there; null where it may.</summary>
+    /// <summary>Checks the user's connection types, networks and times; returns the refusal, or null if the login is allowed.</summary>
     /// <param name="user">The user.</param>
     /// <param name="rights">Rights of the user.</param>
-    /// <param name="accountEnd">When its account expires; 0 for never.</param>
-    /// <param name="end">When the login ends by itself; null for never.</param>
+    /// <param name="accountEnd">When the user's account expires; 0 for never.</param>
+    /// <param name="end">When the login expires; null for never.</param>
     public RefusedAttempt? Check(Jwt<UserClaims> user, RightsClaims rights, long accountEnd, out LoginEnd? end)
     {
         end = null;

@@ -5,11 +5,11 @@ using System.Security.Cryptography.X509Certificates;
 namespace Bayou.Gateway.Tls;
 
 /// <summary>Names of the owner of a certificate, in the order in which nats-server looks for a user of that name.</summary>
-/// <param name="Alternatives">E-mail addresses, host names and addresses of resources among its alternative names.</param>
+/// <param name="Alternatives">The e-mail addresses, host names and URIs among the subject alternative names.</param>
 /// <param name="Subject">The subject in the form of <see cref="DistinguishedName"/>.</param>
 internal sealed record CertificateNames(IReadOnlyList<string> Alternatives, string Subject)
 {
-    /// <summary>Tags of the kinds of alternative names that may be those of users (RFC 5280, GeneralName), in the order in which they are tried.</summary>
+    /// <summary>Tags of the kinds of alternative names that can name a user (RFC 5280, GeneralName), in the order in which they are tried.</summary>
     private static readonly int[] Kinds = [1, 2, 6];
 
     /// <summary>Reads the names in a certificate; null if they are malformed, so that they match no user.</summary>
@@ -27,7 +27,7 @@ internal sealed record CertificateNames(IReadOnlyList<string> Alternatives, stri
         }
     }
 
-    /// <summary>Whether one of them is that of this user.</summary>
+    /// <summary>Whether any of the certificate's names is this user's name.</summary>
     public bool Contain(string user) => Alternatives.Contains(user) || Subject == DistinguishedName.TryNormalize(user);
 
     private static IEnumerable<string> AlternativesIn(byte[] extension)

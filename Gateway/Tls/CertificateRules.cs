@@ -8,26 +8,26 @@ using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Tls;
 
-/// <summary>Which certificates of others are good, and what is wrong with those that are not.</summary>
-/// <param name="options">What is asked of them.</param>
-/// <param name="cluster">The cluster, where they are those of its servers.</param>
+/// <summary>Validates the certificates of peers, and explains why one is refused.</summary>
+/// <param name="options">The requirements for certificates.</param>
+/// <param name="cluster">The cluster, if the peers are its servers.</param>
 internal sealed class CertificateRules(TlsOptions options, ClusterOptions? cluster = null)
 {
     private readonly HashSet<string> _pinned = new(options.PinnedKeys, StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Why one that calls may not come in; null if it may.</summary>
-    /// <param name="certificate">Its certificate; null if it sent none.</param>
-    /// <param name="chain">What leads from there to a root.</param>
-    /// <param name="errors">What is wrong with it.</param>
+    /// <summary>Why a peer that connects to this server is refused; null if it is accepted.</summary>
+    /// <param name="certificate">The peer's certificate; null if it sent none.</param>
+    /// <param name="chain">The chain from the certificate to a root.</param>
+    /// <param name="errors">The errors that .NET found.</param>
     public string? RefuseCaller(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) => RefuseKey(certificate)
         ?? (options.RequiresValidCertificate ? Refuse(certificate, chain, errors, options.AllowsUnknownRevocation) ?? RefuseServer(certificate) : null);
 
-    /// <summary>Why the one that was called is not whom it should be; null if it is.</summary>
+    /// <summary>Why a server that this server connects to is refused; null if it is accepted.</summary>
     /// <inheritdoc cref="RefuseCaller" path="/param"/>
     public string? RefuseCalled(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
         RefuseKey(certificate) ?? Refuse(certificate, chain, errors, options.AllowsUnknownRevocation);
 
-    /// <summary>Why it is no server that belongs to the cluster; null if it is one, and where any with a valid certificate is.</summary>
+    /// <summary>Why a certificate does not belong to a server of the cluster; null if it does, or if any valid certificate is accepted.</summary>
     public string? RefuseServer(X509Certificate? certificate)
     {
         if (cluster is null || !(options.ChecksKnownUrls || options.MapUsers) || certificate is not X509Certificate2 given)
@@ -41,14 +41,14 @@ internal sealed class CertificateRules(TlsOptions options, ClusterOptions? clust
             + (options.ChecksKnownUrls ? "has in routes" : "has in authorization");
     }
 
-    /// <summary>Lets a handshake go on, or ends it with the reason.</summary>
-    /// <exception cref="AuthenticationException">There is a reason.</exception>
+    /// <summary>Returns true to continue the handshake, or throws with the reason for the refusal.</summary>
+    /// <exception cref="AuthenticationException">The certificate is refused.</exception>
     public static bool Judge(string? refusal) => refusal is null ? true : throw new AuthenticationException(refusal);
 
     /// <summary>Why a certificate is invalid, be it a client's or a server's; null if it is valid.</summary>
     /// <param name="certificate">The certificate; null if none was sent.</param>
-    /// <param name="chain">What leads from there to a root.</param>
-    /// <param name="errors">What is wrong with it.</param>
+    /// <param name="chain">The chain from the certificate to a root.</param>
+    /// <param name="errors">The errors that .NET found.</param>
     /// <param name="allowsUnknown">Whether to accept the certificate if its revocation status is unknown.</param>
     public static string? Refuse(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, bool allowsUnknown = false)
     {

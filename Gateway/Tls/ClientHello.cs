@@ -6,7 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Bayou.Gateway.Tls;
 
-/// <summary>First message of a handshake, as far as it says which kinds of certificates its sender can check (RFC 8446, section 4.1.2).</summary>
+/// <summary>The part of a TLS ClientHello that says which kinds of certificates the client can verify (RFC 8446, section 4.1.2).</summary>
 internal sealed record ClientHello(bool TakesRsa, bool TakesEcdsa)
 {
     private const string EcdsaKey = "1.2.840.10045.2.1";
@@ -14,7 +14,7 @@ internal sealed record ClientHello(bool TakesRsa, bool TakesEcdsa)
     private const int HeaderLength = 5;
     private const int MaxLength = 1 << 14;
 
-    /// <summary>Length of type, length, version and random number, which stand before the lists.</summary>
+    /// <summary>Bytes of the fields before the lists: type, length, version and random number.</summary>
     private const int FixedLength = 38;
 
     private const int SignatureAlgorithms = 13;
@@ -37,7 +37,7 @@ internal sealed record ClientHello(bool TakesRsa, bool TakesEcdsa)
         }
     }
 
-    /// <summary>Reads it; false while there is a part of it only.</summary>
+    /// <summary>Reads the message; false while it is incomplete.</summary>
     public static bool TryRead(in ReadOnlySequence<byte> input, out ClientHello hello)
     {
         hello = Unreadable;
@@ -63,7 +63,7 @@ internal sealed record ClientHello(bool TakesRsa, bool TakesEcdsa)
         return true;
     }
 
-    /// <summary>Whether it can check what the key of this certificate signs.</summary>
+    /// <summary>Whether the client can verify signatures made with this certificate's key.</summary>
     public bool Takes(X509Certificate2 certificate) => certificate.GetKeyAlgorithm() == EcdsaKey ? TakesEcdsa : TakesRsa;
 
     private static ClientHello Read(ReadOnlySpan<byte> message)
@@ -89,7 +89,7 @@ internal sealed record ClientHello(bool TakesRsa, bool TakesEcdsa)
             HasSuiteFor(suites, "_ECDSA_WITH_") && HasSchemeFor(schemes, static scheme => (byte)scheme == 3));
     }
 
-    /// <summary>Suites of TLS 1.3 go with any key; the names of others say with which.</summary>
+    /// <summary>Whether any suite works with this kind of key. TLS 1.3 suites work with any key; older suites have the key type in their names.</summary>
     private static bool HasSuiteFor(ReadOnlySpan<byte> suites, string key)
     {
         for (var i = 0; i + 1 < suites.Length; i += 2)
@@ -104,7 +104,7 @@ internal sealed record ClientHello(bool TakesRsa, bool TakesEcdsa)
         return false;
     }
 
-    /// <summary>An old client that lists none goes by its suites alone.</summary>
+    /// <summary>Whether any signature scheme fits the key. An old client that lists no schemes is judged by its suites alone.</summary>
     private static bool HasSchemeFor(ReadOnlySpan<byte> schemes, Predicate<ushort> isForKey)
     {
         for (var i = 0; i + 1 < schemes.Length; i += 2)
@@ -118,7 +118,7 @@ internal sealed record ClientHello(bool TakesRsa, bool TakesEcdsa)
         return schemes.IsEmpty;
     }
 
-    /// <summary>Numbers and lists with their lengths before them. Of what is longer than the rest there is the rest.</summary>
+    /// <summary>Reads numbers and length-prefixed lists. A field that runs past the end of the data is truncated.</summary>
     private ref struct Fields(ReadOnlySpan<byte> rest)
     {
         private ReadOnlySpan<byte> _rest = rest;

@@ -5,15 +5,15 @@ using System.Security.Authentication;
 namespace Bayou.Gateway.Tls;
 
 /// <summary>
-/// Finds out on which curves a server agrees. .NET has no setting for them: the system's TLS library takes those of its own configuration, for all that the
-/// process does. To change that from here would mean to rewrite the policy of the machine, so the server only looks whether it is what the operator wants: it
-/// begins a handshake with itself for each curve, and sees whether the answer is a refusal.
+/// Finds out which curves the server accepts. .NET has no setting for curves: the system's TLS library takes them from its own configuration, for the whole
+/// process. Changing them would mean rewriting the machine's policy, so the server only checks them against the operator's list: for each curve it starts a
+/// handshake with itself, and sees whether that is refused.
 /// </summary>
 public static class CurveProbe
 {
     private const byte HandshakeRecord = 0x16;
 
-    /// <summary>Curves that the server takes although <see cref="TlsOptions.Curves"/> has others only.</summary>
+    /// <summary>Curves that the server accepts although <see cref="TlsOptions.Curves"/> does not list them.</summary>
     public static IReadOnlyList<TlsCurve> FindOthers(TlsHandshake handshake, IReadOnlyList<TlsCurve> wanted) =>
         [.. Enum.GetValues<TlsCurve>().Except(wanted).Where(curve => Takes(handshake, (ushort)curve))];
 
@@ -27,14 +27,14 @@ public static class CurveProbe
         }
         catch (Exception exception) when (exception is AuthenticationException or IOException)
         {
-            // It ends in any case: the client says no more than hello.
+            // The handshake always fails, because the probe sends nothing after its hello.
         }
 
         return client.Answer == HandshakeRecord;
     }
 
     /// <summary>
-    /// The first message of a client of TLS 1.3 or 1.2 that knows one curve. It has no key yet, so the server asks for one where it takes the curve.
+    /// Builds a TLS 1.3 or 1.2 ClientHello that offers one curve. It has no key share, so a server that accepts the curve asks for one.
     /// </summary>
     private static byte[] Hello(ushort curve)
     {
@@ -60,7 +60,7 @@ public static class CurveProbe
         return length;
     }
 
-    /// <summary>Sends its first message, and hangs up when it has the beginning of an answer.</summary>
+    /// <summary>A fake client that sends its hello, records the first byte of the answer, and hangs up.</summary>
     private sealed class Client(byte[] hello) : MemoryStream(hello)
     {
         public byte? Answer { get; private set; }
@@ -69,7 +69,7 @@ public static class CurveProbe
     }
 }
 
-/// <summary>Curves on which the two sides of a handshake can agree on keys, under nats-server's names, with their numbers on the wire.</summary>
+/// <summary>Curves for the key exchange, under nats-server's names, with their numbers on the wire.</summary>
 public enum TlsCurve
 {
     /// <summary>NIST P-256.</summary>

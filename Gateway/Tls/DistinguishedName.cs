@@ -7,18 +7,18 @@ using System.Text.RegularExpressions;
 namespace Bayou.Gateway.Tls;
 
 /// <summary>
-/// Distinguished names, such as the subject of a certificate, in a form for comparisons: it does not depend on the order of the parts, on the order of several
-/// values in one part, nor on the kind of string that a value is stored as.
+/// Normalises distinguished names, such as the subject of a certificate, for comparison. The result does not depend on the order of the parts, the order of the
+/// values within a part, or the string type in which a value is stored.
 /// </summary>
 internal static partial class DistinguishedName
 {
-    /// <summary>The form of a name in a certificate.</summary>
+    /// <summary>Normalises a name from a certificate.</summary>
     /// <exception cref="AsnContentException">A value has characters that its kind of string does not allow.</exception>
     public static string Normalize(X500DistinguishedName name) =>
         Join(name.EnumerateRelativeDistinguishedNames().Select(static part => ValuesOf(part.RawData)));
 
     /// <summary>
-    /// The form of a name that is written as openssl prints it (RFC 2253), also with blanks after the commas or with values in quotes; null where it is none.
+    /// Normalises a name written as openssl prints it (RFC 2253), allowing spaces after commas and quoted values; null if the text is not such a name.
     /// </summary>
     public static string? TryNormalize(string text)
     {
@@ -76,12 +76,12 @@ internal static partial class DistinguishedName
             : $"{type}#{Convert.ToHexString(value.ReadEncodedValue().Span)}";
     }
 
-    /// <summary>With its length no value can look like several.</summary>
+    /// <summary>Formats a value with its length, so that one value cannot be mistaken for several.</summary>
     private static string Describe(string type, string value) => $"{type}={value.Length}:{value}";
 
     private static string Read(Match match)
     {
-        // .NET knows the names of the types.
+        // Let .NET translate the attribute type's name into its OID.
         var type = new X500DistinguishedName($"{match.Groups["type"].Value}=xx").EnumerateRelativeDistinguishedNames().Single().GetSingleElementType().Value!;
         return match.Groups["value"].Value is ['#', .. var encoded]
             ? Describe(type, new AsnReader(Convert.FromHexString(encoded), AsnEncodingRules.BER))
@@ -99,7 +99,7 @@ internal static partial class DistinguishedName
         RegexOptions.Singleline | RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex Value();
 
-    /// <summary>A character behind a backslash, bytes of UTF-8 in hexadecimal digits, or a quote inside quotes.</summary>
+    /// <summary>Matches an escape: a character after a backslash, UTF-8 bytes in hexadecimal, or a doubled quote.</summary>
     [GeneratedRegex("""(\\[0-9A-Fa-f]{2})+|\\.|"{2}""", RegexOptions.Singleline | RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex Escape();
 }

@@ -3,14 +3,14 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Bayou.Gateway.Tls;
 
-/// <summary>Statements of authorities about the certificates that they have signed: over OCSP, or in a list of revoked ones.</summary>
+/// <summary>Checks whether certificates are revoked, by OCSP or by revocation list.</summary>
 public static class Revocation
 {
     private const string TlsFeatures = "1.3.6.1.5.5.7.1.24";
     private const int StatusRequest = 5;
     private const X509ChainStatusFlags Unanswered = X509ChainStatusFlags.RevocationStatusUnknown | X509ChainStatusFlags.OfflineRevocation;
 
-    /// <summary>Whether a certificate demands that its owner sends the statement along (RFC 7633).</summary>
+    /// <summary>Whether a certificate requires OCSP stapling (must-staple, RFC 7633).</summary>
     public static bool IsStapleDemanded(X509Certificate2 certificate)
     {
         if (certificate.Extensions[TlsFeatures] is not { } features)
@@ -31,17 +31,17 @@ public static class Revocation
         }
         catch (AsnContentException)
         {
-            // Clients will not understand it either.
+            // A malformed extension counts as absent: clients cannot read it either.
         }
 
         return false;
     }
 
-    /// <summary>Whether a certificate says where its authority answers.</summary>
+    /// <summary>Whether a certificate names an OCSP responder.</summary>
     public static bool HasResponder(X509Certificate2 certificate) =>
         certificate.Extensions.OfType<X509AuthorityInformationAccessExtension>().Any(static access => access.EnumerateOcspUris().Any());
 
-    /// <summary>The root that a certificate comes from, without a look into the network; null if something between them is missing.</summary>
+    /// <summary>Finds the root of a certificate without network access; null if the chain is incomplete.</summary>
     public static X509Certificate2? FindRoot(X509Certificate2 certificate, X509Certificate2Collection others)
     {
         using var chain = new X509Chain
@@ -56,7 +56,7 @@ public static class Revocation
         return chain.ChainStatus.Any(static one => one.Status == X509ChainStatusFlags.PartialChain) ? null : chain.ChainElements[^1].Certificate;
     }
 
-    /// <summary>Asks the authority of a certificate; null if there is no answer.</summary>
+    /// <summary>Asks the certificate's authority whether it is revoked; null if there is no answer.</summary>
     internal static bool? IsRevoked(X509Certificate2 certificate, X509Certificate2Collection others, TimeSpan patience)
     {
         if (FindRoot(certificate, others) is not { } root)
@@ -78,10 +78,10 @@ public static class Revocation
         return status.HasFlag(X509ChainStatusFlags.Revoked) ? true : IsUnanswered(status) ? null : false;
     }
 
-    /// <summary>Whether nothing is wrong with a chain but that an authority does not say whether it has revoked a part of it.</summary>
+    /// <summary>Whether the only fault of a chain is that the revocation status of some certificate is unknown.</summary>
     internal static bool IsSilenceAlone(X509ChainStatusFlags status) => IsUnanswered(status) && (status & ~Unanswered) == X509ChainStatusFlags.NoError;
 
-    /// <summary>Whether an authority is silent that has a responder. Others need not answer.</summary>
+    /// <summary>Whether a certificate that names an OCSP responder has an unknown revocation status. Without a responder, no answer is required.</summary>
     internal static bool IsAnswerOwed(X509Chain chain) =>
         chain.ChainElements.Any(static element => IsUnanswered(StatusOf(element)) && HasResponder(element.Certificate));
 

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Tls;
 
 /// <summary>
-/// Asks the authorities of the server's certificates whether they are still good, where the configuration wants no server with a revoked one
-/// (<c>ocsp { mode: always }</c> or <c>must</c>). Such a server does not start, and ends when it learns of it later.
+/// Checks that the server's own certificates are not revoked, if the configuration demands it (<c>ocsp { mode: always }</c> or <c>must</c>). With a revoked
+/// certificate the server does not start, and it stops if a certificate is revoked later.
 /// </summary>
 internal sealed partial class RevocationWatch(
     CurrentSettings settings, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<RevocationWatch> logger) : BackgroundService

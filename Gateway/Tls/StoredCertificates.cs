@@ -8,12 +8,12 @@ internal static class StoredCertificates
 {
     private static readonly StoreName[] Authorities = [StoreName.Root, StoreName.AuthRoot, StoreName.CertificateAuthority];
 
-    /// <summary>The server's own, with its key.</summary>
-    /// <exception cref="CryptographicException">There is none, or no store.</exception>
+    /// <summary>Finds the server's own certificate, with its private key.</summary>
+    /// <exception cref="CryptographicException">No certificate matches, or the store does not exist.</exception>
     public static X509Certificate2 FindOwn(StoreOptions options) =>
         Choose(Read(StoreName.My, options), options) ?? throw new CryptographicException($"no certificate with a key matches \"{options.Match}\"");
 
-    /// <summary>Roots of others' certificates.</summary>
+    /// <summary>Finds the roots that the certificates of peers must chain to.</summary>
     /// <inheritdoc cref="FindOwn" path="/exception"/>
     public static X509Certificate2Collection FindAuthorities(StoreOptions options)
     {

@@ -3,12 +3,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Bayou.Gateway.Tls;
 
-/// <summary>The certificates that <see cref="TlsOptions"/> names, as they were when it was read.</summary>
-/// <param name="Own">The server's own, each with its private key, and with those between it and a root.</param>
-/// <param name="Roots">Whom clients' certificates must come from; null for those that the system trusts.</param>
+/// <summary>The certificates that <see cref="TlsOptions"/> names, as they were when they were loaded.</summary>
+/// <param name="Own">The server's own certificates, each with its private key and its intermediate certificates.</param>
+/// <param name="Roots">The roots that the certificates of peers must chain to; null for those that the system trusts.</param>
 public sealed record TlsCertificates(IReadOnlyList<(X509Certificate2 Certificate, X509Certificate2Collection Chain)> Own, X509Certificate2Collection? Roots)
 {
-    /// <summary>Reads the files, or the store of Windows where there are none.</summary>
+    /// <summary>Reads the certificate files, or the Windows store if no files are configured.</summary>
     /// <exception cref="InvalidDataException">A file cannot be read or holds something else; the message is for an operator.</exception>
     public static TlsCertificates Load(TlsOptions options) => new(
         options.IsStoreUsed
@@ -19,22 +19,22 @@ public sealed record TlsCertificates(IReadOnlyList<(X509Certificate2 Certificate
                 ? Read(() => StoredCertificates.FindAuthorities(options.Store), "error reading ca_certs_match")
                 : null);
 
-    /// <summary>A certificate with its key.</summary>
+    /// <summary>Reads a certificate with its private key.</summary>
     /// <inheritdoc cref="Load" path="/exception"/>
     internal static X509Certificate2 ReadOwn(string certificateFile, string keyFile) => Read(
         () => Settle(X509Certificate2.CreateFromPemFile(certificateFile, keyFile), OperatingSystem.IsWindows()),
         "error parsing X509 certificate/key pair");
 
-    /// <summary>Certificates behind the first one of a file.</summary>
+    /// <summary>Reads the intermediate certificates, which follow the first certificate in a file.</summary>
     /// <inheritdoc cref="Load" path="/exception"/>
     internal static X509Certificate2Collection ReadChain(string certificateFile) =>
         [.. Read(() => ReadAll(certificateFile), "error parsing certificate").Skip(1)];
 
-    /// <summary>Whom others' certificates must come from.</summary>
+    /// <summary>Reads the roots that the certificates of peers must chain to.</summary>
     /// <inheritdoc cref="Load" path="/exception"/>
     internal static X509Certificate2Collection ReadRoots(string caFile) => Read(() => ReadAll(caFile), "failed to parse root ca certificate");
 
-    /// <summary>The same certificate with its key where the system's TLS finds it: that of Windows does not know keys that are in memory alone.</summary>
+    /// <summary>Reloads a certificate so that its key is stored, if required: TLS on Windows cannot use keys that exist only in memory.</summary>
     internal static X509Certificate2 Settle(X509Certificate2 certificate, bool isKeyStored)
     {
         if (!isKeyStored)

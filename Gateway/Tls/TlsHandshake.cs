@@ -3,10 +3,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Bayou.Gateway.Tls;
 
-/// <summary>How handshakes go, with the certificates as they were when this was made.</summary>
+/// <summary>Builds the options for TLS handshakes, with the certificates that were loaded when this object was created.</summary>
 public sealed class TlsHandshake
 {
-    /// <summary>A list of suites is about TLS 1.2 alone, as it is to nats-server.</summary>
+    /// <summary>The TLS 1.3 suites, which are always enabled. As in nats-server, a configured list of suites applies only to TLS 1.2.</summary>
     private static readonly TlsCipherSuite[] AlwaysSpoken =
         [TlsCipherSuite.TLS_AES_128_GCM_SHA256, TlsCipherSuite.TLS_AES_256_GCM_SHA384, TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256];
 
@@ -23,16 +23,16 @@ public sealed class TlsHandshake
     }
 
     /// <inheritdoc cref="TlsHandshake(TlsOptions)"/>
-    /// <param name="options">How it goes.</param>
+    /// <param name="options">The TLS settings.</param>
     /// <param name="cluster">The cluster, for handshakes between its servers.</param>
-    /// <param name="ocsp">Which certificates come with a statement of their authority.</param>
+    /// <param name="ocsp">Which certificates get a stapled OCSP response.</param>
     internal TlsHandshake(TlsOptions options, ClusterOptions? cluster, OcspMode ocsp = OcspMode.Never)
     {
         var certificates = TlsCertificates.Load(options);
         _roots = certificates.Roots;
         _own = [.. certificates.Own.Select(own => Prepare(own.Certificate, own.Chain, ocsp))];
 
-        // As nats-server does: servers that show such statements want one of each other.
+        // As in nats-server, servers that staple OCSP responses also check each other's revocation status.
         _options = cluster is not null && Stapled.Count > 0 ? options with { ChecksRevocation = true } : options;
         _rules = new CertificateRules(options, cluster);
     }
@@ -40,28 +40,28 @@ public sealed class TlsHandshake
     private TlsHandshake(TlsHandshake other, TlsOptions options) =>
         (_options, _own, _roots, _rules) = (options, other._own, other._roots, new CertificateRules(options));
 
-    /// <summary>The first one of the own certificates, with its key.</summary>
+    /// <summary>The server's first certificate, with its key.</summary>
     public X509Certificate2 Certificate => _own[0].TargetCertificate;
 
-    /// <summary>Whether there is another one, so that it matters what a client says first.</summary>
+    /// <summary>Whether the server has several certificates, so that the ClientHello decides which one is used.</summary>
     internal bool HasChoice => _own.Length > 1;
 
-    /// <summary>Own certificates that come with a statement of their authority, each with the others between it and its root.</summary>
+    /// <summary>The server's certificates that get a stapled OCSP response, each with the certificates that lead to its root.</summary>
     internal List<(X509Certificate2 Certificate, X509Certificate2Collection Others)> Stapled { get; } = [];
 
     /// <inheritdoc cref="TlsOptions.ConnectionRateLimit"/>
     internal int ConnectionRateLimit => _options.ConnectionRateLimit;
 
-    /// <summary>The same for those who need no certificate, as readers of pages.</summary>
+    /// <summary>A copy that asks for no client certificate, as for readers of the monitoring pages.</summary>
     internal TlsHandshake ForAnybody() => new(this, _options with { VerifyClients = false, MapUsers = false, PinnedKeys = [] });
 
     /// <summary>Options for a handshake that the other side begins; the caller may change them.</summary>
     public SslServerAuthenticationOptions Accept() => Accept(static _ => { });
 
     /// <inheritdoc cref="Accept()" path="/summary"/>
-    /// <param name="onRefused">Is told what is wrong with the other side's certificate, for those who do not see how the handshake ends.</param>
-    /// <param name="host">Host that the other side wants to talk to; empty if it does not say.</param>
-    /// <param name="hello">Its first message, where there is a choice of certificates.</param>
+    /// <param name="onRefused">Receives the reason why the peer's certificate was refused, for callers that do not see how the handshake ends.</param>
+    /// <param name="host">The host name that the peer asks for; empty if it names none.</param>
+    /// <param name="hello">The peer's ClientHello, if there is a choice of certificates.</param>
     internal SslServerAuthenticationOptions Accept(Action<string> onRefused, string host = "", ClientHello? hello = null)
     {
         var handshake = new SslServerAuthenticationOptions
@@ -91,11 +91,11 @@ public sealed class TlsHandshake
         return handshake;
     }
 
-    /// <summary>Names in the certificate of a client that began this handshake; null where it was let in without a valid one.</summary>
+    /// <summary>The names in a client's certificate; null if the client was admitted without a valid certificate.</summary>
     internal CertificateNames? NamesOf(X509Certificate2? certificate) =>
         certificate is not null && _options.RequiresValidCertificate ? CertificateNames.TryRead(certificate) : null;
 
-    /// <summary>Certificates from that of a client to the root that it rests on, each as PEM; null where clients are let in without a valid one.</summary>
+    /// <summary>The chain from a client's certificate to its root, each as PEM; null if clients are admitted without a valid certificate.</summary>
     internal IReadOnlyList<string>? FindChain(X509Certificate2 certificate)
     {
         if (!_options.RequiresValidCertificate)
@@ -110,7 +110,7 @@ public sealed class TlsHandshake
     }
 
     /// <summary>Options for a handshake that this side begins; the caller may change them.</summary>
-    /// <param name="host">Name or address that the other side's certificate must be for; null where any of the roots' is good.</param>
+    /// <param name="host">Name or address that the peer's certificate must be for; null to skip the host name check.</param>
     public SslClientAuthenticationOptions Call(string? host) => new()
     {
         TargetHost = host ?? "",
@@ -125,8 +125,8 @@ public sealed class TlsHandshake
     };
 
     /// <summary>
-    /// Has .NET fetch the statement of the authority, now and whenever the last one expires. What is missing between a certificate and its root it would look
-    /// for in the network, too, for a quarter of a minute where there is none. So it is let there only if nothing is missing.
+    /// Prepares a certificate and, if it is stapled, lets .NET fetch the OCSP response, now and whenever the last one expires. With network access .NET would
+    /// also try to download missing intermediate certificates, which takes 15 seconds without a network. So access is allowed only if the chain is complete.
     /// </summary>
     private SslStreamCertificateContext Prepare(X509Certificate2 certificate, X509Certificate2Collection chain, OcspMode ocsp)
     {

@@ -5,66 +5,65 @@ using System.Security.Cryptography.X509Certificates;
 namespace Bayou.Gateway.Tls;
 
 /// <summary>
-/// How connections of clients are encrypted, or those between servers; names and defaults are those of nats-server's <c>tls { }</c>. A client is told
-/// INFO in the clear, and the handshake comes next; between servers nothing comes before it. TLS 1.2 is the oldest version that is spoken.
+/// TLS settings for connections of clients or between servers; names and defaults are those of nats-server's <c>tls { }</c>. A client gets INFO in the clear,
+/// followed by the handshake; between servers the handshake comes first. TLS 1.2 is the oldest supported version.
 /// </summary>
 public sealed record TlsOptions
 {
-    /// <summary>PEM file with the server's certificate, and behind it those between it and a root (<c>cert_file</c>).</summary>
+    /// <summary>PEM file with the server's certificate, followed by its intermediate certificates (<c>cert_file</c>).</summary>
     public string CertificateFile { get; init; } = "";
 
     /// <summary>PEM file with the certificate's private key, not encrypted (<c>key_file</c>).</summary>
     public string KeyFile { get; init; } = "";
 
     /// <summary>
-    /// More certificates, for other host names or with other kinds of keys (<c>certs</c>). A client gets the first one of all that is for the host that it
-    /// asks for and whose key it can check, or else the very first.
+    /// More certificates, for other host names or with other kinds of keys (<c>certs</c>). A client gets the first of all certificates that matches the host it
+    /// asks for and whose key it can verify, or else the very first.
     /// </summary>
     public IReadOnlyList<CertificateFiles> MoreCertificates { get; init; } = [];
 
     /// <summary>Certificate in a store of Windows, for a server without files.</summary>
     public StoreOptions Store { get; init; } = new();
 
-    /// <summary>PEM file with the roots of others' certificates (<c>ca_file</c>); empty for those that the system trusts.</summary>
+    /// <summary>PEM file with the roots that the certificates of peers must chain to (<c>ca_file</c>); empty for those that the system trusts.</summary>
     public string CaFile { get; init; } = "";
 
     /// <summary>
-    /// Only clients with a certificate that is valid for a client are let in (<c>verify</c>). Default false; between servers it is so in any case.
+    /// Whether clients must present a valid client certificate (<c>verify</c>). Default false; servers must always present one to each other.
     /// </summary>
     public bool VerifyClients { get; init; }
 
     /// <summary>
-    /// A client's certificate says which user it is, whatever the client says (<c>verify_and_map</c>): by an e-mail address, host name or URI among the
-    /// certificate's alternative names, or else by its subject. Only valid certificates are let in then; without several users they say nothing more. Default
-    /// false.
+    /// Whether a client's certificate determines its user, whatever the client says (<c>verify_and_map</c>): by an e-mail address, host name or URI among the
+    /// alternative names, or else by the subject. This requires a valid certificate; without a list of users it has no further effect. Default false.
     /// </summary>
     public bool MapUsers { get; init; }
 
     /// <summary>
-    /// SHA-256 of the public keys (SubjectPublicKeyInfo, in hexadecimal) of the certificates that others may have (<c>pinned_certs</c>); empty for any.
-    /// Where there are some, a client needs a certificate.
+    /// SHA-256 of the public keys (SubjectPublicKeyInfo, in hexadecimal) that the certificates of peers may have (<c>pinned_certs</c>); empty for any. If keys
+    /// are pinned, a client needs a certificate.
     /// </summary>
     public IReadOnlyList<string> PinnedKeys { get; init; } = [];
 
     /// <summary>
-    /// Whether the authority of a certificate is asked if it is revoked, which takes requests to the addresses in it (<c>ocsp_peer</c>). Without an answer it
-    /// counts as revoked. Default false.
+    /// Whether a peer's certificate is checked for revocation, which sends requests to the addresses in it (<c>ocsp_peer</c>). Without an answer the
+    /// certificate counts as revoked. Default false.
     /// </summary>
     public bool ChecksRevocation { get; init; }
 
-    /// <summary>Whether a certificate is good as long as its authority does not say otherwise (<c>allow_when_ca_unreachable</c>). Default false.</summary>
+    /// <summary>Whether a certificate is accepted when its authority does not answer (<c>allow_when_ca_unreachable</c>). Default false.</summary>
     public bool AllowsUnknownRevocation { get; init; }
 
-    /// <summary>Time for that answer (<c>ca_timeout</c>). Default 2 seconds.</summary>
+    /// <summary>How long to wait for the authority's answer (<c>ca_timeout</c>). Default 2 seconds.</summary>
     public TimeSpan RevocationTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Only servers that <see cref="ClusterOptions.Routes"/> name may call this one: the certificate must be for the host of one of them
+    /// Whether only the servers in <see cref="ClusterOptions.Routes"/> may connect to this one: the certificate must be for one of their hosts
     /// (<c>verify_cert_and_check_known_urls</c>). For connections between servers. Default false.
     /// </summary>
     public bool ChecksKnownUrls { get; init; }
 
-    /// <summary>Take any certificate of a server that is called (<c>insecure</c>). For the server that accounts come from alone. Default false.</summary>
+    /// <summary>Whether any certificate of the remote server is accepted (<c>insecure</c>). Only for the HTTP account server. Default false.</summary>
     public bool SkipVerify { get; init; }
 
     /// <summary>
@@ -76,26 +75,25 @@ public sealed record TlsOptions
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How long a client may take to begin the handshake before it is told INFO (<c>handshake_first</c>). Default null: INFO comes first.
-    /// <see cref="System.Threading.Timeout.InfiniteTimeSpan"/>: it comes behind the handshake in any case.
+    /// How long to wait for a client to begin the handshake before INFO is sent (<c>handshake_first</c>). Default null: INFO comes first. With
+    /// <see cref="System.Threading.Timeout.InfiniteTimeSpan"/>, INFO always follows the handshake.
     /// </summary>
     public TimeSpan? HandshakeFirst { get; init; }
 
-    /// <summary>Versions that are spoken (<c>min_version</c>). Default TLS 1.2 and 1.3.</summary>
+    /// <summary>The enabled TLS versions (<c>min_version</c>). Default TLS 1.2 and 1.3.</summary>
     public SslProtocols Versions { get; init; } = SslProtocols.Tls12 | SslProtocols.Tls13;
 
     /// <summary>
-    /// Cipher suites that are spoken with TLS 1.2 (<c>cipher_suites</c>); empty for what the system recommends. Those of TLS 1.3 are always spoken. Not
-    /// available on Windows.
+    /// Cipher suites for TLS 1.2 (<c>cipher_suites</c>); empty for the system's defaults. The TLS 1.3 suites are always enabled. Not available on Windows.
     /// </summary>
     public IReadOnlyList<TlsCipherSuite> CipherSuites { get; init; } = [];
 
-    /// <summary>Whether there may be insecure ones among <see cref="CipherSuites"/> without a warning (<c>allow_insecure_cipher_suites</c>).</summary>
+    /// <summary>Whether <see cref="CipherSuites"/> may include insecure suites without a warning (<c>allow_insecure_cipher_suites</c>).</summary>
     public bool AllowsInsecureCipherSuites { get; init; }
 
     /// <summary>
-    /// Curves that keys are to be agreed on with (<c>curve_preferences</c>); empty for any. The system's TLS library chooses by its own configuration, so the
-    /// server warns where that takes others; see <see cref="CurveProbe"/>.
+    /// Curves for the key exchange (<c>curve_preferences</c>); empty for any. The system's TLS library chooses by its own configuration, so the server only
+    /// warns if the library accepts other curves; see <see cref="CurveProbe"/>.
     /// </summary>
     public IReadOnlyList<TlsCurve> Curves { get; init; } = [];
 
@@ -105,46 +103,46 @@ public sealed record TlsOptions
     /// <summary>Whether a client is asked for a certificate.</summary>
     public bool AsksForCertificate => RequiresValidCertificate || PinnedKeys.Count > 0;
 
-    /// <summary>Whether that must be one of the roots'.</summary>
+    /// <summary>Whether a client's certificate must be valid and chain to a trusted root.</summary>
     internal bool RequiresValidCertificate => VerifyClients || MapUsers;
 }
 
 /// <summary>A certificate and its key.</summary>
-/// <param name="CertificateFile">PEM file with the certificate, and behind it those between it and a root (<c>cert_file</c>).</param>
+/// <param name="CertificateFile">PEM file with the certificate, followed by its intermediate certificates (<c>cert_file</c>).</param>
 /// <param name="KeyFile">PEM file with the private key, not encrypted (<c>key_file</c>).</param>
 public sealed record CertificateFiles(string CertificateFile, string KeyFile);
 
-/// <summary>Which certificate of the stores of Windows is the server's, instead of one in files.</summary>
+/// <summary>Selects the server's certificate from a Windows certificate store instead of from files.</summary>
 public sealed record StoreOptions
 {
     /// <summary>Store of the user or of the machine (<c>cert_store</c>); null for none.</summary>
     public StoreLocation? Location { get; init; }
 
-    /// <summary>Property of the certificate that has <see cref="Match"/> (<c>cert_match_by</c>). Default: the subject.</summary>
+    /// <summary>The certificate property that is searched for <see cref="Match"/> (<c>cert_match_by</c>). Default: the subject.</summary>
     public X509FindType MatchBy { get; init; } = X509FindType.FindBySubjectName;
 
-    /// <summary>Text by which the certificate is known (<c>cert_match</c>). The first one that has it counts.</summary>
+    /// <summary>Text to search for (<c>cert_match</c>). The first matching certificate is used.</summary>
     public string Match { get; init; } = "";
 
-    /// <summary>Whether those that have expired are passed over (<c>cert_match_skip_invalid</c>). Default false.</summary>
+    /// <summary>Whether expired certificates are skipped (<c>cert_match_skip_invalid</c>). Default false.</summary>
     public bool SkipsInvalid { get; init; }
 
-    /// <summary>Parts of the subjects of the roots of others' certificates (<c>ca_certs_match</c>); empty for <see cref="TlsOptions.CaFile"/>.</summary>
+    /// <summary>Text to search for in the subjects of the roots to trust (<c>ca_certs_match</c>); empty for <see cref="TlsOptions.CaFile"/>.</summary>
     public IReadOnlyList<string> Authorities { get; init; } = [];
 }
 
-/// <summary>Which certificates of the server come with a statement of their authority that they are still good (OCSP stapling).</summary>
+/// <summary>Which of the server's certificates are sent with an OCSP response that shows they are not revoked (OCSP stapling).</summary>
 public enum OcspMode
 {
     /// <summary>None, and no authority is asked.</summary>
     Never,
 
-    /// <summary>Certificates that demand it themselves.</summary>
+    /// <summary>Certificates that require stapling (must-staple).</summary>
     Auto,
 
-    /// <summary>Certificates that demand it themselves. The server ends when one of them is revoked.</summary>
+    /// <summary>Certificates that require stapling (must-staple). The server stops when one of them is revoked.</summary>
     Must,
 
-    /// <summary>All of them. The server ends when one of them is revoked.</summary>
+    /// <summary>All certificates. The server stops when one of them is revoked.</summary>
     Always,
 }

@@ -3,7 +3,7 @@ using Bayou.Gateway.Connections;
 
 namespace Bayou.Gateway.WebSockets;
 
-/// <summary>A connection as the stream that .NET's WebSocket wants. It ends where a read is cancelled.</summary>
+/// <summary>Adapts a connection to the stream that .NET's WebSocket needs. A cancelled read counts as the end of the stream.</summary>
 internal sealed class TransportStream(IConnectionTransport transport) : Stream
 {
     public override bool CanRead => true;
@@ -41,7 +41,7 @@ internal sealed class TransportStream(IConnectionTransport transport) : Stream
 
     public override void Flush()
     {
-        // Nothing is kept.
+        // Writes are not buffered.
     }
 
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();

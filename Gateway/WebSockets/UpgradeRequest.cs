@@ -1,12 +1,12 @@
 namespace Bayou.Gateway.WebSockets;
 
 /// <summary>The HTTP request that asks for a WebSocket.</summary>
-/// <param name="Method">Its method.</param>
-/// <param name="Path">What it asks for.</param>
-/// <param name="Headers">Its headers; the values of one that came more than once are a list.</param>
+/// <param name="Method">The HTTP method.</param>
+/// <param name="Path">The requested path.</param>
+/// <param name="Headers">The headers; the values of a repeated header are joined with commas.</param>
 internal sealed record UpgradeRequest(string Method, string Path, IReadOnlyDictionary<string, string> Headers)
 {
-    /// <summary>Reads a request without the empty line at its end; null where it is none of HTTP/1.1.</summary>
+    /// <summary>Parses a request without its final empty line; null if it is not a valid HTTP/1.1 request.</summary>
     public static UpgradeRequest? TryParse(string text)
     {
         var lines = text.Split("\r\n");
@@ -33,7 +33,7 @@ internal sealed record UpgradeRequest(string Method, string Path, IReadOnlyDicti
 
     public string Header(string name) => Headers.GetValueOrDefault(name, "");
 
-    /// <summary>Whether a header is a list with this word in it.</summary>
+    /// <summary>Whether a header's comma-separated list contains this word.</summary>
     public bool Names(string header, string word) =>
         Header(header).Split(',', StringSplitOptions.TrimEntries).Contains(word, StringComparer.OrdinalIgnoreCase);
 

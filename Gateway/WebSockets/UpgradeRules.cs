@@ -38,7 +38,7 @@ internal static class UpgradeRules
         };
     }
 
-    /// <summary>Whether messages are compressed. One whose window was to be smaller than that of this server is left uncompressed.</summary>
+    /// <summary>Whether messages are compressed. An offer that limits the server's window size is declined.</summary>
     public static bool IsCompressed(UpgradeRequest request, WebSocketOptions options) => options.Compression
         && request.Header("Sec-WebSocket-Extensions").Split(',', StringSplitOptions.TrimEntries)
             .Any(static offer => offer.Split(';')[0].TrimEnd() == Compression && !offer.Contains("server_max_window_bits", StringComparison.Ordinal));
@@ -55,7 +55,7 @@ internal static class UpgradeRules
 
     private static bool IsKey(string text) => Convert.TryFromBase64String(text, new byte[KeyBytes + 2], out var count) && count == KeyBytes;
 
-    /// <summary>Only browsers say where a page comes from, and they alone can be told to keep pages out.</summary>
+    /// <summary>Why the request's origin is refused; null if it is allowed. A request without an origin passes: only browsers send and enforce one.</summary>
     private static string? RefuseOrigin(UpgradeRequest request, WebSocketOptions options, bool isEncrypted)
     {
         var text = request.Header("Origin");
@@ -82,6 +82,6 @@ internal static class UpgradeRules
 }
 
 /// <summary>Why a client gets no WebSocket.</summary>
-/// <param name="Status">What it is told, a status of HTTP.</param>
-/// <param name="Reason">What the log is told.</param>
+/// <param name="Status">The HTTP status that is sent to the client.</param>
+/// <param name="Reason">The reason, for the log.</param>
 internal sealed record UpgradeRefusal(int Status, string Reason);

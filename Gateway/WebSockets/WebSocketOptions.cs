@@ -4,25 +4,25 @@ using Bayou.Gateway.Tls;
 
 namespace Bayou.Gateway.WebSockets;
 
-/// <summary>How clients connect that speak WebSocket, as those in browsers do; names and defaults are those of nats-server's <c>websocket { }</c>.</summary>
+/// <summary>Settings for WebSocket clients, such as those in browsers; names and defaults are those of nats-server's <c>websocket { }</c>.</summary>
 public sealed record WebSocketOptions
 {
     /// <summary>Address to listen on. Default: every address of the machine.</summary>
     public IPAddress Host { get; init; } = IPAddress.Any;
 
-    /// <summary>Port; 0 lets the system choose one, null for no such clients.</summary>
+    /// <summary>Port; 0 lets the system choose one, null turns WebSockets off.</summary>
     public int? Port { get; init; }
 
     /// <summary><c>host:port</c> that clients should be told instead of the listening address.</summary>
     public string? Advertise { get; init; }
 
-    /// <summary>How the connections are encrypted; null for not at all, which takes <see cref="NoTls"/>.</summary>
+    /// <summary>TLS settings; null for no encryption, which requires <see cref="NoTls"/>.</summary>
     public TlsOptions? Tls { get; init; }
 
     /// <summary>Connections may be in the clear (<c>no_tls</c>). Default false: without TLS the server does not start.</summary>
     public bool NoTls { get; init; }
 
-    /// <summary>Messages are compressed for clients that can read that. Default false.</summary>
+    /// <summary>Messages are compressed for clients that support it. Default false.</summary>
     public bool Compression { get; init; }
 
     /// <summary>Pages in browsers must come from this host and port. Default false.</summary>
@@ -31,7 +31,7 @@ public sealed record WebSocketOptions
     /// <summary>Where pages in browsers may come from, such as <c>https://www.example.com</c>; empty for anywhere.</summary>
     public IReadOnlyList<string> AllowedOrigins { get; init; } = [];
 
-    /// <summary>Time for the request that begins a connection. Default 2 seconds.</summary>
+    /// <summary>Time limit for the HTTP upgrade request. Default 2 seconds.</summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>Pause between the server's PINGs to a silent client; null for that of other clients (<see cref="GatewayOptions.PingInterval"/>).</summary>
@@ -41,39 +41,39 @@ public sealed record WebSocketOptions
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>
-    /// User name that clients must give here (<c>authorization</c>). With it, <see cref="AuthToken"/> or <see cref="NoAuthUser"/> none of those holds here
-    /// that other clients have.
+    /// User name that WebSocket clients must give (<c>authorization</c>). Setting this, <see cref="AuthToken"/> or <see cref="NoAuthUser"/> overrides all three
+    /// of the corresponding settings of other clients.
     /// </summary>
     public string? User { get; init; }
 
     /// <summary>Password of <see cref="User"/>, plain or bcrypt.</summary>
     public string? Password { get; init; }
 
-    /// <summary>Token that clients must give here.</summary>
+    /// <summary>Token that WebSocket clients must give.</summary>
     public string? AuthToken { get; init; }
 
-    /// <summary>Which of <see cref="GatewayOptions.Users"/> a client is here that says nothing of itself.</summary>
+    /// <summary>Which of <see cref="GatewayOptions.Users"/> a WebSocket client without credentials logs in as.</summary>
     public string? NoAuthUser { get; init; }
 
     /// <summary>Time for CONNECT; null for that of other clients (<see cref="GatewayOptions.AuthTimeout"/>).</summary>
     public TimeSpan? AuthTimeout { get; init; }
 
-    /// <summary>The cookie with the claims about a client (JWT) that does not give them itself; null for none.</summary>
+    /// <summary>Name of the cookie that holds the JWT, for a client that sends none itself; null for none.</summary>
     public string? JwtCookie { get; init; }
 
-    /// <summary>The cookie with the name of a client's user that does not give one itself; null for none.</summary>
+    /// <summary>Name of the cookie that holds the user name, for a client that sends none itself; null for none.</summary>
     public string? UserCookie { get; init; }
 
-    /// <summary>The cookie with its password, likewise.</summary>
+    /// <summary>Name of the cookie that holds the password, for a client that sends none itself; null for none.</summary>
     public string? PasswordCookie { get; init; }
 
-    /// <summary>The cookie with its token, likewise.</summary>
+    /// <summary>Name of the cookie that holds the token, for a client that sends none itself; null for none.</summary>
     public string? TokenCookie { get; init; }
 
-    /// <summary>Whether there are clients that speak WebSocket, and certificates say which users they are.</summary>
+    /// <summary>Whether WebSockets are on, and their client certificates are mapped to users.</summary>
     internal bool MapsUsers => Port is not null && Tls is { MapUsers: true };
 
-    /// <summary>The options by which clients log in here, made of those for other clients.</summary>
+    /// <summary>Builds the login options for WebSocket clients by applying these overrides to the options of other clients.</summary>
     internal GatewayOptions OverLoginOf(GatewayOptions others)
     {
         others = others with { Tls = Tls };
@@ -82,6 +82,6 @@ public sealed record WebSocketOptions
             : others with { User = User, Password = Password, AuthToken = AuthToken, NoAuthUser = NoAuthUser };
     }
 
-    /// <summary>The name alone: there are secrets among the rest.</summary>
+    /// <summary>Returns only the type's name, because the properties hold secrets.</summary>
     public override string ToString() => nameof(WebSocketOptions);
 }

@@ -6,18 +6,20 @@ using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.WebSockets;
 
-/// <summary>A client's connection inside of a WebSocket. Its frames carry the bytes and mean nothing: an operation may take several, or several one.</summary>
+/// <summary>A client's connection over a WebSocket. Frame boundaries mean nothing: an operation may span frames, and a frame may hold several.</summary>
 internal sealed class WebSocketTransport(IConnectionTransport connection, WebSocket socket, ConnectOptions cookies, TimeProvider time) : IConnectionTransport
 {
     private const int SmallestRead = 4 << 10;
     private const int LargestRead = 64 << 10;
 
-    /// <summary>Less is not worth to be compressed.</summary>
+    /// <summary>Smaller messages are not worth compressing.</summary>
     private const int SmallestCompressed = 64;
 
     private static readonly TimeSpan LongestFarewell = TimeSpan.FromSeconds(1);
 
-    /// <summary>In between, since a read of a WebSocket that is cancelled ends it, and there may be a last word to be said.</summary>
+    /// <summary>
+    /// Decouples readers from the WebSocket: cancelling a WebSocket read would abort it, and the server may still have a last message to send.
+    /// </summary>
     private readonly Pipe _received = new(new PipeOptions(
         readerScheduler: PipeScheduler.Inline, writerScheduler: PipeScheduler.Inline, minimumSegmentSize: SmallestRead, useSynchronizationContext: false));
 
@@ -28,7 +30,7 @@ internal sealed class WebSocketTransport(IConnectionTransport connection, WebSoc
     /// <summary>Credentials in cookies, for a client that sends none itself.</summary>
     public ConnectOptions Cookies => cookies;
 
-    /// <summary>Where a proxy says that the client is; null for none.</summary>
+    /// <summary>The client's address as a proxy reports it (<c>X-Forwarded-For</c>); null for none.</summary>
     public IPAddress? ForwardedFor { get; init; }
 
     public ValueTask WriteAsync(ReadOnlyMemory<byte> bytes)
@@ -43,7 +45,7 @@ internal sealed class WebSocketTransport(IConnectionTransport connection, WebSoc
 
     public void Abort() => connection.Abort();
 
-    /// <summary>Reads until the client, or <see cref="EndAsync"/>, ends it.</summary>
+    /// <summary>Reads from the WebSocket until the client, or <see cref="EndAsync"/>, closes it.</summary>
     public async Task ReceiveAsync()
     {
         var output = _received.Writer;
@@ -88,7 +90,7 @@ internal sealed class WebSocketTransport(IConnectionTransport connection, WebSoc
         }
     }
 
-    /// <summary>Lets go of everything but the connection itself.</summary>
+    /// <summary>Stops receiving and disposes of the WebSocket, but leaves the underlying connection open.</summary>
     public async Task EndAsync(Task receiving)
     {
         await Input.CompleteAsync();
@@ -112,7 +114,7 @@ internal sealed class WebSocketTransport(IConnectionTransport connection, WebSoc
     private static bool IsEnd(Exception exception) =>
         exception is WebSocketException or IOException or OperationCanceledException or InvalidOperationException;
 
-    /// <summary>As nats-server has them.</summary>
+    /// <summary>The WebSocket close status for a reason, as nats-server maps it.</summary>
     private static WebSocketCloseStatus StatusOf(ClosedReason reason) => reason switch
     {
         ClosedReason.ClientClosed => WebSocketCloseStatus.NormalClosure,

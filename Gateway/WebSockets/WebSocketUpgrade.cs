@@ -15,12 +15,12 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.WebSockets;
 
 /// <summary>
-/// Makes a client's connection of one that begins with a request of HTTP. Kestrel would do so too, but what comes behind it is to be the same code for
-/// all clients, and the request is a few lines.
+/// Upgrades a connection that begins with an HTTP request to a client connection over WebSocket. Kestrel could do this too, but all clients should run through
+/// the same code afterwards, and the request is only a few lines.
 /// </summary>
 internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimeProvider time, ILogger<WebSocketUpgrade> logger)
 {
-    /// <summary>As much as Kestrel takes: there may be many cookies.</summary>
+    /// <summary>The same limit as Kestrel's, since there may be many cookies.</summary>
     private const int MaxRequestBytes = 32 << 10;
 
     public ConnectionDelegate Before(ConnectionDelegate serve) => connection => UpgradeAsync(connection, serve);
@@ -56,7 +56,7 @@ internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimePro
         await serve(connection);
     }
 
-    /// <summary>NATS asks by itself whether clients are there, so WebSocket does not. Nothing is remembered from one message for the next.</summary>
+    /// <summary>Opens the WebSocket without keep-alives, since NATS has its own pings. Compression keeps no context between messages.</summary>
     private static WebSocket Open(KestrelTransport transport, bool isCompressed) => WebSocket.CreateFromStream(
         new TransportStream(transport),
         new WebSocketCreationOptions
@@ -115,7 +115,7 @@ internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimePro
         }
         catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException or ObjectDisposedException)
         {
-            // It does not wait for the answer.
+            // The client has gone without waiting for the answer.
         }
     }
 
