@@ -5,11 +5,11 @@ namespace Bayou.Client;
 
 /// <summary>
 /// Publishes to durable channels and subscribes to them, over a NATS connection: to Bayou, or to a NATS Streaming server. Its methods may be called from
-/// anywhere at the same time.
+/// several threads at the same time.
 /// </summary>
 /// <remarks>
-/// It outlives lost connections and restarts of the server. What was published and not acknowledged is sent again, under the same id; subscriptions go on. The
-/// connection to NATS belongs to the caller, who disposes of it after this.
+/// Survives lost connections and restarts of the server: unacknowledged publishes are sent again under the same id, and subscriptions go on. The caller
+/// owns the NATS connection, and disposes of it after this object.
 /// </remarks>
 /// <example>
 /// <code>
@@ -36,14 +36,14 @@ public sealed class ChannelConnection : IAsyncDisposable
         _session = session;
     }
 
-    /// <summary>The name of this client, as given or made up.</summary>
+    /// <summary>The id of this client, as given in the options or generated.</summary>
     public string ClientId => _session.ClientId;
 
-    /// <summary>Introduces a client to the server.</summary>
-    /// <param name="nats">The connection to use. It may be in use for anything else as well.</param>
-    /// <param name="options">Names and times; the defaults are a server's.</param>
-    /// <param name="cancellationToken">Gives up.</param>
-    /// <exception cref="ChannelException">The server refused, most likely because a client of this name is connected.</exception>
+    /// <summary>Registers a client with the server and returns its connection.</summary>
+    /// <param name="nats">The NATS connection to use. Other code may use it as well.</param>
+    /// <param name="options">Ids and timeouts; the defaults match those of a server.</param>
+    /// <param name="cancellationToken">Cancels the attempt.</param>
+    /// <exception cref="ChannelException">The server refused, most likely because a client with this id is connected.</exception>
     /// <exception cref="TimeoutException">No server of this cluster id answered.</exception>
     public static async Task<ChannelConnection> OpenAsync(
         INatsConnection nats, ChannelConnectionOptions? options = null, CancellationToken cancellationToken = default)
@@ -64,14 +64,14 @@ public sealed class ChannelConnection : IAsyncDisposable
     }
 
     /// <summary>
-    /// Publishes a message and waits until it is stored. Messages are stored in the order of the calls, whether these are awaited one by one or not.
+    /// Publishes a message and waits until it is stored. Messages are stored in the order of the calls, whether or not each call is awaited before the next.
     /// </summary>
-    /// <param name="channel">The channel, which begins to exist with its first message.</param>
+    /// <param name="channel">The channel, which its first message creates.</param>
     /// <param name="data">The content.</param>
-    /// <param name="serializer">Writes it; the connection's own if not given.</param>
+    /// <param name="serializer">Serializes the content; by default the NATS connection's serializer.</param>
     /// <param name="messageId">
-    /// Names the message, so that a channel with a deduplication window stores it once however often it is published. Made up if not given; then only what
-    /// this client itself repeats is recognised.
+    /// Id of the message, so that a channel with a deduplication window stores it once however often it is published. Generated if not given; then only this
+    /// client's own retries are recognised.
     /// </param>
     /// <param name="cancellationToken">Stops waiting. The message may have been stored.</param>
     /// <exception cref="ChannelException">The server refused. The message is not stored.</exception>
@@ -86,10 +86,12 @@ public sealed class ChannelConnection : IAsyncDisposable
     }
 
     /// <summary>Subscribes to a channel. Once this returns, no message is missed.</summary>
-    /// <param name="channel">The channel, which begins to exist with its first subscription.</param>
-    /// <param name="options">Name, group, start; without them, what is published from now on.</param>
-    /// <param name="serializer">Reads the messages; the connection's own if not given.</param>
-    /// <param name="cancellationToken">Gives up. It does not end a subscription that was made.</param>
+    /// <param name="channel">The channel, which its first subscription creates.</param>
+    /// <param name="options">
+    /// Durable name, queue group and start position; by default the subscription gets the messages that are published from now on.
+    /// </param>
+    /// <param name="serializer">Deserializes the messages; by default the NATS connection's serializer.</param>
+    /// <param name="cancellationToken">Cancels the request. It does not end a subscription that was already made.</param>
     /// <exception cref="ChannelException">The server refused.</exception>
     /// <exception cref="TimeoutException">The server did not answer.</exception>
     public async Task<ChannelSubscription<T>> SubscribeAsync<T>(
@@ -109,10 +111,10 @@ public sealed class ChannelConnection : IAsyncDisposable
         return _session.ExistsAsync(channel, cancellationToken);
     }
 
-    /// <summary>Takes leave of the server. Durables keep their positions; publishes that still wait for their answer fail.</summary>
+    /// <summary>Closes the session at the server. Durables keep their positions; publishes that still wait for their ack fail.</summary>
     public ValueTask DisposeAsync() => _session.DisposeAsync();
 
-    /// <summary>All other rules are the server's; but these names would not get there.</summary>
+    /// <summary>Rejects names that could not even be sent as a NATS subject. The server checks all other rules.</summary>
     private static void CheckName(string channel)
     {
         ArgumentNullException.ThrowIfNull(channel);

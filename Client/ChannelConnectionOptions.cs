@@ -7,23 +7,23 @@ public sealed record ChannelConnectionOptions
     public string ClusterId { get; init; } = "test-cluster";
 
     /// <summary>
-    /// The name of this client: letters, digits, <c>-</c> and <c>_</c>. No two clients have the same at one time. A durable subscription outside of a queue
-    /// group belongs to it, so give one to be found again. Without it a name is made up.
+    /// The id of this client: letters, digits, <c>-</c> and <c>_</c>. No two connected clients have the same id. A durable subscription outside a queue group
+    /// belongs to the id, so set one to resume such a subscription. Generated if not given.
     /// </summary>
     public string? ClientId { get; init; }
 
-    /// <summary>Prefix of the subject of the first request, if the server has another one.</summary>
+    /// <summary>Subject prefix of the connect request. Set it if the server does not use the default.</summary>
     public string DiscoverPrefix { get; init; } = "_STAN.discover";
 
     /// <summary>How long the server may take to answer any request but a publish.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a message may take until it is stored, with all interruptions.</summary>
+    /// <summary>How long a publish may take until the message is stored, including all interruptions.</summary>
     public TimeSpan PublishTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How often the server is asked whether it still knows this client.</summary>
     public TimeSpan PingInterval { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Publishes that may wait for their acknowledgement at one time; further ones wait for these.</summary>
+    /// <summary>Most publishes that may wait for their acknowledgement at one time; further publishes wait for room.</summary>
     public int MaxPublishesInFlight { get; init; } = 16384;
 }

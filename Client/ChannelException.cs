@@ -1,6 +1,6 @@
 namespace Bayou.Client;
 
-/// <summary>The server refused; the message is what it said. Or the session has ended, because another client took the name.</summary>
+/// <summary>The server refused a request, and the message is its error text; or the session has ended because another client took the client id.</summary>
 public sealed class ChannelException : Exception
 {
     public ChannelException()

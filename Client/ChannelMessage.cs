@@ -6,7 +6,7 @@ using NATS.Client.Core;
 namespace Bayou.Client;
 
 /// <summary>A message of a channel.</summary>
-/// <typeparam name="T">What it is read as.</typeparam>
+/// <typeparam name="T">The type that the content is deserialized to.</typeparam>
 public sealed class ChannelMessage<T>
 {
     private readonly MsgProto _message;
@@ -20,18 +20,18 @@ public sealed class ChannelMessage<T>
         _data = new Lazy<T?>(() => serializer.Deserialize(new ReadOnlySequence<byte>(Payload)), LazyThreadSafetyMode.PublicationOnly);
     }
 
-    /// <summary>The channel that it is in.</summary>
+    /// <summary>The channel that holds the message.</summary>
     public string Channel => _message.Subject;
 
-    /// <summary>Its number in the channel: the first message has 1, and each one more than the message before it.</summary>
+    /// <summary>The message's number in the channel, counted from 1 in steps of 1.</summary>
     public ulong Sequence => _message.Sequence;
 
-    /// <summary>When the server took it.</summary>
+    /// <summary>When the server accepted the message.</summary>
     public DateTimeOffset Timestamp => DateTimeOffset.UnixEpoch.AddTicks(_message.Timestamp / TimeSpan.NanosecondsPerTick);
 
     /// <summary>
-    /// How often it was sent to this subscription before, as far as the server remembers. 0 does not prove that it is new: after a crash of the server a
-    /// message may come again as if it were.
+    /// How often the message was sent to this subscription before, as far as the server remembers. 0 does not prove that the message is new: after a crash of
+    /// the server a redelivery may have 0 too.
     /// </summary>
     public int RedeliveryCount => (int)_message.RedeliveryCount;
 
@@ -39,16 +39,15 @@ public sealed class ChannelMessage<T>
     public ReadOnlyMemory<byte> Payload => _message.Data.Memory;
 
     /// <summary>
-    /// The content, read with the subscription's serializer when it is asked for; so a message that cannot be read throws here, and the next one comes all
-    /// the same.
+    /// The content, deserialized on first access with the subscription's serializer. A message that cannot be deserialized throws here, and the subscription
+    /// goes on with the next message.
     /// </summary>
     public T? Data => _data.Value;
 
     internal bool IsAcknowledged { get; private set; }
 
     /// <summary>
-    /// Tells the server that the message is done with, so that it does not come again. The server does not answer; where this gets lost, the message does
-    /// come again.
+    /// Acknowledges the message, so that it is not redelivered. The server does not confirm the ack; if the ack is lost, the message is redelivered.
     /// </summary>
     public async ValueTask AckAsync(CancellationToken cancellationToken = default)
     {

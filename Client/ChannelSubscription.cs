@@ -4,11 +4,11 @@ using NATS.Client.Core;
 namespace Bayou.Client;
 
 /// <summary>
-/// Messages of a channel as they come: <c>await foreach (var message in subscription)</c>. It outlives lost connections and restarts of the server. The loop
-/// ends with a <see cref="ChannelException"/> when another client has taken this one's name, and without one when the subscription or its connection is
-/// disposed of.
+/// The messages of a channel as they arrive: <c>await foreach (var message in subscription)</c>. The subscription survives lost connections and restarts of the
+/// server. The loop ends with a <see cref="ChannelException"/> when another client has taken the client id, and ends normally when the subscription or its
+/// connection is disposed of.
 /// </summary>
-/// <typeparam name="T">What messages are read as.</typeparam>
+/// <typeparam name="T">The type that messages are deserialized to.</typeparam>
 public sealed class ChannelSubscription<T> : IAsyncEnumerable<ChannelMessage<T>>, IAsyncDisposable
 {
     private readonly StreamingSession _session;
@@ -25,8 +25,8 @@ public sealed class ChannelSubscription<T> : IAsyncEnumerable<ChannelMessage<T>>
     }
 
     /// <summary>
-    /// The messages. Without <see cref="SubscriptionOptions.ManualAcks"/> each is acknowledged when the next one is asked for, and the last one of a loop
-    /// that was left is not.
+    /// Enumerates the messages. Without <see cref="SubscriptionOptions.ManualAcks"/> each message is acknowledged when the loop asks for the next one, so
+    /// leaving the loop leaves the current message unacknowledged.
     /// </summary>
     public async IAsyncEnumerator<ChannelMessage<T>> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {
@@ -41,7 +41,9 @@ public sealed class ChannelSubscription<T> : IAsyncEnumerable<ChannelMessage<T>>
         }
     }
 
-    /// <summary>Ends the subscription and has the server forget a durable's position. Of a durable queue group only the last member's call does that.</summary>
+    /// <summary>
+    /// Ends the subscription and deletes a durable's position at the server. In a durable queue group only the last member's call deletes the position.
+    /// </summary>
     /// <exception cref="ChannelException">The server refused.</exception>
     /// <exception cref="TimeoutException">The server did not answer.</exception>
     public Task UnsubscribeAsync(CancellationToken cancellationToken = default) => _session.UnsubscribeAsync(_inbox, cancellationToken);

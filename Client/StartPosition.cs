@@ -12,25 +12,25 @@ public readonly record struct StartPosition
         Age = age;
     }
 
-    /// <summary>With what is published from now on.</summary>
+    /// <summary>Starts with the messages that are published from now on.</summary>
     public static StartPosition NewOnly { get; }
 
-    /// <summary>With the newest message that there is.</summary>
+    /// <summary>Starts with the newest stored message.</summary>
     public static StartPosition LastReceived { get; } = new(1);
 
-    /// <summary>With the oldest message that there is.</summary>
+    /// <summary>Starts with the oldest stored message.</summary>
     public static StartPosition First { get; } = new(4);
 
-    /// <summary>The protocol's number for it.</summary>
+    /// <summary>The protocol's number for this kind of start position.</summary>
     internal int Kind { get; }
 
     internal ulong Sequence { get; }
 
     internal TimeSpan Age { get; }
 
-    /// <summary>With this message, or the first one after it that is still there.</summary>
+    /// <summary>Starts with the message of this sequence, or with the first later one that is still stored.</summary>
     public static StartPosition AtSequence(ulong sequence) => new(BySequence, sequence);
 
-    /// <summary>With the first message that is no older than this.</summary>
+    /// <summary>Starts with the first message that is no older than the given age.</summary>
     public static StartPosition Since(TimeSpan age) => new(2, age: age);
 }

@@ -4,20 +4,23 @@ namespace Bayou.Client;
 public sealed record SubscriptionOptions
 {
     /// <summary>
-    /// Under this name the server remembers what was acknowledged, and goes on from there the next time. Null for a subscription that is forgotten.
+    /// Name under which the server remembers the acknowledged messages, so that the next subscription resumes from there. Null for a subscription that is not
+    /// durable.
     /// </summary>
     public string? DurableName { get; init; }
 
     /// <summary>Members of a queue group share the messages: each goes to one of them.</summary>
     public string? QueueGroup { get; init; }
 
-    /// <summary>Where a new subscription begins. One that the server remembers goes on where it was, and so does a queue group that has members.</summary>
+    /// <summary>
+    /// Where a new subscription begins. A durable that the server remembers resumes at its position, and so does a queue group that has members.
+    /// </summary>
     public StartPosition StartAt { get; init; } = StartPosition.NewOnly;
 
-    /// <summary>Messages that may be on their way or in the works without being acknowledged.</summary>
+    /// <summary>Most messages that may be delivered and not yet acknowledged.</summary>
     public int MaxInFlight { get; init; } = 1024;
 
-    /// <summary>After this time without an acknowledgement a message comes again. Whole seconds, at least one.</summary>
+    /// <summary>Time without an acknowledgement after which a message is redelivered. Whole seconds, at least one.</summary>
     public TimeSpan AckWait { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>

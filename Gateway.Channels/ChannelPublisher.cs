@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>
-/// Brings the publishes of all this gateway's clients to one channel. Publishes that arrive while calls are under way form the next batch; no timer delays a
+/// Sends the publishes of all this gateway's clients to one channel. Publishes that arrive while calls are under way form the next batch; no timer delays a
 /// batch. Calls leave in order and their answers are passed on in order, so the pub acks of a channel come in the order of its publishes.
 /// </summary>
 public sealed partial class ChannelPublisher(
@@ -25,7 +25,8 @@ public sealed partial class ChannelPublisher(
     PayloadCipher? cipher = null) : IThreadPoolWorkItem
 {
     /// <summary>
-    /// Calls under way at a time; more than one hides the time a sync takes. Each says how many are ahead of it, which is how the channel restores their order.
+    /// Most calls under way at a time; several hide the latency of a sync. Each call carries the number of calls ahead of it, by which the channel restores
+    /// their order.
     /// </summary>
     private const int Window = 16;
 
@@ -45,33 +46,33 @@ public sealed partial class ChannelPublisher(
     private readonly Queue<OpenBatch> _underWay = new();
     private readonly Stack<OpenBatch> _idle = new();
     /// <summary>
-    /// Under which the channel knows these batches. One of its own for every publisher: a later one for the same channel numbers its
-    /// batches from 1 again, and none of them may be taken for one of ours.
+    /// Random id of this publisher, by which the channel recognises repeated batches. Each publisher needs its own: a later publisher for the same channel
+    /// numbers its batches from 1 again, and they must not be mistaken for repeats of these.
     /// </summary>
     private readonly ulong _origin = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
     private OpenBatch _open = new(cipher, channels.HasReplicas);
     private ulong _nextNumber = 1;
 
-    /// <summary>Since when an answer is waited for; 0 for none.</summary>
+    /// <summary>Timestamp at which the wait for the next answer began; 0 if no call is under way.</summary>
     private long _waitingSince;
 
     private int _isSendQueued;
     private volatile bool _isRefused;
     private volatile bool _isForgotten;
 
-    /// <summary>Whether it got something since <see cref="TryForget"/> was called last.</summary>
+    /// <summary>Whether a publish has arrived since the last call of <see cref="TryForget"/>.</summary>
     private bool _isUsed;
 
-    /// <summary>Whether the next publish is another publisher's, since this one takes nothing more. Any thread.</summary>
+    /// <summary>Whether this publisher is retired and takes no more publishes, so that the next one needs a new publisher. Any thread.</summary>
     public bool IsForgotten => _isForgotten;
 
-    /// <summary>Whether the channel makes no progress: its last answer was a refusal, or none comes. Any thread.</summary>
+    /// <summary>Whether the channel makes no progress: its last answer was a refusal, or an answer is overdue. Any thread.</summary>
     public bool IsStuck =>
         _isRefused || (Volatile.Read(ref _waitingSince) is var since and not 0 && channels.Time.GetElapsedTime(since) > PublishBacklog.Patience);
 
     /// <summary>
-    /// Adds a publish; <see cref="Send"/> follows when the read that it came with is done. False if too much waits already, and the sender cannot be held
-    /// back, or would be in vain; and if it <see cref="IsForgotten"/>.
+    /// Adds a publish; the caller calls <see cref="Send"/> at the end of the connection's read. False if the publisher <see cref="IsForgotten"/>, or if too
+    /// much waits already and either the sender cannot be slowed down or the channel is stuck.
     /// </summary>
     public bool TryAdd(StreamingConnection sender, in IncomingMessage message, ReadOnlySpan<byte> ackInbox)
     {
@@ -84,7 +85,7 @@ public sealed partial class ChannelPublisher(
 
             _isUsed = true;
 
-            // Where nothing else is open the channel is tried again, however large the message.
+            // The message's own cost is left out, so a sender with nothing else open may try the channel again, however large the message.
             if (sender.OpenPublishes is { } open ? open.Bytes - message.Cost > backlog.ShareBytes && IsStuck : _closed.Count >= MaxClosedBatches)
             {
                 return false;
@@ -102,7 +103,7 @@ public sealed partial class ChannelPublisher(
         }
     }
 
-    /// <summary>Sends what waits, as far as the window allows.</summary>
+    /// <summary>Sends the waiting batches, as far as the window allows.</summary>
     public void Send()
     {
         // Outside the gate, as a call may be answered at once. The lock order is _answering, then _gate, never the reverse.
@@ -114,7 +115,9 @@ public sealed partial class ChannelPublisher(
         _route.Run();
     }
 
-    /// <summary>The same on another thread, for what this server publishes itself: it may be answering the publishers of a channel, under that lock.</summary>
+    /// <summary>
+    /// Sends on a pool thread. For this server's own publishes, whose thread may be answering a channel's publishers under <c>_answering</c>.
+    /// </summary>
     public void SendSoon()
     {
         if (Interlocked.Exchange(ref _isSendQueued, 1) == 0)
@@ -130,7 +133,7 @@ public sealed partial class ChannelPublisher(
     }
 
     /// <summary>
-    /// Ends its work if all that it took is answered, and if it got nothing since this was called last, unless that is to be <paramref name="atOnce"/>.
+    /// Retires the publisher if all its publishes are answered and, unless <paramref name="atOnce"/> is set, none has arrived since the previous call.
     /// </summary>
     public bool TryForget(bool atOnce = false)
     {
@@ -191,7 +194,7 @@ public sealed partial class ChannelPublisher(
         PublishResult result;
         try
         {
-            // Here and not in a method of its own, which would be one more allocation for every batch.
+            // Awaited inline: a separate async method would cost one more allocation per batch.
             result = await call;
         }
         catch (Exception exception)
@@ -263,7 +266,7 @@ public sealed partial class ChannelPublisher(
         }
         catch (Exception exception)
         {
-            // Those behind it must not wait for ever.
+            // Only log it: the later batches must still be answered.
             LogNotPassedOn(exception, channel);
         }
     }
@@ -295,7 +298,7 @@ public sealed partial class ChannelPublisher(
             }
             else if (error is null && refused.IsEmpty && sender.SubscriptionsTo(channel) is { Length: > 0 } own)
             {
-                // Once the sender has got the message itself, as with NATS Streaming: programs rely on that.
+                // Ack only after the sender's own subscriptions have got the message, as NATS Streaming does: programs rely on that order.
                 batch.LeaveToOthers(i);
                 var answers = new Answers(sender, publishes.ToArray(), count, next, error, place, []);
                 Follow(own, next + (ulong)count - 1, () => AnswerLate(answers));
@@ -310,7 +313,7 @@ public sealed partial class ChannelPublisher(
         }
     }
 
-    /// <summary>Goes on when each of these subscriptions was sent what it can be sent.</summary>
+    /// <summary>Calls <c>next</c> once each subscription has been sent the messages up to <c>last</c>, as far as it can take them.</summary>
     private void Follow(ReadOnlyMemory<SubscriptionId> subscriptions, ulong last, Action next)
     {
         for (; !subscriptions.IsEmpty; subscriptions = subscriptions[1..])
@@ -349,7 +352,7 @@ public sealed partial class ChannelPublisher(
         answers.Sender.OnPublishesCompleted(answers.Count);
     }
 
-    /// <summary>Answers a client that this server sends away, as soon as it has gone and listens at another one.</summary>
+    /// <summary>Answers a client that this server is sending away, once the client has left and listens at another server.</summary>
     private async Task AnswerElsewhereAsync(Answers answers, Task departure)
     {
         await replies.FollowAsync(departure, answers.FindInbox(), channels.Time);
@@ -379,7 +382,9 @@ public sealed partial class ChannelPublisher(
         }
     }
 
-    /// <summary>An expectation that fails is everyday life where the publisher hears of it. A stream without room is news for the operator.</summary>
+    /// <summary>
+    /// Counts a refusal for the operator. A full or sealed stream always counts; a failed expectation is routine and counts only if the publisher is not told.
+    /// </summary>
     private void Count(PublishRefusal reason, bool isTold)
     {
         var text = reason switch
@@ -422,18 +427,18 @@ public sealed partial class ChannelPublisher(
     [LoggerMessage(3103, LogLevel.Error, "Publish acknowledgements of channel {Channel} could not be sent")]
     private partial void LogNotPassedOn(Exception exception, ChannelName channel);
 
-    /// <summary>Answers to one sender that have to wait for something.</summary>
-    /// <param name="Sender">Who published.</param>
-    /// <param name="Publishes">Whom to answer for each, as <see cref="OpenBatch.TakeAcks"/> has it.</param>
-    /// <param name="Count">How many they are.</param>
-    /// <param name="First">Sequence of the first that is stored.</param>
-    /// <param name="Error">Why none is stored; null if some may be.</param>
-    /// <param name="Place">Place of the first in its batch.</param>
-    /// <param name="Refused">Those that are not stored.</param>
+    /// <summary>Deferred pub acks for one sender.</summary>
+    /// <param name="Sender">The connection that published.</param>
+    /// <param name="Publishes">Ack inbox and message id of each publish, as <see cref="OpenBatch.TakeAcks"/> returns them.</param>
+    /// <param name="Count">Number of publishes.</param>
+    /// <param name="First">Sequence of the first stored message.</param>
+    /// <param name="Error">Why the whole batch was refused; null if it was not.</param>
+    /// <param name="Place">Index of the first publish in its batch.</param>
+    /// <param name="Refused">Verdicts on the publishes that were not stored.</param>
     private sealed record Answers(
         StreamingConnection Sender, byte[] Publishes, int Count, ulong First, PublishVerdict? Error, int Place, PublishVerdict[] Refused)
     {
-        /// <summary>Whether they have waited for their client to go elsewhere.</summary>
+        /// <summary>Whether the acks have already waited for their client to move to another server.</summary>
         public bool AreForwarded { get; init; }
 
         /// <summary>The first ack inbox among these publishes; null if none of them asks for an ack.</summary>

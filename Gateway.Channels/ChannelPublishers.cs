@@ -8,20 +8,21 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>
-/// The publishers of one protocol in one account, one for each channel; the cluster has a <paramref name="prefix"/> before their names. Any thread.
+/// The publishers of one protocol in one account, one for each channel. The cluster's name of a channel has <paramref name="prefix"/> in front. Any thread.
 /// </summary>
 public sealed class ChannelPublishers(
     ChannelClient channels, PublishBacklog backlog, InternalPublishers replies, IPubAckWriter acks, ILogger logger, PayloadCipher? cipher = null,
     string prefix = "")
 {
     /// <summary>
-    /// Channels end without a word to gateways, so a publisher goes when it was not used for a while. No publish overtakes another by that:
-    /// <see cref="ChannelPublisher.TryForget"/> holds only where all that it took is answered, and it takes nothing more. So its successor gets the next
-    /// publish of any connection after the ones before are stored, even if the old one is among <see cref="StreamingConnection.TouchedChannels"/> still.
+    /// Gateways are not told when a channel ends, so a publisher is dropped after a while without use. This cannot reorder publishes:
+    /// <see cref="ChannelPublisher.TryForget"/> succeeds only when all the publisher's publishes are answered, and the publisher then takes no more. So its
+    /// successor gets a connection's next publish after the earlier ones are stored, even if the old publisher is still among
+    /// <see cref="StreamingConnection.TouchedChannels"/>.
     /// </summary>
     private readonly RecentlyUsed<string, ChannelPublisher> _all = new(channels.Time) { MayGo = static publisher => publisher.TryForget() };
 
-    /// <summary>The publisher to a channel, which comes into being with its first message if there is none.</summary>
+    /// <summary>Finds or creates the publisher for a channel. A channel that does not exist is created by its first message.</summary>
     public ChannelPublisher Find(ReadOnlySpan<byte> channel)
     {
         Span<char> characters = stackalloc char[256];
@@ -43,13 +44,14 @@ public sealed class ChannelPublishers(
                 return publisher;
             }
 
-            // It was forgotten this moment, and is about to be removed.
+            // The publisher has just been retired and is about to be removed.
             _all.Remove(name, publisher);
         }
     }
 
     /// <summary>
-    /// <see cref="ChannelPublisher.TryAdd"/> for a publisher that was found before. If it was forgotten since, its successor takes the publish, and its place.
+    /// Calls <see cref="ChannelPublisher.TryAdd"/> on a publisher that was found earlier. If that publisher has been retired since, its successor takes the
+    /// publish and replaces the caller's reference.
     /// </summary>
     public bool TryAdd(
         ref ChannelPublisher publisher, ReadOnlySpan<byte> channel, StreamingConnection sender, in IncomingMessage message, ReadOnlySpan<byte> ackInbox)

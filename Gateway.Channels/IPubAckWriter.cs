@@ -7,12 +7,12 @@ namespace Bayou.Gateway.Channels;
 /// <summary>Answers publishers of channels in the form of their protocol.</summary>
 public interface IPubAckWriter
 {
-    /// <summary>Says that a message is stored under a sequence, or why it is not.</summary>
-    /// <param name="publisher">Takes the answer to the client.</param>
-    /// <param name="channel">What the message was for.</param>
-    /// <param name="ackInbox">Where the client wants it; never empty.</param>
+    /// <summary>Writes a pub ack: the sequence under which a message is stored, or why it is not stored.</summary>
+    /// <param name="publisher">Sends the ack to the client.</param>
+    /// <param name="channel">The channel that the message was published to.</param>
+    /// <param name="ackInbox">Subject for the ack; never empty.</param>
     /// <param name="messageId">The publisher's own id of the message.</param>
-    /// <param name="sequence">Without meaning in a channel of NATS Streaming that recognises messages which are published again.</param>
+    /// <param name="sequence">The message's sequence; meaningless in a NATS Streaming channel that deduplicates messages.</param>
     /// <param name="verdict">Why the message is not stored; null if it is.</param>
     void Write(
         InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, PublishVerdict? verdict);

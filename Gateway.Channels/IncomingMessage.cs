@@ -3,7 +3,7 @@ namespace Bayou.Gateway.Channels;
 /// <summary>A message for a channel, whatever protocol it came by; a view over the publisher's buffer.</summary>
 public readonly ref struct IncomingMessage
 {
-    /// <summary>Memory for a message beside its content, so that many small ones count as well.</summary>
+    /// <summary>Memory charged for a message beside its content, so that many small messages count as well.</summary>
     private const int OverheadBytes = 128;
 
     /// <summary>Subject on which the message was published; empty for the channel's own name.</summary>
@@ -12,7 +12,7 @@ public readonly ref struct IncomingMessage
     /// <summary>Subject to which a subscriber may reply.</summary>
     public ReadOnlySpan<byte> ReplyTo { get; init; }
 
-    /// <summary>The publisher's own id of it.</summary>
+    /// <summary>The publisher's own id of the message.</summary>
     public ReadOnlySpan<byte> MessageId { get; init; }
 
     /// <summary>The header block with its blank line.</summary>
@@ -20,6 +20,6 @@ public readonly ref struct IncomingMessage
 
     public ReadOnlySpan<byte> Payload { get; init; }
 
-    /// <summary>Memory that it takes until it is stored, more or less.</summary>
+    /// <summary>Approximate memory that the message takes until it is stored.</summary>
     public int Cost => OverheadBytes + Subject.Length + ReplyTo.Length + MessageId.Length + Headers.Length + Payload.Length;
 }

@@ -5,10 +5,8 @@ using Bayou.Records.Encryption;
 
 namespace Bayou.Gateway.Channels;
 
-/// <summary>
-/// Publishes to one channel that go in one call: the records, and whom to answer for each. Used again and again.
-/// </summary>
-/// <param name="cipher">Encrypts payloads, if they are.</param>
+/// <summary>Publishes to one channel that go in one call: the records, and the ack inbox and message id of each. Instances are reused.</summary>
+/// <param name="cipher">Encrypts payloads; null without encryption.</param>
 /// <param name="isKept">Whether the records stay in this process.</param>
 internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
 {
@@ -22,10 +20,10 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
 
     public int Length => _records.Length;
 
-    /// <summary>Publishes in it, be it open or sent.</summary>
+    /// <summary>Number of publishes in the batch, whether it is open or sent.</summary>
     public int PublishCount => _senders.Sum(static sender => sender.Count);
 
-    /// <summary>Senders in the order of the publishes; the same sender may come again.</summary>
+    /// <summary>Senders in the order of the publishes; a sender may appear more than once.</summary>
     public IReadOnlyList<Sender> Senders => _senders;
 
     /// <summary>Sum of the <see cref="IncomingMessage.Cost"/> of its messages.</summary>
@@ -64,7 +62,7 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
         return copy;
     }
 
-    /// <summary>Whom to answer for the next publishes of one sender, for <see cref="TryTakeAck"/>.</summary>
+    /// <summary>Returns the ack inboxes and message ids of the next <c>count</c> publishes, encoded for <see cref="TryTakeAck"/>.</summary>
     public ReadOnlySpan<byte> TakeAcks(ref int position, int count)
     {
         ReadOnlySpan<byte> rest = _acks.AsSpan(position, _ackBytes - position);
@@ -81,7 +79,7 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
     /// <summary>Takes a sender's publishes out of this batch's count: a deferred answer will ack them and tell the sender that they are completed.</summary>
     public void LeaveToOthers(int sender) => _senders[sender] = _senders[sender] with { Count = 0 };
 
-    /// <summary>The next publish to answer, in the order in which they were added.</summary>
+    /// <summary>Reads the ack inbox and message id of the next publish, in the order in which the publishes were added.</summary>
     public static bool TryTakeAck(ref ReadOnlySpan<byte> acks, out ReadOnlySpan<byte> ackInbox, out ReadOnlySpan<byte> messageId)
     {
         if (acks.IsEmpty)
@@ -99,7 +97,7 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
         return true;
     }
 
-    /// <summary>Every publish is answered: tells the connections, and empties the batch.</summary>
+    /// <summary>Tells the connections that their publishes are completed, and empties the batch. Call once every publish is answered.</summary>
     public void Finish()
     {
         foreach (var sender in _senders)

@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Channels;
 
-/// <summary>Memory of what one client has published to channels, and what is not stored yet.</summary>
+/// <summary>Counts the bytes that one client has published to channels and that are not stored yet.</summary>
 internal sealed class OpenPublishes
 {
     private long _readBytes;
@@ -8,13 +8,13 @@ internal sealed class OpenPublishes
     private long _enough;
     private TaskCompletionSource? _caughtUp;
 
-    /// <summary>How much it is. Any thread.</summary>
+    /// <summary>Bytes not stored yet. Any thread.</summary>
     public long Bytes => Interlocked.Read(ref _bytes) + Volatile.Read(ref _readBytes);
 
     /// <summary>On the connection's read loop only.</summary>
     public void Add(int bytes) => _readBytes += bytes;
 
-    /// <summary>Publishes were stored or refused. Any thread.</summary>
+    /// <summary>Subtracts publishes that were stored or refused. Any thread.</summary>
     public void Remove(long bytes, bool areRefused)
     {
         var left = Interlocked.Add(ref _bytes, -bytes);
@@ -25,8 +25,8 @@ internal sealed class OpenPublishes
     }
 
     /// <summary>
-    /// At the end of a read, on its loop: whether there is more than <paramref name="limit"/>. Then <paramref name="caughtUp"/> completes when the store has
-    /// caught up, or has refused something: the rest may be refused as well.
+    /// Returns whether more than <paramref name="limit"/> bytes are open. If so, <paramref name="caughtUp"/> completes when the store has caught up or has
+    /// refused a publish, since the rest may be refused as well. Called on the read loop at the end of a read.
     /// </summary>
     public bool CompleteRead(long limit, out Task caughtUp)
     {
@@ -38,7 +38,7 @@ internal sealed class OpenPublishes
             return false;
         }
 
-        // Half of it, or the client would be woken for every batch.
+        // Resume at half the limit, or the client would be woken for every batch.
         Volatile.Write(ref _enough, limit / 2);
         var answered = Volatile.Read(ref _caughtUp);
         if (answered is null or { Task.IsCompleted: true })

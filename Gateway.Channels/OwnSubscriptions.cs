@@ -3,8 +3,8 @@ using Bayou.Grains.Interfaces.Identity;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>
-/// The subscriptions that were made over one connection, whose clients get their own messages before the acks for them. There can be thousands to one
-/// channel, so a change touches one, and a list is made only for a publish. Any thread.
+/// The subscriptions made over one connection, whose clients must get their own messages before the pub acks. One channel can have thousands, so a change
+/// touches one entry only, and the list is built only when a publish needs it. Any thread.
 /// </summary>
 internal sealed class OwnSubscriptions
 {
@@ -38,7 +38,10 @@ internal sealed class OwnSubscriptions
         }
     }
 
-    /// <summary>A subscription has ended; without its id all of the channel are forgotten, which costs the others their place before the acks.</summary>
+    /// <summary>
+    /// Removes a subscription that has ended. Without an id, all subscriptions to the channel are removed, and the others lose the guarantee of getting their
+    /// own messages before the pub acks.
+    /// </summary>
     public void Remove(ChannelName channel, SubscriptionId? subscription)
     {
         lock (_gate)
@@ -54,7 +57,7 @@ internal sealed class OwnSubscriptions
         }
     }
 
-    /// <summary>All subscriptions of a client have ended.</summary>
+    /// <summary>Removes all subscriptions of a client.</summary>
     public void Remove(ClientId client)
     {
         lock (_gate)
@@ -73,7 +76,7 @@ internal sealed class OwnSubscriptions
     {
         public Dictionary<SubscriptionId, ClientId> Clients { get; } = [];
 
-        /// <summary>Its keys, since the last change.</summary>
+        /// <summary>Cached keys of <c>Clients</c>; null after a change.</summary>
         public SubscriptionId[]? List { get; set; }
     }
 }

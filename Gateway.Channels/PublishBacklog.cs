@@ -4,24 +4,24 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>
-/// Publishes to channels that the store has not answered yet. A client that is faster than the store may have a share of them open, and is read more slowly
-/// from then on. The more there are in all, the smaller the share: many fast clients need no more memory than a few, and there is always room for one more.
-/// Any thread.
+/// Counts the publishes to channels that the store has not answered yet. A client that is faster than the store may have a share of the limit open, and is read
+/// more slowly beyond that. The share shrinks as the backlog grows: many fast clients need no more memory than a few, and there is always room for one more
+/// client. Any thread.
 /// </summary>
 public sealed partial class PublishBacklog
 {
-    /// <summary>A store that answers nothing for so long makes no progress: to wait for it is of no use.</summary>
+    /// <summary>A store that answers nothing for this long counts as stuck, and is not waited for.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    /// <summary>Why a publish is refused that the store was not even asked to take.</summary>
+    /// <summary>Reason for refusing a publish without passing it to the store.</summary>
     public const string IsFull = "more waits to be stored than the server keeps";
 
     private const long MostBytes = 256 << 20;
 
-    /// <summary>The part of what is free that one client may use: enough to keep a disk busy, and so little that others do not wait long behind it.</summary>
+    /// <summary>One client may use the free room divided by this: enough to keep a disk busy, and so little that other clients do not wait long.</summary>
     private const int Share = 32;
 
-    /// <summary>Clients that publish little are not held back for those that publish much.</summary>
+    /// <summary>The smallest share, so that light publishers are not held back because of heavy ones.</summary>
     private const long LeastBytes = 64 << 10;
 
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
@@ -35,7 +35,7 @@ public sealed partial class PublishBacklog
     private long _warnedAt;
     private long _warnedCount;
 
-    /// <summary>Without a <paramref name="limit"/> it is an eighth of the memory that the process may use, and no more than is of use.</summary>
+    /// <summary>The default <paramref name="limit"/> is an eighth of the memory that the process may use, and at most <c>MostBytes</c>.</summary>
     public PublishBacklog(TimeProvider time, ILogger logger, long? limit = null)
     {
         _time = time;
@@ -49,14 +49,15 @@ public sealed partial class PublishBacklog
     /// <summary>Publishes that were answered with an error, or would have been if their client had asked for an ack.</summary>
     public long RefusedCount => Interlocked.Read(ref _refusedCount);
 
-    /// <summary>Adds what is on its way to a channel, or takes it off.</summary>
+    /// <summary>Adds bytes that are on their way to a channel; a negative number subtracts them.</summary>
     public void Add(long bytes) => Interlocked.Add(ref _bytes, bytes);
 
     /// <summary>Counts an invalid publish. Its client gets the error, so nothing is logged.</summary>
     public void CountInvalid() => Interlocked.Increment(ref _refusedCount);
 
     /// <summary>
-    /// Counts publishes that could not be stored. Many clients do not wait for an answer, so the log says it as well: at once, and then now and then.
+    /// Counts publishes that could not be stored. Many clients do not wait for an ack, so refusals are logged too: the first at once, then at most once a
+    /// minute.
     /// </summary>
     public void CountRefused(ChannelName channel, int count, string reason)
     {

@@ -4,13 +4,13 @@ using Bayou.Records.Encryption;
 
 namespace Bayou.Gateway.Channels;
 
-/// <summary>Payloads as their publishers wrote them, wherever they are stored encrypted. Any thread.</summary>
+/// <summary>Reads stored payloads, and decrypts those that are encrypted. Any thread.</summary>
 public sealed class StoredPayloads(PayloadCipher? cipher)
 {
-    /// <summary>The payload of a message. Dispose of it once it was read.</summary>
+    /// <summary>Returns a message's payload in plain text. Dispose of the result after reading.</summary>
     public Payload Open(in Record message) => Open(message.Payload, message.IsEncrypted);
 
-    /// <summary>The same, of a message that came from another process.</summary>
+    /// <summary>Returns the plain text of a payload that came from another process. Dispose of the result after reading.</summary>
     public Payload Open(ReadOnlySpan<byte> stored, bool isEncrypted)
     {
         if (!isEncrypted)
@@ -28,12 +28,12 @@ public sealed class StoredPayloads(PayloadCipher? cipher)
         return new Payload(target, plain, cipher.TryDecrypt(stored, target));
     }
 
-    /// <summary>A payload, perhaps in an array of the pool.</summary>
+    /// <summary>A payload, possibly in a pooled array.</summary>
     public readonly ref struct Payload(ReadOnlySpan<byte> bytes, byte[]? rented, bool isReadable)
     {
         public ReadOnlySpan<byte> Bytes { get; } = bytes;
 
-        /// <summary>False where this server has another key, or none.</summary>
+        /// <summary>False if the payload is encrypted and this server has another key, or none.</summary>
         public bool IsReadable { get; } = isReadable;
 
         public void Dispose()

@@ -4,12 +4,12 @@ using Bayou.Grains.Interfaces.Identity;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>
-/// Publishes and requests of one NATS connection that are not answered yet. With them a client that is faster than the store is held back, and a close waits
-/// for everything that was sent before it.
+/// Tracks the unanswered publishes and requests of one NATS connection, so that a client that is faster than the store is held back, and a close waits for
+/// everything that was sent before it.
 /// </summary>
 public sealed class StreamingConnection : IOpenRequests
 {
-    /// <summary>A client that has sent nothing for so long, and has no answer, waits for it.</summary>
+    /// <summary>A client that has sent nothing for this long and still lacks an answer is taken to be waiting for that answer.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(20);
 
     private readonly ConnectionReader? _reader;
@@ -20,21 +20,21 @@ public sealed class StreamingConnection : IOpenRequests
     private long _issued;
     private long _completed;
 
-    /// <summary>Requests that are answered in no order, and acks on their way.</summary>
+    /// <summary>Number of open requests that may be answered in any order, plus acks in transit.</summary>
     private int _requestCount;
     private TaskCompletionSource? _requestsEnded;
 
     /// <summary>Called on each publish and request while WhenWaitingAsync watches for the client to fall silent; otherwise null.</summary>
     private Action? _issuing;
 
-    /// <summary>With a <paramref name="reader"/> for a client that has a connection of its own, and can be held back.</summary>
+    /// <summary>Pass a <paramref name="reader"/> for a client that has a connection of its own, and so can be held back.</summary>
     public StreamingConnection(ConnectionReader? reader = null)
     {
         _reader = reader;
         OpenPublishes = reader is null ? null : new OpenPublishes();
     }
 
-    /// <summary>Sessions, acks and requests of a protocol that has some; set on the read loop.</summary>
+    /// <summary>The protocol's sessions, acks and requests, if it keeps any; set on the read loop.</summary>
     public IProtocolState? Protocol
     {
         get => _protocol;
@@ -44,16 +44,16 @@ public sealed class StreamingConnection : IOpenRequests
     /// <summary>Whether every publish is answered.</summary>
     public bool IsIdle => Interlocked.Read(ref _completed) >= Interlocked.Read(ref _issued);
 
-    /// <summary>Publishes that are not stored yet; null where the connection cannot be held back for them, as others use it as well.</summary>
+    /// <summary>Publishes that are not stored yet; null for a shared connection, which cannot be held back.</summary>
     internal OpenPublishes? OpenPublishes { get; }
 
     /// <inheritdoc cref="ConnectionReader.Departure"/>
     public Task? Departure => _reader?.Departure;
 
-    /// <summary>Publishers that got something in the present read of the connection.</summary>
+    /// <summary>Channel publishers that got a publish during the current read of the connection.</summary>
     public List<ChannelPublisher> TouchedChannels { get; } = [];
 
-    /// <summary>The state of a connection, made when it first sends something for a channel. On its read loop only.</summary>
+    /// <summary>The state of a connection, created when the connection first sends something for a channel. On its read loop only.</summary>
     public static StreamingConnection Of(Connection connection)
     {
         if (connection.StreamingState is StreamingConnection state)
@@ -64,12 +64,12 @@ public sealed class StreamingConnection : IOpenRequests
         state = new StreamingConnection((connection as ClientConnection)?.Reader);
         connection.StreamingState = state;
 
-        // Those who sent to it lately remember the connection for a while, and would keep all of this.
+        // Recent senders to the connection keep a reference to it for a while, which would keep all this state alive.
         connection.RegisterClosed(static closed => closed.StreamingState = null);
         return state;
     }
 
-    /// <summary>A publish has come. On the connection's read loop only.</summary>
+    /// <summary>Counts a new publish. On the connection's read loop only.</summary>
     public void OnPublishIssued(int cost)
     {
         Interlocked.Increment(ref _issued);
@@ -77,14 +77,14 @@ public sealed class StreamingConnection : IOpenRequests
         Volatile.Read(ref _issuing)?.Invoke();
     }
 
-    /// <summary>A request has come that is answered whatever comes before or after it, or an ack. Any thread.</summary>
+    /// <summary>Counts a new ack, or a new request that may be answered in any order. Any thread.</summary>
     public void OnRequestIssued()
     {
         Interlocked.Increment(ref _requestCount);
         Volatile.Read(ref _issuing)?.Invoke();
     }
 
-    /// <summary>Such a request was answered, or given up. Any thread.</summary>
+    /// <summary>Counts such a request or ack as answered or given up. Any thread.</summary>
     public void OnRequestEnded()
     {
         if (Interlocked.Decrement(ref _requestCount) == 0)
@@ -93,14 +93,14 @@ public sealed class StreamingConnection : IOpenRequests
         }
     }
 
-    /// <summary>A publish was refused before it was on its way.</summary>
+    /// <summary>Completes a publish that was refused before it was sent to the channel.</summary>
     public void OnPublishRefused(int cost)
     {
         OpenPublishes?.Remove(cost, areRefused: true);
         OnPublishesCompleted(1);
     }
 
-    /// <summary>Has what came in the present read go on its way, and holds the client back if it is too fast for the store. On the read loop only.</summary>
+    /// <summary>Sends the publishes of the current read, and holds the client back if it is too fast for the store. On the read loop only.</summary>
     public void SendTouched(PublishBacklog backlog)
     {
         foreach (var channel in TouchedChannels)
@@ -108,7 +108,7 @@ public sealed class StreamingConnection : IOpenRequests
             channel.Send();
         }
 
-        // Only then is asked who makes no progress: what is refused from there on ends the wait.
+        // IsStuck is checked after CompleteRead, so that any later refusal ends the wait.
         if (OpenPublishes is { } open && open.CompleteRead(backlog.ShareBytes, out var caughtUp)
             && (_protocol?.IsDeferring == true || TouchedChannels.Exists(static channel => !channel.IsStuck)))
         {
@@ -203,7 +203,7 @@ public sealed class StreamingConnection : IOpenRequests
 /// <summary>State that a protocol keeps for a connection beside its publishes.</summary>
 public interface IProtocolState
 {
-    /// <summary>Whether the protocol holds back publishes that are to go on their way later.</summary>
+    /// <summary>Whether the protocol has queued publishes that it will send later.</summary>
     bool IsDeferring { get; }
 
     /// <summary>Completes once the requests and acks that came so far are dealt with.</summary>

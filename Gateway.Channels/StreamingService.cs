@@ -8,11 +8,11 @@ namespace Bayou.Gateway.Channels;
 /// <summary>
 /// Tracks whether the streaming side is available to clients, and holds its subscriptions. Subscriptions that need the cluster are withdrawn while it is out of
 /// reach, so that core NATS gives clients no-responders at once; requests under way at that moment get an error. The service listens from the start of the
-/// server, since clients connect as soon as the port is open: their requests wait, as far as there is room, and no longer than the request timeout. Any thread.
+/// server, since clients connect as soon as the port is open: their requests wait while there is room, and no longer than the request timeout. Any thread.
 /// </summary>
 public sealed class StreamingService : IDisposable
 {
-    /// <summary>Bytes that a kept message costs beside its content, so that there is a limit to the number of small ones, too.</summary>
+    /// <summary>Bytes charged for a waiting message beside its content, which also limits the number of small messages.</summary>
     private const int HeldOverheadBytes = 1024;
 
     private readonly SubjectRouter _router;
@@ -29,7 +29,7 @@ public sealed class StreamingService : IDisposable
     private bool _isCutOff;
     private bool _hasEnded;
 
-    /// <summary>The start of the server begins here.</summary>
+    /// <summary>Starts the timer that limits how long requests wait for the server to start.</summary>
     public StreamingService(SubjectRouter router, StreamingOptions options, TimeProvider time, InterestScope scope = InterestScope.ThisServer)
     {
         _router = router;
@@ -40,16 +40,16 @@ public sealed class StreamingService : IDisposable
             static service => ((StreamingService)service!).OnLate(), this, TimerRange.Fit(options.RequestTimeout), Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Completes when the grains behind it can be called for the first time.</summary>
+    /// <summary>Completes when the grains can be called for the first time.</summary>
     public Task Serving => _serving.Task;
 
     /// <summary>The grains cannot be called yet, and clients are expected to wait for that.</summary>
     public bool IsStarting => !Serving.IsCompleted && !_isLate;
 
-    /// <summary>Cancelled when the cluster is out of reach; once it is back, another token takes its place.</summary>
+    /// <summary>Cancelled when the cluster is out of reach; replaced by a new token when the cluster is back.</summary>
     public CancellationToken Withdrawn => Volatile.Read(ref _withdrawal).Token;
 
-    /// <summary>Requests for something new are heard and can be answered.</summary>
+    /// <summary>Whether new requests are received and can be answered.</summary>
     public bool IsServing
     {
         get
@@ -65,13 +65,13 @@ public sealed class StreamingService : IDisposable
 
     private List<Listener> Offered => Listeners.FindAll(static listener => listener.IsOffered);
 
-    /// <summary>The time that a request gets.</summary>
+    /// <summary>Creates the time limit for one request.</summary>
     public RequestLimit NewLimit() => new(_options.RequestTimeout, _time, Withdrawn);
 
-    /// <summary>Whether there is room for a message that has to wait if the server still starts.</summary>
+    /// <summary>Reserves room for a message that must wait while the server starts; false if there is none. Always true after the start.</summary>
     public bool TryHold(int bytes) => !IsStarting || Interlocked.Add(ref _heldBytes, bytes + HeldOverheadBytes) <= _options.StartBufferBytes;
 
-    /// <summary>Listens until the end, with a cluster or without; with a <paramref name="router"/> in that account.</summary>
+    /// <summary>Subscribes until the service ends, whether or not the cluster is reachable. A <paramref name="router"/> selects the account.</summary>
     public void Keep(
         string subject, IInternalSubscriber subscriber, SubjectPredicate? predicate = null, InterestScope? scope = null, SubjectRouter? router = null)
     {
@@ -81,7 +81,7 @@ public sealed class StreamingService : IDisposable
         }
     }
 
-    /// <summary>The same while the cluster is within reach.</summary>
+    /// <summary>As <c>Keep</c>, but the subscription is active only while the cluster is within reach.</summary>
     public void Offer(
         string subject, IInternalSubscriber subscriber, SubjectPredicate? predicate = null, InterestScope? scope = null, SubjectRouter? router = null)
     {
@@ -103,7 +103,7 @@ public sealed class StreamingService : IDisposable
         }
     }
 
-    /// <summary>Says that the grains can be called.</summary>
+    /// <summary>Starts serving, now that the grains can be called.</summary>
     public void Begin()
     {
         lock (_gate)
@@ -115,7 +115,7 @@ public sealed class StreamingService : IDisposable
         }
     }
 
-    /// <summary>The cluster is out of reach.</summary>
+    /// <summary>Withdraws the offered subscriptions because the cluster is out of reach.</summary>
     public void Withdraw()
     {
         lock (_gate)
@@ -125,7 +125,7 @@ public sealed class StreamingService : IDisposable
         }
     }
 
-    /// <summary>The cluster is within reach again.</summary>
+    /// <summary>Restores the offered subscriptions because the cluster is within reach again.</summary>
     public void Restore()
     {
         lock (_gate)
@@ -155,7 +155,9 @@ public sealed class StreamingService : IDisposable
         }
     }
 
-    /// <summary>A server that waits for the rest of its cluster may do so for long: its clients had better look elsewhere.</summary>
+    /// <summary>
+    /// Withdraws the offers when the start takes too long: the server may wait long for its cluster, and its clients had better try another server.
+    /// </summary>
     private void OnLate()
     {
         lock (_gate)
@@ -168,7 +170,7 @@ public sealed class StreamingService : IDisposable
         }
     }
 
-    /// <summary>Listens, or ceases to, as it can be of use or not.</summary>
+    /// <summary>Withdraws the offered subscriptions while the start is late or the cluster is out of reach, and restores them afterwards.</summary>
     private void Follow()
     {
         var isOfUse = !_isLate && !_isCutOff;

@@ -4,7 +4,7 @@ using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Brings the messages of consumers to the account that they are in.</summary>
+/// <summary>Routes the deliveries of each consumer to the receivers of its account.</summary>
 internal sealed class AccountReceivers(Func<string, JetStreamApi> find) : IReceiverProtocol
 {
     public int Number => JetStreamReceivers.Protocol;
@@ -19,7 +19,7 @@ internal sealed class AccountReceivers(Func<string, JetStreamApi> find) : IRecei
     public void Republish(StreamSettings stream, ReadOnlySpan<byte> subject, in Record message, ulong previous) =>
         find(ChannelKey.Parse(stream.Name).Account).Receivers.Republish(AccountStreams.Shown(stream), subject, message, previous);
 
-    /// <summary>From here on the consumer has the name of its stream that clients know.</summary>
+    /// <summary>Finds the receivers of the consumer's account, and changes the consumer's stream name to the one that clients know.</summary>
     private JetStreamReceivers Find(ref ConsumerSettings consumer)
     {
         var key = ChannelKey.Parse(consumer.Stream);

@@ -7,7 +7,7 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>
-/// The streams of one account under the names that its clients give them; the cluster has them with the account in front, and so has every
+/// The streams of one account, under the names that its clients use. The cluster's names have the account in front, and so has every
 /// <see cref="StreamSettings.Channel"/>.
 /// </summary>
 internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGrainFactory grains, TimeProvider time)
@@ -19,13 +19,13 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <inheritdoc cref="Account.HasJetStream"/>
     public bool AreAllowed => account.HasJetStream;
 
-    /// <summary>Whether requests are for these streams: an account may use JetStream of another one under the same subjects.</summary>
+    /// <summary>Whether a request is for this account's streams: the account may import another account's JetStream under the same subjects.</summary>
     public bool TakeRequests(ReadOnlySpan<byte> subject) => !account.HasImported(subject);
 
     /// <inheritdoc cref="StreamCatalog.ServerCount"/>
     public int ServerCount => catalog.ServerCount;
 
-    /// <summary>Limits of the account, one for all of them or one for each number of replicas.</summary>
+    /// <summary>Limits of the account: one entry for all streams, or one for each number of replicas.</summary>
     public IReadOnlyList<StorageLimits> Limits => account.Options?.Storage ?? [];
 
     /// <inheritdoc cref="Account.FindStorage"/>
@@ -40,11 +40,11 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <summary>The cluster's name of a stream.</summary>
     public string KeyOf(string name) => _prefix + name;
 
-    /// <summary>A stream as clients of its account know it.</summary>
+    /// <summary>Removes the account from a stream's name, as clients see it.</summary>
     public static StreamSettings Shown(StreamSettings stream) =>
         ChannelKey.Parse(stream.Name) is { Account: not ChannelKey.Global } key ? stream with { Name = key.Name } : stream;
 
-    /// <summary>The stream of a name, which may be a channel of NATS Streaming; null if there is none.</summary>
+    /// <summary>Finds a stream, which may be a NATS Streaming channel, by name; null if there is none.</summary>
     public async ValueTask<StreamSettings?> FindAsync(string name) =>
         ChannelKey.IsName(name) && (catalog.Find(KeyOf(name)) ?? await AskAsync(KeyOf(name))) is { } stream ? Shown(stream) : null;
 
@@ -54,10 +54,10 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <summary>The streams of all accounts, under the names that the cluster has for them.</summary>
     public Task<StreamSettings[]> ListAllAsync() => Streams.ListAsync();
 
-    /// <summary>Sums over all of them, for which none has to be asked by itself.</summary>
+    /// <summary>Usage totals of the account, obtained without asking each stream.</summary>
     public Task<AccountUsage[]> SumAsync() => grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(account.Name);
 
-    /// <summary>Creates a stream; its channel, if it is to have a name for clients of NATS Streaming, has that in the same account.</summary>
+    /// <summary>Creates a stream. If it names a channel for NATS Streaming clients, that channel is in the same account.</summary>
     public async Task<StreamChange> CreateAsync(StreamSettings stream) => Shown(await LeaderCalls.RetryAsync(time, () => Streams.CreateAsync(stream with
     {
         Name = KeyOf(stream.Name),

@@ -5,20 +5,20 @@ using Bayou.Gateway.Protocol;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>The numbers of a delivered message, which come back with its ack.</summary>
-/// <param name="DeliveryCount">How often it was sent, this time included.</param>
-/// <param name="StreamSequence">Its place in the stream.</param>
-/// <param name="ConsumerSequence">The place of this delivery among those of the consumer.</param>
-/// <param name="Timestamp">When it was stored, in Unix nanoseconds.</param>
+/// <param name="DeliveryCount">How often the message was delivered, this time included.</param>
+/// <param name="StreamSequence">The message's sequence in the stream.</param>
+/// <param name="ConsumerSequence">The number of this delivery among the consumer's deliveries.</param>
+/// <param name="Timestamp">When the message was stored, in Unix nanoseconds.</param>
 /// <param name="PendingCount">Messages that the consumer has still to send.</param>
 internal readonly record struct AckNumbers(ulong DeliveryCount, ulong StreamSequence, ulong ConsumerSequence, long Timestamp, ulong PendingCount);
 
 /// <summary>
-/// Where a client acknowledges a message, and what it can read about it there:
-/// <c>$JS.ACK.stream.consumer.deliveries.stream sequence.consumer sequence.timestamp.pending</c>.
+/// The subject on which a client acknowledges a message, which also carries the message's metadata: <c>$JS.ACK.stream.consumer.deliveries.stream
+/// sequence.consumer sequence.timestamp.pending</c>.
 /// </summary>
 internal readonly ref struct AckSubject
 {
-    /// <summary>Most bytes behind a prefix.</summary>
+    /// <summary>Most bytes that the numbers after the prefix can take.</summary>
     public const int MaxNumberBytes = (5 * 20) + 4;
 
     public ReadOnlySpan<byte> Stream { get; private init; }
@@ -45,7 +45,7 @@ internal readonly ref struct AckSubject
         return WriteNumber(target, length, numbers.PendingCount);
     }
 
-    /// <summary>False for every other subject.</summary>
+    /// <summary>Parses an ack subject; false for any other subject.</summary>
     public static bool TryParse(ReadOnlySpan<byte> subject, out AckSubject ack)
     {
         ack = default;
@@ -97,7 +97,7 @@ internal readonly ref struct AckBody
 {
     public AckKind Kind { get; private init; }
 
-    /// <summary>How long a refused message is to wait; null for no time.</summary>
+    /// <summary>Delay before a refused message is redelivered; null for none.</summary>
     public TimeSpan? Delay { get; private init; }
 
     /// <summary>The reason of <see cref="AckKind.Terminate"/>; the pull request of <see cref="AckKind.Next"/>.</summary>
@@ -115,7 +115,7 @@ internal readonly ref struct AckBody
 
     private static ReadOnlySpan<byte> ArgumentOf(ReadOnlySpan<byte> body, ReadOnlySpan<byte> verb) => body[verb.Length..].Trim(" \t\r\n"u8);
 
-    /// <summary>A delay that can not be read is none.</summary>
+    /// <summary>Reads the delay of a <c>-NAK</c>; null if it is missing or malformed.</summary>
     private static TimeSpan? ReadDelay(ReadOnlySpan<byte> options) =>
         options is [(byte)'{', ..] ? ApiJson.TryRead<NakOptions>(options, out var read) ? read.Delay : null
         : !options.IsEmpty && GoDuration.TryParse(Encoding.UTF8.GetString(options), out var delay) ? delay
@@ -124,20 +124,20 @@ internal readonly ref struct AckBody
 
 internal enum AckKind
 {
-    /// <summary>Not one of these: nothing happens, but who waits for an answer gets it.</summary>
+    /// <summary>An unknown body. It has no effect, but a client that waits for a reply gets one.</summary>
     Unknown,
     Ack,
 
-    /// <summary>Send it again.</summary>
+    /// <summary>Redeliver the message.</summary>
     Refuse,
 
-    /// <summary>The client is still at it.</summary>
+    /// <summary>The client is still working on the message.</summary>
     Progress,
 
-    /// <summary>Never send it again.</summary>
+    /// <summary>Never redeliver the message.</summary>
     Terminate,
 
-    /// <summary>Acknowledged; and more, please.</summary>
+    /// <summary>Acknowledges the message and pulls more.</summary>
     Next,
 }
 

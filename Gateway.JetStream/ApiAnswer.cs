@@ -5,7 +5,7 @@ using Bayou.Gateway.Accounts;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>The JSON of an answer: its type, and behind that the fields of its content or an error.</summary>
+/// <summary>Writes the JSON of an answer: its type, followed by the fields of its content or by an error.</summary>
 internal static class ApiAnswer
 {
     /// <summary>The answer to a request. Its content is an <see cref="ApiError"/>, or of any type that <see cref="ApiJson"/> lists.</summary>
@@ -36,7 +36,7 @@ internal static class ApiAnswer
     }
 }
 
-/// <summary>The content of an answer that says no. What nats-server always writes in answers of the kind is there, too, without a value.</summary>
+/// <summary>The content of an error answer. It includes, with empty values, the fields that nats-server always writes for that kind of request.</summary>
 internal sealed record Refusal(ApiError Error)
 {
     public int? Total { get; init; }
@@ -54,7 +54,7 @@ internal sealed record Refusal(ApiError Error)
     public string? DeliverSubject { get; init; }
 }
 
-/// <summary>The content of an answer that has nothing else to say.</summary>
+/// <summary>The content of an answer that only reports success.</summary>
 internal sealed record Done(bool Success = true);
 
 /// <summary>The answer to <c>INFO</c>.</summary>
@@ -66,12 +66,12 @@ internal sealed record AccountInfo : AccountTier
     [JsonPropertyOrder(1)]
     public RequestCounts Api { get; init; } = new(0, 0);
 
-    /// <summary>The same by the number of replicas, as <c>R3</c>, where the account has limits for each; null where it has limits for all together.</summary>
+    /// <summary>Usage and limits by number of replicas, with keys such as <c>R3</c>; null if the account has one set of limits for all streams.</summary>
     [JsonPropertyOrder(1)]
     public IReadOnlyDictionary<string, AccountTier>? Tiers { get; init; }
 }
 
-/// <summary>Streams of an account, or a part of them, and how many there may be. Negative for no limit.</summary>
+/// <summary>Usage and limits of an account's streams, or of one tier of them. A negative limit means none.</summary>
 internal record AccountTier
 {
     public long Memory { get; init; }
@@ -107,7 +107,7 @@ internal sealed record AccountLimitsInfo
 
     public bool MaxBytesRequired { get; init; }
 
-    /// <summary>Limits of an account, and for storage those of the server where it has none.</summary>
+    /// <summary>The account's limits, with the server's storage limits as the fallback.</summary>
     public static AccountLimitsInfo Of(StorageLimits limits, JetStreamOptions server) => new()
     {
         MaxMemory = limits.MaxMemoryBytes ?? server.MaxMemoryBytes ?? -1,
@@ -123,7 +123,7 @@ internal sealed record AccountLimitsInfo
 
 internal sealed record RequestCounts(long Total, long Errors);
 
-/// <summary>Requests to the API of this server since it started; those of an account count for <paramref name="server"/>, too.</summary>
+/// <summary>Counts API requests since this server started. An account's requests are added to <paramref name="server"/> too.</summary>
 internal sealed class ApiCounts(ApiCounts? server = null)
 {
     private static readonly byte[] RefusalMark = [.. "_response\",\"error\":"u8];

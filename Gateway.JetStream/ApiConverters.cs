@@ -31,7 +31,7 @@ internal sealed class StringOrNull() : OrNull<string>(JsonMetadataServices.Strin
     public override void WriteAsPropertyName(Utf8JsonWriter writer, string value, JsonSerializerOptions options) => writer.WritePropertyName(value);
 }
 
-/// <summary>An enumeration by its names alone.</summary>
+/// <summary>Reads and writes an enumeration by name, and refuses numbers.</summary>
 internal sealed class EnumName<T>() : JsonStringEnumConverter<T>(JsonNamingPolicy.SnakeCaseLower, allowIntegerValues: false)
     where T : struct, Enum;
 
@@ -54,7 +54,9 @@ internal sealed class Rfc3339 : JsonConverter<DateTimeOffset>
 {
     private const int TickDigits = 7;
 
-    /// <summary>A time without its zone is refused: it could be any. Parts of a tick are rounded up, since the message just before them is not meant.</summary>
+    /// <summary>
+    /// Refuses a time without a zone, which is ambiguous. Fractions of a tick are rounded up, so that a message just before the time is not included.
+    /// </summary>
     public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         reader.GetString() is { Length: >= 20 } text && (text[^1] == 'Z' || text[^6] is '+' or '-')
             ? reader.GetDateTimeOffset().AddTicks(HasPartOfTick(text) ? 1 : 0)

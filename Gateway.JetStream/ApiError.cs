@@ -2,10 +2,10 @@ using System.Text.Json.Serialization;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Why a request is refused: what clients compare, and a text for people.</summary>
+/// <summary>Why a request is refused: codes that clients compare, and a text for people.</summary>
 /// <param name="Code">A status as in HTTP.</param>
 /// <param name="ErrorCode">The error's number in nats-server.</param>
-/// <param name="Description">What clients show; some search it.</param>
+/// <param name="Description">The text that clients show; some clients match on it.</param>
 internal sealed record ApiError(int Code, [property: JsonPropertyName("err_code")] int ErrorCode, string Description);
 
 /// <summary>The errors that occur here, by the names in nats-server's <c>errors.json</c> without <c>JS</c>, <c>Err</c> and <c>F</c>.</summary>

@@ -7,8 +7,8 @@ using Bayou.Gateway.JetStream.Backups;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>
-/// The JSON of the API, read as nats-server's library does: names in any case, unknown fields ignored, and null changes nothing. Durations are nanoseconds;
-/// here they have steps of 100.
+/// The JSON of the API, read as nats-server's library does: names in any case, unknown fields ignored, and null like a missing field. Durations are
+/// nanoseconds, kept here in steps of 100.
 /// </summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
@@ -56,7 +56,7 @@ internal sealed partial class ApiJson : JsonSerializerContext
     /// <exception cref="InvalidOperationException">The value's type is not listed above.</exception>
     public static byte[] Write(object value) => JsonSerializer.SerializeToUtf8Bytes(value, value.GetType(), Default);
 
-    /// <summary>False where the body is not JSON, or has a field of another type.</summary>
+    /// <summary>Reads a body; false if it is not JSON or has a field of the wrong type.</summary>
     public static bool TryRead<T>(ReadOnlySpan<byte> body, [NotNullWhen(true)] out T? value)
         where T : class, new()
     {
@@ -72,11 +72,11 @@ internal sealed partial class ApiJson : JsonSerializerContext
         }
     }
 
-    /// <summary>The same for a request that may have no body.</summary>
+    /// <summary>As <c>TryRead</c>, for a request whose body may be empty.</summary>
     public static bool TryReadOptional<T>(ReadOnlySpan<byte> body, [NotNullWhen(true)] out T? value)
         where T : class, new() => TryRead(body.IsEmpty ? "{}"u8 : body, out value);
 
-    /// <summary>Whether there is nothing in a body: some requests must have none.</summary>
+    /// <summary>Whether a body is blank or an empty JSON object, as some requests require.</summary>
     public static bool IsEmpty(ReadOnlySpan<byte> body)
     {
         var blanks = " \t\r\n"u8;

@@ -1,12 +1,12 @@
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Operation and names in a subject below <c>$JS.API.</c> Names that it does not have are empty.</summary>
+/// <summary>Operation and names in a subject below <c>$JS.API.</c> Names that the subject lacks are empty.</summary>
 internal readonly record struct ApiSubject(ApiOperation Operation, string Stream = "", string Consumer = "", string Filter = "")
 {
     public const string Prefix = "$JS.API.";
     public const string ConsumerPrefix = Prefix + "CONSUMER.";
 
-    /// <summary>Null where there is no such request.</summary>
+    /// <summary>Parses a subject; null if it names no known request.</summary>
     public static ApiSubject? Parse(string subject) => !subject.StartsWith(Prefix, StringComparison.Ordinal) ? null : subject[Prefix.Length..].Split('.') switch
     {
         ["INFO"] => new(ApiOperation.AccountInfo),
@@ -35,7 +35,7 @@ internal readonly record struct ApiSubject(ApiOperation Operation, string Stream
     };
 }
 
-/// <summary>The requests, in no order. All but pulls and direct gets are answered in JSON, whose type has the name of the request.</summary>
+/// <summary>The API's requests, in no particular order. All but pulls and direct gets are answered in JSON, with a type named after the request.</summary>
 internal enum ApiOperation
 {
     AccountInfo,

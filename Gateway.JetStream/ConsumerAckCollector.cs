@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Gathers what clients say about the messages of one consumer: one call is under way, and what comes meanwhile forms the next.</summary>
+/// <summary>Batches the clients' acks for one consumer: one call is under way at a time, and acks that arrive meanwhile form the next batch.</summary>
 internal sealed partial class ConsumerAckCollector(Func<ValueTask<StreamSettings?>> findStream, string consumer, ChannelClient channels, ILogger logger)
 {
     private readonly Lock _gate = new();
@@ -17,8 +17,8 @@ internal sealed partial class ConsumerAckCollector(Func<ValueTask<StreamSettings
     private bool _isSending;
 
     /// <summary>
-    /// Adds an ack of a client. <paramref name="onTaken"/> is called once the consumer has it, or the channel's log if <paramref name="isConfirmed"/>:
-    /// with false where there is no such consumer, with null where that is not known.
+    /// Adds a client's ack. <paramref name="onTaken"/> is called once the consumer has the ack or, if <paramref name="isConfirmed"/>, once the ack is in the
+    /// channel's log. Its argument is false if there is no such consumer, and null if the outcome is unknown.
     /// </summary>
     public void Add(in ConsumerAck ack, StreamingConnection client, Action<bool?>? onTaken = null, bool isConfirmed = false)
     {
@@ -35,7 +35,7 @@ internal sealed partial class ConsumerAckCollector(Func<ValueTask<StreamSettings
         }
     }
 
-    /// <summary>Sends what was gathered, unless a call is under way, which will then do it.</summary>
+    /// <summary>Sends the collected acks. If a call is under way, they are sent when it ends.</summary>
     public void Send()
     {
         lock (_gate)
@@ -62,7 +62,7 @@ internal sealed partial class ConsumerAckCollector(Func<ValueTask<StreamSettings
             }
             catch (Exception exception)
             {
-                // Whatever it was, the next acks must find their way. The protocol provides for it: what is not acknowledged comes again.
+                // Later acks must still be sent, whatever failed. Losing acks is safe: unacknowledged messages are redelivered.
                 LogAcksLost(exception, consumer);
             }
 

@@ -3,8 +3,8 @@ using System.Text.Json.Serialization;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>
-/// Configuration of a consumer. Names, order and omissions in JSON are those of nats-server 2.10. As a client sends it, 0 stands for the default, and
-/// <see cref="ConsumerRules"/> turns it into what is stored.
+/// Configuration of a consumer. Names, order and omissions in JSON are those of nats-server 2.10. In a client's request 0 stands for the default;
+/// <see cref="ConsumerRules"/> fills in the defaults before the configuration is stored.
 /// </summary>
 internal sealed record ConsumerConfig
 {
@@ -32,7 +32,7 @@ internal sealed record ConsumerConfig
     [JsonPropertyName("max_deliver"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long MaxDeliveries { get; init; }
 
-    /// <summary>Waits before each redelivery, instead of <see cref="AckWait"/>; the last one holds for all further.</summary>
+    /// <summary>Waits before each redelivery, instead of <see cref="AckWait"/>; the last wait applies to all further redeliveries.</summary>
     [JsonPropertyName("backoff")]
     public IReadOnlyList<TimeSpan>? RedeliveryWaits { get; init => field = Optional.Of(value); }
 
@@ -49,7 +49,7 @@ internal sealed record ConsumerConfig
     [JsonPropertyName("sample_freq")]
     public string? SampleFrequency { get; init => field = Optional.Of(value); }
 
-    /// <summary>Pull requests that may wait.</summary>
+    /// <summary>Most pull requests that may wait at a time.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long MaxWaiting { get; init; }
 
@@ -76,23 +76,23 @@ internal sealed record ConsumerConfig
     [JsonPropertyName("max_bytes"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long MaxRequestBytes { get; init; }
 
-    /// <summary>Where messages are sent; null for a consumer that is asked for them.</summary>
+    /// <summary>The subject that messages are pushed to; null for a pull consumer.</summary>
     public string? DeliverSubject { get; init => field = Optional.Of(value); }
 
     public string? DeliverGroup { get; init => field = Optional.Of(value); }
 
-    /// <summary>Without clients for so long the consumer ends; zero or less for never.</summary>
+    /// <summary>The consumer is deleted after this long without clients; zero or less for never.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public TimeSpan InactiveThreshold { get; init; }
 
-    /// <summary>0 for those of the stream.</summary>
+    /// <summary>Number of replicas; 0 for as many as the stream has.</summary>
     [JsonPropertyName("num_replicas")]
     public int Replicas { get; init; }
 
     [JsonPropertyName("mem_storage"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool MemoryStorage { get; init; }
 
-    /// <summary>Made by a server that copies the stream.</summary>
+    /// <summary>Whether the consumer was made by a server that copies the stream.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Direct { get; init; }
 
@@ -101,15 +101,15 @@ internal sealed record ConsumerConfig
     [JsonIgnore]
     public bool IsPush => DeliverSubject is not null;
 
-    /// <summary>Name that the client gave; null where the server is to find one.</summary>
+    /// <summary>The name that the client gave; null if the server is to generate one.</summary>
     [JsonIgnore]
     public string? GivenName => DurableName ?? Name;
 
-    /// <summary>Which messages it wants; none for all of them.</summary>
+    /// <summary>The consumer's subject filters; empty for all messages.</summary>
     [JsonIgnore]
     public IReadOnlyList<string> Filters => FilterSubjects ?? (FilterSubject is null ? [] : [FilterSubject]);
 
-    /// <summary>Whether both say the same. Lists have no equality of their own.</summary>
+    /// <summary>Compares two configurations by their JSON, because record equality compares lists by reference.</summary>
     public bool IsSameAs(ConsumerConfig other) => ApiJson.Write(this).AsSpan().SequenceEqual(ApiJson.Write(other));
 }
 
@@ -130,7 +130,7 @@ internal enum AckPolicy
 {
     None,
 
-    /// <summary>An ack holds for all messages before it, too.</summary>
+    /// <summary>An ack also acknowledges all earlier messages.</summary>
     All,
     Explicit,
 }
@@ -141,6 +141,6 @@ internal enum ReplayPolicy
 {
     Instant,
 
-    /// <summary>With the pauses between which they were published.</summary>
+    /// <summary>At the intervals at which the messages were published.</summary>
     Original,
 }

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>A consumer as the answers to <c>CONSUMER.CREATE</c>, <c>INFO</c> and <c>LIST</c> have it.</summary>
+/// <summary>A consumer's description in the answers to <c>CONSUMER.CREATE</c>, <c>INFO</c> and <c>LIST</c>.</summary>
 internal sealed record ConsumerInfo
 {
     [JsonPropertyName("stream_name")]
@@ -17,11 +17,11 @@ internal sealed record ConsumerInfo
 
     public required SequenceInfo Delivered { get; init; }
 
-    /// <summary>Where the consumer goes on after a restore.</summary>
+    /// <summary>The position at which the consumer resumes after a restore.</summary>
     [JsonIgnore]
     public Backups.ConsumerPosition Position { get; init; }
 
-    /// <summary>All up to it are acknowledged.</summary>
+    /// <summary>All messages up to this position are acknowledged.</summary>
     public required SequenceInfo AckFloor { get; init; }
 
     [JsonPropertyName("num_ack_pending")]
@@ -30,11 +30,11 @@ internal sealed record ConsumerInfo
     [JsonPropertyName("num_redelivered")]
     public int RedeliveredCount { get; init; }
 
-    /// <summary>Pull requests.</summary>
+    /// <summary>Number of waiting pull requests.</summary>
     [JsonPropertyName("num_waiting")]
     public int WaitingCount { get; init; }
 
-    /// <summary>Messages still to come. Watchers of a bucket know by it when they have seen all.</summary>
+    /// <summary>Messages still to be delivered. Watchers of a bucket use this to tell when they have caught up.</summary>
     [JsonPropertyName("num_pending")]
     public ulong PendingCount { get; init; }
 
@@ -43,12 +43,12 @@ internal sealed record ConsumerInfo
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool PushBound { get; init; }
 
-    /// <summary>When this was true.</summary>
+    /// <summary>When this description was made.</summary>
     [JsonPropertyName("ts")]
     public required DateTimeOffset Time { get; init; }
 }
 
-/// <summary>A place in a consumer's messages, and the same in its stream.</summary>
+/// <summary>A position, as a consumer sequence and the matching stream sequence.</summary>
 internal sealed record SequenceInfo
 {
     [JsonPropertyName("consumer_seq")]
@@ -64,7 +64,7 @@ internal sealed record ConsumerNames(int Total, int Offset, int Limit, IReadOnly
 
 internal sealed record ConsumerList(int Total, int Offset, int Limit, IReadOnlyList<ConsumerInfo> Consumers);
 
-/// <summary>Whether the consumer must be new, or must be there.</summary>
+/// <summary>Whether the consumer must be new or must exist already.</summary>
 internal enum ConsumerAction
 {
     CreateOrUpdate,
@@ -73,8 +73,8 @@ internal enum ConsumerAction
 }
 
 /// <summary>
-/// <c>CONSUMER.CREATE.stream</c> for one that lives as long as its clients; <c>CONSUMER.CREATE.stream.consumer</c>, perhaps with the filter behind it, for any;
-/// <c>CONSUMER.DURABLE.CREATE.stream.consumer</c> from old clients.
+/// The body of <c>CONSUMER.CREATE.stream</c> for an ephemeral consumer; of <c>CONSUMER.CREATE.stream.consumer</c>, optionally followed by the filter, for any
+/// consumer; and of <c>CONSUMER.DURABLE.CREATE.stream.consumer</c> from old clients.
 /// </summary>
 internal sealed record ConsumerCreateRequest
 {
@@ -86,7 +86,7 @@ internal sealed record ConsumerCreateRequest
     [JsonConverter(typeof(ActionName))]
     public ConsumerAction Action { get; init; }
 
-    /// <summary>Reads a body and lays over it what its subject says; the error where they contradict each other.</summary>
+    /// <summary>Reads a body and applies the consumer name from the subject. Returns an error if the body is invalid or contradicts the subject.</summary>
     public static ApiError? Read(in ApiSubject subject, ReadOnlySpan<byte> body, out ConsumerCreateRequest request)
     {
         if (!ApiJson.TryRead<ConsumerCreateRequest>(body, out var read))
@@ -130,7 +130,7 @@ internal sealed class ActionName : JsonConverter<ConsumerAction>
         throw new NotSupportedException("Only clients write it.");
 }
 
-/// <summary>Says how long a message took that was acknowledged.</summary>
+/// <summary>Metric that reports how long a message took to be acknowledged.</summary>
 internal sealed record AckMetric
 {
     public string Type { get; } = "io.nats.jetstream.metric.v1.consumer_ack";
@@ -157,7 +157,7 @@ internal sealed record AckMetric
     public string? Domain { get; init; }
 }
 
-/// <summary>Says that a consumer has given up a message.</summary>
+/// <summary>Advisory that a consumer has given up a message after its last delivery.</summary>
 internal sealed record MaxDeliveriesAdvisory
 {
     public string Type { get; } = "io.nats.jetstream.advisory.v1.max_deliver";

@@ -6,13 +6,13 @@ using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Answers what clients ask of consumers, and passes their requests for messages on.</summary>
+/// <summary>Answers API requests about consumers, and forwards pull requests.</summary>
 internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory grains, ChannelClient channels, TimeProvider time, Advisories advisories)
 {
     private const int NameLength = 8;
     private const string NameCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 
-    /// <summary>For how long the limits of a consumer's requests are known without asking.</summary>
+    /// <summary>How long a consumer's configuration is cached for checking pull requests.</summary>
     private static readonly TimeSpan ConfigLife = TimeSpan.FromSeconds(2);
 
     private readonly RecentlyUsed<(string Stream, string Consumer), (ConsumerConfig Config, string Channel, long Read)> _configs = new(time);
@@ -23,7 +23,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         return ApiAnswer.Write(subject.Operation, answer);
     }
 
-    /// <summary>A client asks for messages. What it is to be told at once, as headers; null where the consumer sees to it.</summary>
+    /// <summary>Forwards a pull request. Returns the status headers to reply with at once, or null if the consumer will reply.</summary>
     public async Task<ReadOnlyMemory<byte>?> PullAsync(string stream, string consumer, ReadOnlyMemory<byte> body, string inbox)
     {
         if (await ReadConfigAsync(stream, consumer) is not var (config, channel))
@@ -154,7 +154,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
             return (figures.ConsumerCount, shown);
         }
 
-        // A server of an older version describes all or none.
+        // A server of an older version cannot page: it describes all consumers or none.
         var all = await LeaderCalls.RetryAsync(time, () => grain().InspectConsumersAsync(null)) ?? [];
         return (all.Length, [.. all.OrderBy(static consumer => consumer.Settings.Name, StringComparer.Ordinal).Skip(offset).Take(limit)]);
     }

@@ -6,7 +6,7 @@ using static Bayou.Gateway.JetStream.ApiErrors;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Rules for the configuration of a consumer: defaults, and the first mistake, in the words of nats-server 2.10.</summary>
+/// <summary>Applies defaults to a consumer's configuration and finds its first error, in the words of nats-server 2.10.</summary>
 internal static class ConsumerRules
 {
     private const int DefaultMaxWaiting = 512;
@@ -20,8 +20,8 @@ internal static class ConsumerRules
     private static readonly TimeSpan ShortestExpiry = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
-    /// A consumer that is to be new, or to change. <paramref name="consumers"/> has the consumer of that name, and the others only in some work queues: a
-    /// rule about all of them belongs to the leader. Without an error <paramref name="stored"/> is what to store.
+    /// Checks a request to create or update a consumer. <paramref name="consumers"/> holds the existing consumer of that name, and the others only for some
+    /// work queues: rules about all consumers are the leader's job. If there is no error, <paramref name="stored"/> is the configuration to store.
     /// </summary>
     public static ApiError? Settle(
         ConsumerCreateRequest request,
@@ -48,7 +48,7 @@ internal static class ConsumerRules
         };
     }
 
-    /// <summary>Whether a consumer asks for more than its stream allows.</summary>
+    /// <summary>Returns an error if a consumer exceeds its stream's consumer limits.</summary>
     public static ApiError? CheckLimits(ConsumerConfig config, ConsumerLimits limits) => config switch
     {
         _ when limits.MaxAckPending > 0 && config.MaxAckPending > limits.MaxAckPending => ConsumerMaxPendingAckExcess(limits.MaxAckPending),

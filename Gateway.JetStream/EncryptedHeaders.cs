@@ -28,7 +28,7 @@ internal static class EncryptedHeaders
         return false;
     }
 
-    /// <summary>Writes a block that <see cref="HaveSecrets"/> as it is stored.</summary>
+    /// <summary>Writes the encrypted form of a header block for which <see cref="HaveSecrets"/> is true.</summary>
     public static void Encrypt(ReadOnlySpan<byte> headers, PayloadCipher cipher, ArrayBufferWriter<byte> target)
     {
         var scratch = ArrayPool<byte>.Shared.Rent((2 * headers.Length) + PayloadCipher.OverheadBytes);
@@ -56,7 +56,7 @@ internal static class EncryptedHeaders
         ArrayPool<byte>.Shared.Return(scratch);
     }
 
-    /// <summary>Writes a stored block with its lines decrypted into a target of the same length. False if nothing in it is encrypted with this key.</summary>
+    /// <summary>Decrypts a stored header block into a target of the same length. False if the block has no line that this key decrypts.</summary>
     public static bool TryDecrypt(ReadOnlySpan<byte> stored, PayloadCipher cipher, Span<byte> target, out int length)
     {
         length = 0;

@@ -12,8 +12,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>
-/// JetStream for the clients of one account: answers <c>$JS.API</c>, takes the acks of consumers, and has what sends messages. What it says to clients about
-/// itself is nats-server's; channels and consumers behind it know nothing of that.
+/// JetStream for the clients of one account: answers <c>$JS.API</c>, takes the acks of consumers, and owns the receivers that deliver messages. Towards clients
+/// it behaves like nats-server; the channels and consumers behind it know nothing of that protocol.
 /// </summary>
 internal sealed partial class JetStreamApi
 {
@@ -52,22 +52,22 @@ internal sealed partial class JetStreamApi
 
     public ConsumerRequests Consumers { get; }
 
-    /// <summary>How consumers reach the clients of the account.</summary>
+    /// <summary>Delivers the messages of consumers to the account's clients.</summary>
     public JetStreamReceivers Receivers { get; }
 
     public InternalPublishers Replies { get; }
 
-    /// <summary>Requests of the account.</summary>
+    /// <summary>Counts the account's API requests.</summary>
     public ApiCounts Counts { get; }
 
     private string[] Prefixes => _domain is null ? [ApiSubject.Prefix] : [ApiSubject.Prefix, $"$JS.{_domain}.API."];
 
-    /// <summary>Answers requests as nats-server does without a cluster behind it, until <see cref="Offer"/>.</summary>
-    /// <param name="hold">Has a request of so many bytes wait for the end of the start; false if it is to be refused.</param>
+    /// <summary>Refuses requests as nats-server does while it has no cluster, until <see cref="Offer"/> is called.</summary>
+    /// <param name="hold">Holds a request of the given size until the server has started; false if the request is to be refused.</param>
     public void Refuse(Func<int, Task<bool>> hold) => _refusals = Array.ConvertAll(Prefixes, prefix => _router.Subscribe(
         Encoding.UTF8.GetBytes(prefix + ">"), new Requests(this, prefix.Length, hold), Streams.Account.TakeRequests, InterestScope.OwnClients));
 
-    /// <summary>Takes requests and acks while the streaming side is there for clients.</summary>
+    /// <summary>Starts to take acks, and to take requests whenever the streaming side is available.</summary>
     public void Offer(StreamingService service, InterestScope scope)
     {
         Array.ForEach(Interlocked.Exchange(ref _refusals, []), _router.Unsubscribe);
@@ -81,10 +81,10 @@ internal sealed partial class JetStreamApi
         service.Keep(StreamRestores.ChunkSubjects, _restores, scope: scope, router: _router);
     }
 
-    /// <summary>The one who has sent a message, on its read loop; what this server itself sends has a sender of its own.</summary>
+    /// <summary>The state of the connection that sent a message; on its read loop. This server's own messages have a separate state.</summary>
     private StreamingConnection ClientOf(in PublishedMessage message) => message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : _server;
 
-    /// <summary>Sends an answer once there is one; to another server, if this one has sent the client there meanwhile.</summary>
+    /// <summary>Sends an answer when it is ready. If this server has sent the client away meanwhile, the answer follows it to its new server.</summary>
     private async Task AnswerAsync(StreamingConnection client, string replyTo, Func<Task<Answer?>> find)
     {
         client.OnRequestIssued();
@@ -153,7 +153,7 @@ internal sealed partial class JetStreamApi
             ? Count(ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail))
             : Answer.Status("503");
 
-    /// <summary>Finds the message itself, which has its place in headers.</summary>
+    /// <summary>Answers a direct get with the message itself, plus headers that say where it is stored.</summary>
     private async Task<Answer> GetDirectAsync(ApiSubject subject, byte[] body)
     {
         var request = new MessageGetRequest { LastOf = subject.Filter };
@@ -189,11 +189,11 @@ internal sealed partial class JetStreamApi
 
     private readonly record struct Answer(ReadOnlyMemory<byte> Headers, byte[] Body)
     {
-        /// <summary>Says how things stand, as NATS does it: by a line of headers.</summary>
+        /// <summary>An answer that consists of a NATS status line.</summary>
         public static Answer Status(string status) => new(Encoding.ASCII.GetBytes($"NATS/1.0 {status}\r\n\r\n"), []);
     }
 
-    /// <summary>Takes requests, of which each is answered when it can be.</summary>
+    /// <summary>Takes API requests, and answers each as soon as it can.</summary>
     private sealed class Requests(JetStreamApi api, int prefixLength, Func<int, Task<bool>>? hold = null) : IInternalSubscriber
     {
         public void OnMessage(in PublishedMessage message)
@@ -209,7 +209,7 @@ internal sealed partial class JetStreamApi
 
         public void OnReadCompleted(Connection publisher)
         {
-            // Each is on its way.
+            // Nothing to flush: each request is started on arrival.
         }
     }
 
@@ -255,7 +255,7 @@ internal sealed partial class JetStreamApi
             }
             else if (body.Kind == AckKind.Next)
             {
-                // A request that overtook its ack would bring the same message again.
+                // Pull only after the ack is taken: a pull that overtook its ack could deliver the same message again.
                 var request = body.Argument.ToArray();
                 collector.Add(said, client, isTaken => _ = !isOwn && isTaken != true ? null : api.AnswerAsync(
                     client, replyTo, () => api.HandleAsync($"{ApiSubject.Prefix}CONSUMER.MSG.NEXT.{stream}.{consumer}", request, replyTo)));
@@ -279,7 +279,7 @@ internal sealed partial class JetStreamApi
         private ConsumerAckCollector Create(string stream, string consumer) =>
             new(() => api.Streams.FindAsync(stream), consumer, api._channels, api._logger);
 
-        /// <summary>If it is not known whether an ack was taken, its client finds out by its own timeout.</summary>
+        /// <summary>Replies to an ack. If the outcome is unknown there is no reply, and the client times out.</summary>
         private void Confirm(StreamingConnection client, string? replyTo, bool? isTaken)
         {
             if (replyTo is not null && isTaken is { } taken)

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>JetStream's side of a gateway: stores what is published to streams, and serves each account whose clients come.</summary>
+/// <summary>JetStream's side of a gateway: stores messages published to streams, and serves the API in each account that has clients.</summary>
 public sealed class JetStreamGateway : IDisposable
 {
     /// <summary>Bytes that a waiting request costs beside its body.</summary>
@@ -29,7 +29,7 @@ public sealed class JetStreamGateway : IDisposable
     private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _roomBytes;
 
-    /// <summary>Routes form its cluster, so it is not healthy without that.</summary>
+    /// <summary>Whether the server's cluster is formed by routes, so that the server is unhealthy without the cluster.</summary>
     private bool _needsCluster;
     private Task _following = Task.CompletedTask;
 
@@ -60,7 +60,7 @@ public sealed class JetStreamGateway : IDisposable
         }
     }
 
-    /// <summary>How consumers reach JetStream's clients.</summary>
+    /// <summary>Delivers the messages of consumers to JetStream's clients.</summary>
     public IReceiverProtocol Receivers { get; }
 
     internal JetStreamPage Page { get; }
@@ -68,7 +68,9 @@ public sealed class JetStreamGateway : IDisposable
     public void Dispose() => _catalog.Dispose();
 
     /// <summary>Tells clients that JetStream is not available, until it is. For a server that may wait long for its cluster.</summary>
-    /// <param name="hasCluster">Says whether the cluster is there. Its other servers may serve already, so requests wait for the rest of the start.</param>
+    /// <param name="hasCluster">
+    /// Whether the cluster has formed. If so, its other servers may be serving already, so requests wait for this server to start.
+    /// </param>
     public void RefuseForNow(Func<bool> hasCluster)
     {
         _needsCluster = true;
@@ -86,8 +88,8 @@ public sealed class JetStreamGateway : IDisposable
     }
 
     /// <summary>
-    /// Begins to take requests and acks, and to store what is published to streams. The grains can be called. Until here this server's own clients wait at
-    /// their gate, and clients of a standby get no-responders.
+    /// Begins to take requests and acks, and to store messages published to streams. Call once the grains can be called. Until then this server's own clients
+    /// wait at their gate, and clients of a standby get no-responders.
     /// </summary>
     public void Serve()
     {
@@ -98,7 +100,7 @@ public sealed class JetStreamGateway : IDisposable
         _begun.SetResult();
     }
 
-    /// <summary>Stores nothing more.</summary>
+    /// <summary>Stops following the cluster's streams.</summary>
     public async Task StopAsync()
     {
         _catalog.Dispose();

@@ -5,8 +5,8 @@ using Bayou.Records;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>
-/// Streams and consumers in Prometheus' text format, under the names that the exporter for nats-server gives them. They are no instruments: those would go on
-/// showing what was deleted, and there may be more of them than an instrument takes.
+/// Writes streams and consumers in Prometheus' text format, under the names that the exporter for nats-server gives them. Instruments are not used: they would
+/// keep showing deleted streams and consumers, and limit the number of series.
 /// </summary>
 internal static class JetStreamMetrics
 {
@@ -83,7 +83,7 @@ internal static class JetStreamMetrics
         }
     }
 
-    /// <summary>Both are times of day, as clients see them.</summary>
+    /// <summary>Seconds since the last activity. Both times are wall-clock times, as clients see them.</summary>
     private static double? SecondsSince(SequenceInfo place, DateTimeOffset now) =>
         place.LastActive is { } last ? (UnixTime.ToNanoseconds(now) - UnixTime.ToNanoseconds(last)) / 1e9 : null;
 
@@ -93,8 +93,8 @@ internal static class JetStreamMetrics
         return $"{name}=\"{escaped}\"";
     }
 
-    /// <param name="Name">Without what all have in front.</param>
-    /// <param name="Help">What it means.</param>
-    /// <param name="Read">Its value; null where there is none.</param>
+    /// <param name="Name">The metric's name without the common prefix.</param>
+    /// <param name="Help">The metric's help text.</param>
+    /// <param name="Read">Reads the value; null if there is none.</param>
     private sealed record Metric<T>(string Name, string Help, Func<T, double?> Read);
 }

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary><c>/jsz</c> of a server that has streams: those of the whole cluster, as any of its servers knows them, account by account.</summary>
+/// <summary><c>/jsz</c> of a server with JetStream: lists the streams of the whole cluster by account, whichever server is asked.</summary>
 internal sealed class JetStreamPage(
     Func<string, JetStreamApi> find, StreamCatalog catalog, IGrainFactory grains, JetStreamOptions options, ApiCounts counts, ServerIdentity identity,
     Func<bool> lacksCluster, TimeProvider time) : IJetStreamReports
@@ -32,7 +32,7 @@ internal sealed class JetStreamPage(
         }
         catch (Exception)
         {
-            // No silo answers now, which the log says elsewhere.
+            // No silo answers at the moment; that is logged elsewhere.
         }
 
         return new JetStreamSummary(Limits, Totals with { Storage = storage });
@@ -133,7 +133,7 @@ internal sealed class JetStreamPage(
 /// <summary>Totals of JetStream.</summary>
 internal record JetStreamTotals
 {
-    /// <summary>Always 0: all streams have the storage that <see cref="Storage"/> is about.</summary>
+    /// <summary>Always 0: all streams are counted in <see cref="Storage"/>.</summary>
     public long Memory { get; init; }
 
     public long Storage { get; init; }

@@ -8,15 +8,13 @@ using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>
-/// Brings the messages of consumers to JetStream's clients: as they were published, with a reply subject that says which message it is.
-/// </summary>
+/// <summary>Delivers the messages of consumers to JetStream's clients, as they were published, with a reply subject that identifies the delivery.</summary>
 internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages stored, string? domain, TimeProvider time) : IReceiverProtocol
 {
-    /// <summary>A consumer sends more once a connection has less than this to write.</summary>
+    /// <summary>A consumer sends more once the connection has fewer bytes than this waiting to be written.</summary>
     private const long RoomBytes = 4 << 20;
 
-    /// <summary>Bytes that a client with flow control is sent at first before it has to answer; twice as much each time, up to the second.</summary>
+    /// <summary>Bytes sent to a client with flow control before it must first reply. The window doubles each time, up to <c>LongestWindowBytes</c>.</summary>
     private const long FirstWindowBytes = 2 << 20;
 
     private const long LongestWindowBytes = 32 << 20;
@@ -28,7 +26,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     private readonly StoredMessages _stored = stored;
     private long _questionCount;
 
-    /// <summary>By which consumers name this protocol.</summary>
+    /// <summary>The number that identifies this protocol in a consumer's settings.</summary>
     public const int Protocol = 1;
 
     public int Number => Protocol;
@@ -105,7 +103,8 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     }
 
     /// <summary>
-    /// Asks a client to say that it has read so far. It answers under the question's own subject, from whatever server it is connected to.
+    /// A flow control request, which the client answers once it has read up to it. The answer comes on the request's own subject, from whichever server the
+    /// client is connected to.
     /// </summary>
     private sealed class Question : IInternalSubscriber
     {
@@ -128,10 +127,10 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
         public void OnReadCompleted(Connection publisher)
         {
-            // The answer was taken as it came.
+            // Nothing to flush: the answer is handled on arrival.
         }
 
-        /// <summary>Waits for the answer no longer.</summary>
+        /// <summary>Stops waiting for the answer.</summary>
         public void End()
         {
             _answered.TrySetResult();
@@ -194,7 +193,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
             return true;
         }
 
-        /// <summary>With the subject to reply to, which clients count as well.</summary>
+        /// <summary>Size of a delivery including its reply subject, which clients count as well.</summary>
         public long SizeOf(in Record message, in DeliveryNumbers numbers)
         {
             Span<byte> reply = stackalloc byte[512];
@@ -204,7 +203,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
                 + (_config.HeadersOnly ? HeadersOf(headers.Bytes, payload.Bytes.Length).Length : headers.Bytes.Length + payload.Bytes.Length);
         }
 
-        /// <summary>A client that has not answered a question may not have got it, and is told where it can do so.</summary>
+        /// <summary>Sends an idle heartbeat. If a flow control request is unanswered it may have been lost, so the heartbeat names its reply subject.</summary>
         public void Beat(ulong number, ulong sequence)
         {
             Span<byte> status = stackalloc byte[ConsumerStatus.MaxBytes];
@@ -244,14 +243,14 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         }
 
         /// <summary>
-        /// Pushed messages are for those who have subscribed to exactly their subject. Where messages are asked for, the client may have one subscription for
-        /// all its inboxes.
+        /// Whether a client listens on the inbox. A push consumer needs a subscription to exactly its subject; a pulling client may have one wildcard
+        /// subscription for all its inboxes.
         /// </summary>
         private bool IsHeardBy(InternalPublisher publisher) => consumer.Address.Length == 0
             ? publisher.IsAwaited(_inbox)
             : publisher.HasSubscriber(_inbox, _group ??= Encoding.UTF8.GetBytes(_config.DeliverGroup ?? string.Empty));
 
-        /// <summary>Writes the subject by which a client acknowledges a message, into an array if there is no room for it.</summary>
+        /// <summary>Writes the ack subject of a delivery, into a new array if the target is too small.</summary>
         private Span<byte> WriteReply(Span<byte> target, in Record message, in DeliveryNumbers numbers)
         {
             var needed = _acks.Length + AckSubject.MaxNumberBytes;

@@ -5,7 +5,7 @@ using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>A stream that another one is a copy of, or takes messages from.</summary>
+/// <summary>The origin of a mirror, or one source of a stream.</summary>
 internal sealed record OriginConfig
 {
     public string Name { get; init => field = value ?? ""; } = "";
@@ -18,7 +18,7 @@ internal sealed record OriginConfig
 
     public string? FilterSubject { get; init => field = Optional.Of(value); }
 
-    /// <summary>Instead of <see cref="FilterSubject"/>: several, and the subjects that messages get.</summary>
+    /// <summary>An alternative to <see cref="FilterSubject"/>: several filters, each with the subject that its messages get.</summary>
     public IReadOnlyList<TransformConfig>? SubjectTransforms { get; init => field = Optional.Of(value); }
 
     /// <summary>Refused: streams of other accounts and domains are out of reach.</summary>
@@ -48,15 +48,15 @@ internal sealed record RepublishConfig
     public bool HeadersOnly { get; init; }
 }
 
-/// <summary>How far a stream is with another one, as its description has it.</summary>
+/// <summary>Progress of a mirror or a source, as shown in the stream's description.</summary>
 internal sealed record OriginInfo
 {
     public required string Name { get; init; }
 
-    /// <summary>Messages that are still to come.</summary>
+    /// <summary>Messages that are still to be copied.</summary>
     public ulong Lag { get; init; }
 
-    /// <summary>Nanoseconds since the other was heard of; -1 for never.</summary>
+    /// <summary>Nanoseconds since the last contact with the origin; -1 for never.</summary>
     public long Active { get; init; } = -1;
 
     public ApiError? Error { get; init; }

@@ -4,7 +4,7 @@ using static Bayou.Gateway.JetStream.ApiErrors;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Rules for the streams that another one takes messages of, in the order and the words of nats-server 2.10.</summary>
+/// <summary>Rules for mirrors and sources, in the order and the words of nats-server 2.10.</summary>
 internal static class OriginRules
 {
     public static ApiError? Check(StreamConfig config)
@@ -33,7 +33,7 @@ internal static class OriginRules
         ? FindWrongSubject(mirror, "mirror", separator: "")
         : config.Sources?.Select(static source => FindWrongSubject(source, "source", separator: ":")).FirstOrDefault(static problem => problem is not null);
 
-    /// <summary>Rules for what the others say, as far as they are there.</summary>
+    /// <summary>Checks the rules that depend on the configurations of the origin streams, as far as those exist.</summary>
     public static ApiError? CheckOthers(StreamConfig config, Func<string, StreamConfig?> find) =>
         config.Mirror is { } mirror && IsTooSmallFor(config, find(mirror.Name)) ? MirrorMaxMessageSizeTooBig
         : config.Sources?.Any(source => IsTooSmallFor(config, find(source.Name))) == true ? SourceMaxMessageSizeTooBig
@@ -42,7 +42,7 @@ internal static class OriginRules
     private static bool IsTooSmallFor(StreamConfig config, StreamConfig? origin) =>
         config.MaxMessageBytes > 0 && config.MaxMessageBytes < origin?.MaxMessageBytes;
 
-    /// <summary>Messages that come back to their stream would go round for ever.</summary>
+    /// <summary>Refuses cycles of mirrors and sources, in which messages would go round for ever.</summary>
     private static ApiError? CheckCycle(StreamConfig config, Func<string, StreamConfig?> find)
     {
         var visited = new HashSet<string>(StringComparer.Ordinal);
@@ -85,14 +85,14 @@ internal static class OriginRules
         _ => null,
     };
 
-    /// <summary>Whether there can be a stream of the name in this account.</summary>
+    /// <summary>Whether the name is valid for a stream in this account.</summary>
     private static bool IsStream(string name) => SubjectNames.IsName(name) && ChannelKey.IsName(name);
 
     private static bool HasWrongFilter(OriginConfig origin) => FiltersOf(origin).Any(static filter => !SubjectNames.IsSubject(filter));
 
     private static bool HasOverlap(OriginConfig origin) => SubjectNames.FindOverlap(FiltersOf(origin)) is not null;
 
-    /// <summary>Whether a destination is wrong whatever its source is: no subject, or with a function that does not exist.</summary>
+    /// <summary>Whether a destination is invalid for any source: it is not a subject, or it uses an unknown function.</summary>
     private static bool IsMalformed(string destination) => destination.Length > 0
         && (destination.Split('.') is var tokens && (tokens.Contains("") || tokens.AsSpan(..^1).Contains(">"))
             || SubjectTransform.Parse(destination.EndsWith(".>", StringComparison.Ordinal) ? ">" : "a", destination, out _)

@@ -7,7 +7,7 @@ namespace Bayou.Gateway.JetStream;
 /// <summary>Headers that say where a message is stored.</summary>
 internal static class PlaceHeaders
 {
-    /// <summary>A message's own headers with them, and with some more, each on a line.</summary>
+    /// <summary>Appends the stream, subject, sequence and time headers to a message's own, followed by the lines in <c>others</c>.</summary>
     public static byte[] Add(ReadOnlySpan<byte> headers, string stream, string subject, ulong sequence, long timestamp, string others = "")
     {
         var time = UnixTime.FromNanoseconds(timestamp).ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);

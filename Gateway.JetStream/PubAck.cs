@@ -5,7 +5,7 @@ namespace Bayou.Gateway.JetStream;
 
 /// <summary>Answer to a publisher: <c>{"stream":"ORDERS", "seq":7}</c>. One object serves all publishers to a stream.</summary>
 /// <param name="stream">The stream's name.</param>
-/// <param name="domain">The server's second name for the API; null for none.</param>
+/// <param name="domain">The server's JetStream domain; null for none.</param>
 internal sealed class PubAck(string stream, string? domain)
 {
     private const int MaxNumberBytes = 20;
@@ -20,7 +20,7 @@ internal sealed class PubAck(string stream, string? domain)
 
     private static ReadOnlySpan<byte> DuplicateEnd => ",\"duplicate\": true}"u8;
 
-    /// <summary>Writes that it is stored, or had been before, and returns the length.</summary>
+    /// <summary>Writes the ack for a stored or duplicate message, and returns its length.</summary>
     public int Write(Span<byte> target, ulong sequence, bool isDuplicate)
     {
         _prefix.CopyTo(target);
@@ -31,7 +31,7 @@ internal sealed class PubAck(string stream, string? domain)
         return length + end.Length;
     }
 
-    /// <summary>That it is not stored, and why.</summary>
+    /// <summary>Returns the ack for a refused message.</summary>
     public byte[] Refuse(ApiError error) => ApiJson.Write(new PubRefusal(error, stream, 0));
 
     private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text)}\"";

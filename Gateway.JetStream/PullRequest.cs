@@ -15,16 +15,16 @@ internal sealed record PullRequest
     /// <summary>How long the request may wait; zero for as long as its reply inbox has a subscriber.</summary>
     public TimeSpan Expires { get; init; }
 
-    /// <summary>Bytes wanted; zero for any number.</summary>
+    /// <summary>Most bytes to deliver; zero for no limit.</summary>
     public long MaxBytes { get; init; }
 
-    /// <summary>Whether the request takes only messages that are there, and does not wait for more.</summary>
+    /// <summary>Whether the request takes only the messages that are available now, and does not wait for more.</summary>
     public bool NoWait { get; init; }
 
     public TimeSpan IdleHeartbeat { get; init; }
 
-    /// <summary>Reads a body. What is neither a number nor JSON asks for one message.</summary>
-    /// <returns>What to answer if the request can not be taken; null if it can.</returns>
+    /// <summary>Reads a body. A body that is neither a number nor JSON asks for one message.</summary>
+    /// <returns>The status to reply with if the request is refused; otherwise null.</returns>
     public static byte[]? Read(ReadOnlySpan<byte> body, ConsumerConfig consumer, out PullRequest request)
     {
         request = new();
@@ -59,16 +59,16 @@ internal sealed record PullRequest
     private static byte[] Status(string text) => Encoding.UTF8.GetBytes($"NATS/1.0 {text}\r\n\r\n");
 }
 
-/// <summary>The headers of messages without payload by which a consumer tells its clients how it stands.</summary>
+/// <summary>Headers of the status messages that a consumer sends to its clients.</summary>
 internal static class ConsumerStatus
 {
-    /// <summary>Room for any of them that has numbers.</summary>
+    /// <summary>Buffer size that fits any status with numbers.</summary>
     public const int MaxBytes = 160;
 
-    /// <summary>Nothing is there for a request that does not wait.</summary>
+    /// <summary>No message is available for a no-wait pull.</summary>
     public static ReadOnlySpan<byte> NoMessages => "NATS/1.0 404 No Messages\r\n\r\n"u8;
 
-    /// <summary>Messages are there, but for requests that came before.</summary>
+    /// <summary>Messages are available, but earlier pull requests take them.</summary>
     public static ReadOnlySpan<byte> RequestsPending => "NATS/1.0 408 Requests Pending\r\n\r\n"u8;
 
     public static ReadOnlySpan<byte> ExceededMaxWaiting => "NATS/1.0 409 Exceeded MaxWaiting\r\n\r\n"u8;
@@ -77,20 +77,20 @@ internal static class ConsumerStatus
 
     public static ReadOnlySpan<byte> LeadershipChange => "NATS/1.0 409 Leadership Change\r\n\r\n"u8;
 
-    /// <summary>Asks a client to say, by an empty answer, that it has read so far.</summary>
+    /// <summary>Asks a client to send an empty reply once it has read up to here.</summary>
     public static ReadOnlySpan<byte> FlowControlRequest => "NATS/1.0 100 FlowControl Request\r\n\r\n"u8;
 
-    /// <summary>The last message that was sent, by its sequence in the consumer and in the stream.</summary>
+    /// <summary>Writes an idle heartbeat with the consumer sequence and stream sequence of the last message sent.</summary>
     public static int WriteIdleHeartbeat(Span<byte> target, ulong inConsumer, ulong inStream) => Length(
         Utf8.TryWrite(target, $"NATS/1.0 100 Idle Heartbeat\r\nNats-Last-Consumer: {inConsumer}\r\nNats-Last-Stream: {inStream}\r\n\r\n", out var length),
         length);
 
-    /// <summary>The same while a <see cref="FlowControlRequest"/> has no answer, which may have got lost.</summary>
+    /// <summary>The idle heartbeat while a <see cref="FlowControlRequest"/> is unanswered and may have been lost.</summary>
     public static byte[] Stalled(ulong inConsumer, ulong inStream, string question) => Encoding.UTF8.GetBytes(string.Create(
         CultureInfo.InvariantCulture,
         $"NATS/1.0 100 Idle Heartbeat\r\nNats-Last-Consumer: {inConsumer}\r\nNats-Last-Stream: {inStream}\r\nNats-Consumer-Stalled: {question}\r\n\r\n"));
 
-    /// <summary>With what is left of the request, as the two below.</summary>
+    /// <summary>Writes the status of an expired pull. Like those below, it carries the messages and bytes that the pull had left.</summary>
     public static int WriteRequestTimeout(Span<byte> target, long messages, long bytes) => WriteEnd(target, "408 Request Timeout", messages, bytes);
 
     /// <summary>The next message does not fit into the bytes that were asked for.</summary>

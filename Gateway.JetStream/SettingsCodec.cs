@@ -6,11 +6,11 @@ using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Configurations as JetStream's clients write them, and what channels and their consumers need to know of them.</summary>
+/// <summary>Converts between JetStream's configurations and the settings of channels and consumers.</summary>
 internal static class SettingsCodec
 {
     /// <summary>
-    /// Configurations by the bytes that they were read from, for as long as these are in use: each message that a client gets by its key needs one.
+    /// Cache of parsed configurations, keyed by their JSON bytes for as long as those are in use. Every get of a message by its key needs a configuration.
     /// </summary>
     private static readonly ConditionalWeakTable<byte[], object?> Known = [];
 
@@ -43,7 +43,7 @@ internal static class SettingsCodec
         Transform = config.SubjectTransform is { Destination.Length: > 0 } transform ? new SubjectMapping(transform.Source, transform.Destination) : null,
     };
 
-    /// <summary>A channel that clients of NATS Streaming made has limits and no configuration of this kind.</summary>
+    /// <summary>A stream's configuration. A channel made by NATS Streaming clients has none, so one is derived from its limits.</summary>
     public static StreamConfig ConfigOf(StreamSettings stream) => Read<StreamConfig>(stream.Config) ?? new StreamConfig
     {
         Name = stream.Name,
@@ -98,7 +98,7 @@ internal static class SettingsCodec
 
     public static ConsumerConfig ConfigOf(ConsumerSettings consumer) => Read<ConsumerConfig>(consumer.Config) ?? new();
 
-    /// <summary>Null where there is none.</summary>
+    /// <summary>Parses a stored configuration; null if there is none.</summary>
     private static T? Read<T>(byte[] json)
         where T : class, new() =>
         json.Length == 0 ? null : (T?)Known.GetValue(json, static bytes => ApiJson.TryRead<T>(bytes, out var config) ? config : null);

@@ -3,11 +3,11 @@ using static Bayou.Gateway.JetStream.ApiErrors;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Rules that the limits of an account, and of the server, add for streams, in the order and the words of nats-server.</summary>
+/// <summary>Checks a stream against the limits of its account and of the server, in the order and the words of nats-server.</summary>
 internal static class StorageRules
 {
-    /// <param name="config">The stream as it is to be.</param>
-    /// <param name="limits">Limits of the account for it; null where it may have no such stream.</param>
+    /// <param name="config">The requested configuration.</param>
+    /// <param name="limits">The account's limits for the stream; null if the account may have no such stream.</param>
     /// <param name="others">The other streams of the account.</param>
     public static ApiError? Check(StreamConfig config, StorageLimits? limits, IEnumerable<StreamConfig> others)
     {
@@ -30,8 +30,8 @@ internal static class StorageRules
     }
 
     /// <summary>
-    /// Whether there is room for a stream beside those of all accounts, as far as streams say how large they may get. In a cluster that depends on where
-    /// they are, so only one that fits nowhere is refused.
+    /// Checks that the server has room for a stream beside the streams of all accounts, going by their size limits. In a cluster that depends on placement, so
+    /// only a stream that fits on no server is refused.
     /// </summary>
     public static ApiError? CheckServer(StreamConfig config, JetStreamOptions server, IEnumerable<StreamConfig> others, bool isCluster)
     {
@@ -49,7 +49,7 @@ internal static class StorageRules
             : StorageResourcesExceeded;
     }
 
-    /// <summary>Bytes that the other streams of the same kind may take.</summary>
+    /// <summary>Bytes reserved by the other streams of the same storage type and tier.</summary>
     private static Int128 ReservedBy(StreamConfig config, StorageLimits limits, IEnumerable<StreamConfig> others) => others
         .Where(other => other.Storage == config.Storage && other.MaxBytes > 0 && (limits.Replicas == 0 || other.Replicas == config.Replicas))
         .Aggregate(Int128.Zero, (sum, other) => sum + ((Int128)other.MaxBytes * (limits.Replicas == 0 ? other.Replicas : 1)));

@@ -19,7 +19,7 @@ internal sealed class StoredMessages(PayloadCipher? cipher, Func<bool> mayEncryp
     /// <inheritdoc cref="StoredPayloads.Open(in Record)"/>
     public StoredPayloads.Payload OpenPayload(in Record message) => _payloads.Open(message);
 
-    /// <summary>The headers as their publisher wrote them. Dispose of them once they were read.</summary>
+    /// <summary>Returns the headers in plain text. Dispose of the result after reading.</summary>
     public StoredPayloads.Payload OpenHeaders(ReadOnlySpan<byte> stored)
     {
         if (cipher is null || stored.IsEmpty)
@@ -31,7 +31,7 @@ internal sealed class StoredMessages(PayloadCipher? cipher, Func<bool> mayEncryp
         return new(EncryptedHeaders.TryDecrypt(stored, cipher, plain, out var length) ? plain.AsSpan(0, length) : stored, plain, isReadable: true);
     }
 
-    /// <summary>A message as its publisher wrote it.</summary>
+    /// <summary>Decrypts a message if it is encrypted.</summary>
     public StoredMessage Open(StoredMessage message)
     {
         if (!message.IsEncrypted)
@@ -44,7 +44,7 @@ internal sealed class StoredMessages(PayloadCipher? cipher, Func<bool> mayEncryp
         return message with { Headers = headers.Bytes.ToArray(), Payload = payload.Bytes.ToArray(), IsEncrypted = false };
     }
 
-    /// <summary>The headers as they are stored; valid until the next call on this thread.</summary>
+    /// <summary>Returns the headers in their stored form, encrypted if need be; valid until the next call on this thread.</summary>
     public ReadOnlySpan<byte> SealHeaders(ReadOnlySpan<byte> headers)
     {
         if (cipher is null || !EncryptedHeaders.HaveSecrets(headers) || !mayEncryptHeaders())
@@ -58,7 +58,7 @@ internal sealed class StoredMessages(PayloadCipher? cipher, Func<bool> mayEncryp
         return target.WrittenSpan;
     }
 
-    /// <summary>A message as it is stored.</summary>
+    /// <summary>Encrypts a message if the store is encrypted.</summary>
     public StoredMessage Seal(StoredMessage message)
     {
         if (cipher is null)

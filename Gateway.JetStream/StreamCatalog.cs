@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>
-/// The streams that store core messages, as this gateway knows them, under the cluster's names. Their subjects are subscribed in their accounts like any
-/// client's, so that a publisher finds a stream with the match that it makes anyway, and a server without streams pays nothing.
+/// This gateway's view of the streams that store core messages, under the cluster's names. Their subjects are subscribed in their accounts like any client's,
+/// so that a publish finds its stream in the usual subject match, and a server without streams pays nothing.
 /// </summary>
 internal sealed partial class StreamCatalog(
     AccountTable accounts, IGrainFactory grains, Func<StreamSettings, StreamPublisher> listen, InterestScope scope, ClientGate gate, TimeProvider time,
@@ -19,7 +19,7 @@ internal sealed partial class StreamCatalog(
     /// <summary>Pause before the next attempt after a call to the streams grain has failed.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A failover ends within this time, and is no news.</summary>
+    /// <summary>Failures are not logged for this long, which is enough for a failover.</summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<string, Entry> _streams = new(StringComparer.Ordinal);
@@ -35,10 +35,12 @@ internal sealed partial class StreamCatalog(
     /// <summary>Servers that can have replicas; 1 for a server alone.</summary>
     public int ServerCount { get; private set; } = 1;
 
-    /// <summary>A stream of a name; null where this gateway knows of none.</summary>
+    /// <summary>Finds a stream by name; null if this gateway does not know it.</summary>
     public StreamSettings? Find(string name) => _streams.TryGetValue(name, out var entry) ? entry.Stream : null;
 
-    /// <summary>Whether a format level is in force. If not, it comes into force within a second of all servers knowing it. Any thread.</summary>
+    /// <summary>
+    /// Returns whether a format level is in force, and requests it if not. It comes into force within a second of all servers supporting it. Any thread.
+    /// </summary>
     public bool WantLevel(int level)
     {
         if (_level < level)
@@ -49,7 +51,7 @@ internal sealed partial class StreamCatalog(
         return _level >= level;
     }
 
-    /// <summary>Follows the cluster's streams until it is disposed of.</summary>
+    /// <summary>Keeps the catalog up to date with the cluster's streams, until the catalog is disposed of.</summary>
     public async Task FollowAsync()
     {
         var (hasWarned, answered, known, stopping) = (false, time.GetTimestamp(), -1, _stopping.Token);
@@ -68,7 +70,7 @@ internal sealed partial class StreamCatalog(
             }
             catch (Exception exception)
             {
-                // Whatever it was: publishers to new streams would wait for ever. Once is enough where no silo answers for a while.
+                // Keep trying whatever failed, or publishers to new streams would wait for ever. One warning per outage is enough.
                 if (!hasWarned && time.GetElapsedTime(answered) > QuietTime)
                 {
                     hasWarned = true;
@@ -80,7 +82,7 @@ internal sealed partial class StreamCatalog(
         }
     }
 
-    /// <summary>Waits until this gateway stores what is published to a stream as the cluster has it now, or has let go of it; not for ever.</summary>
+    /// <summary>Waits, up to the limit, until this gateway knows the given version of a stream or, for a null version, has dropped the stream.</summary>
     public async Task ReachAsync(string stream, ulong? version, TimeSpan limit)
     {
         using var deadline = new CancellationTokenSource(limit, time);
@@ -131,14 +133,16 @@ internal sealed partial class StreamCatalog(
         Interlocked.Exchange(ref _changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }
 
-    /// <summary>A stream that is updated keeps its publisher, which keeps the order of its messages.</summary>
+    /// <summary>
+    /// Subscribes to the subjects of a new or updated stream. An updated stream keeps its publisher, which preserves the order of its messages.
+    /// </summary>
     private void Follow(StreamSettings stream)
     {
         var router = accounts.GetOrAdd(ChannelKey.Parse(stream.Name).Account).Router;
         var known = _streams.GetValueOrDefault(stream.Name);
         if (known is not null && known.Router != router)
         {
-            // Its account was deleted and made again.
+            // The stream's account was deleted and created again.
             Array.ForEach(known.Subscriptions, known.Router.Unsubscribe);
             known = null;
         }

@@ -3,8 +3,8 @@ using System.Text.Json.Serialization;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>
-/// Configuration of a stream. Names, order and omissions in JSON are those of nats-server 2.10; fields that it does not have are ignored. As a client sends it,
-/// 0 stands for the default, and <see cref="StreamRules"/> turns it into what is stored.
+/// Configuration of a stream. Names, order and omissions in JSON are those of nats-server 2.10; unknown fields are ignored. In a client's request 0 stands for
+/// the default; <see cref="StreamRules"/> fills in the defaults before the configuration is stored.
 /// </summary>
 internal sealed record StreamConfig
 {
@@ -12,7 +12,7 @@ internal sealed record StreamConfig
 
     public string? Description { get; init => field = Optional.Of(value); }
 
-    /// <summary>Subjects that the stream stores; its name where none is given, and nothing where it takes messages of other streams.</summary>
+    /// <summary>Subjects that the stream stores. The default is the stream's name, or no subject if the stream has a mirror or sources.</summary>
     [JsonIgnore]
     public IReadOnlyList<string> Subjects { get; init => field = value ?? []; } = [];
 
@@ -39,7 +39,7 @@ internal sealed record StreamConfig
     [JsonPropertyName("max_msg_size"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int MaxMessageBytes { get; init; }
 
-    /// <summary>Policy at a limit.</summary>
+    /// <summary>Which messages are dropped when a limit is reached.</summary>
     public DiscardPolicy Discard { get; init; }
 
     public StorageType Storage { get; init; }
@@ -47,7 +47,7 @@ internal sealed record StreamConfig
     [JsonPropertyName("num_replicas")]
     public int Replicas { get; init; }
 
-    /// <summary>Publishers hear nothing.</summary>
+    /// <summary>Publishers get no acks.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool NoAck { get; init; }
 
@@ -57,10 +57,10 @@ internal sealed record StreamConfig
 
     public Placement? Placement { get; init; }
 
-    /// <summary>The stream is a copy of this one.</summary>
+    /// <summary>The stream that this stream mirrors.</summary>
     public OriginConfig? Mirror { get; init; }
 
-    /// <summary>Streams whose messages it takes, too.</summary>
+    /// <summary>Other streams whose messages are copied into this stream.</summary>
     public IReadOnlyList<OriginConfig>? Sources { get; init => field = Optional.Of(value); }
 
     public Compression Compression { get; init; }
@@ -68,7 +68,7 @@ internal sealed record StreamConfig
     [JsonPropertyName("first_seq"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public ulong FirstSequence { get; init; }
 
-    /// <summary>Under which subjects messages are stored.</summary>
+    /// <summary>Rewrites the subjects of messages before they are stored.</summary>
     public TransformConfig? SubjectTransform { get; init; }
 
     public RepublishConfig? Republish { get; init; }
@@ -81,7 +81,7 @@ internal sealed record StreamConfig
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool DiscardNewPerSubject { get; init; }
 
-    /// <summary>Nothing goes in or out any more.</summary>
+    /// <summary>Messages can no longer be added or removed.</summary>
     public bool Sealed { get; init; }
 
     public bool DenyDelete { get; init; }
@@ -95,7 +95,7 @@ internal sealed record StreamConfig
 
     public IReadOnlyDictionary<string, string>? Metadata { get; init => field = Optional.Of(value); }
 
-    /// <summary>Whether both say the same. Lists have no equality of their own.</summary>
+    /// <summary>Compares two configurations by their JSON, because record equality compares lists by reference.</summary>
     public bool IsSameAs(StreamConfig other) => ApiJson.Write(this).AsSpan().SequenceEqual(ApiJson.Write(other));
 }
 
@@ -109,7 +109,7 @@ internal sealed record ConsumerLimits
     public long MaxAckPending { get; init; }
 }
 
-/// <summary>A pattern, and the subject that what it takes gets instead; see <see cref="Grains.Interfaces.Streams.SubjectTransform"/>.</summary>
+/// <summary>A subject pattern, and the subject that matching messages get instead; see <see cref="Grains.Interfaces.Streams.SubjectTransform"/>.</summary>
 internal sealed record TransformConfig
 {
     [JsonPropertyName("src")]
@@ -119,7 +119,7 @@ internal sealed record TransformConfig
     public string Destination { get; init => field = value ?? ""; } = "";
 }
 
-/// <summary>On which servers of a cluster a stream is to be.</summary>
+/// <summary>The servers of a cluster on which a stream should be placed.</summary>
 internal sealed record Placement
 {
     public string? Cluster { get; init => field = Optional.Of(value); }
@@ -133,10 +133,10 @@ internal enum RetentionPolicy
     /// <summary>Messages stay until a limit is reached.</summary>
     Limits,
 
-    /// <summary>They go once every consumer has acknowledged them.</summary>
+    /// <summary>A message is removed once every consumer has acknowledged it.</summary>
     Interest,
 
-    /// <summary>They go once one consumer has.</summary>
+    /// <summary>A message is removed once one consumer has acknowledged it.</summary>
     [JsonStringEnumMemberName("workqueue")]
     WorkQueue,
 }
@@ -144,10 +144,10 @@ internal enum RetentionPolicy
 [JsonConverter(typeof(EnumName<DiscardPolicy>))]
 internal enum DiscardPolicy
 {
-    /// <summary>The oldest messages.</summary>
+    /// <summary>Drops the oldest messages.</summary>
     Old,
 
-    /// <summary>The one that is being published.</summary>
+    /// <summary>Refuses the new message.</summary>
     New,
 }
 

@@ -5,12 +5,12 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>A stream as the answers to <c>STREAM.CREATE</c>, <c>UPDATE</c>, <c>INFO</c> and <c>LIST</c> have it.</summary>
+/// <summary>A stream's description in the answers to <c>STREAM.CREATE</c>, <c>UPDATE</c>, <c>INFO</c> and <c>LIST</c>.</summary>
 internal sealed record StreamInfo
 {
     /// <summary>
-    /// Which of the <see cref="StreamState.Subjects"/> are there. These three are only in the answer to <c>INFO</c>, and always there: some clients take a
-    /// missing one for a sign that there is more.
+    /// Total, offset and limit describe the page of <see cref="StreamState.Subjects"/>. They appear only in the answer to <c>INFO</c>, and always appear there:
+    /// some clients take a missing field to mean that there are more pages.
     /// </summary>
     public int? Total { get; init; }
 
@@ -32,11 +32,11 @@ internal sealed record StreamInfo
 
     public IReadOnlyList<OriginInfo>? Sources { get; init; }
 
-    /// <summary>When this was true.</summary>
+    /// <summary>When this description was made.</summary>
     [JsonPropertyName("ts")]
     public required DateTimeOffset Time { get; init; }
 
-    /// <summary>Only in the answer to <c>CREATE</c>, also where the stream was there already.</summary>
+    /// <summary>Set only in the answer to <c>CREATE</c>, even if the stream already existed.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool DidCreate { get; init; }
 }
@@ -63,20 +63,20 @@ internal sealed record StreamState
     [JsonPropertyName("num_subjects"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int SubjectCount { get; init; }
 
-    /// <summary>Messages of each subject, where a request asks for them.</summary>
+    /// <summary>Number of messages per subject, if the request asks for it.</summary>
     public IReadOnlyDictionary<string, ulong>? Subjects { get; init; }
 
-    /// <summary>Messages that are gone between the first and the last.</summary>
+    /// <summary>Number of deleted messages between the first and the last.</summary>
     [JsonPropertyName("num_deleted"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int DeletedCount { get; init; }
 
-    /// <summary>Their sequences, where a request asks for them.</summary>
+    /// <summary>Sequences of the deleted messages, if the request asks for them.</summary>
     public IReadOnlyList<ulong>? Deleted { get; init; }
 
     public int ConsumerCount { get; init; }
 }
 
-/// <summary>Which servers have a stream or a consumer.</summary>
+/// <summary>The leader and followers of a stream or a consumer.</summary>
 internal sealed record ClusterInfo
 {
     public string? Name { get; init; }
@@ -93,13 +93,13 @@ internal sealed record PeerInfo
 
     public required string Name { get; init; }
 
-    /// <summary>Whether it has all that the leader has.</summary>
+    /// <summary>Whether the follower is alive and has caught up with the leader.</summary>
     public bool Current { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Offline { get; init; }
 
-    /// <summary>Since it was last heard of.</summary>
+    /// <summary>Time since the last contact with the follower.</summary>
     public TimeSpan Active { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -118,7 +118,7 @@ internal sealed record PeerInfo
 /// <summary><c>STREAM.INFO</c>.</summary>
 internal sealed record StreamInfoRequest
 {
-    /// <summary>Subjects that one answer lists.</summary>
+    /// <summary>Most subjects that one answer lists.</summary>
     public const int MaxSubjects = 100_000;
 
     public int Offset { get; init; }
@@ -128,13 +128,13 @@ internal sealed record StreamInfoRequest
     public string? SubjectsFilter { get; init => field = Optional.Of(value); }
 }
 
-/// <summary><c>NAMES</c> and <c>LIST</c> of streams and consumers: what comes behind the first <see cref="Offset"/>.</summary>
+/// <summary><c>NAMES</c> and <c>LIST</c> of streams and consumers: asks for the page that starts at <see cref="Offset"/>.</summary>
 internal sealed record PageRequest
 {
-    /// <summary>Names that one answer lists.</summary>
+    /// <summary>Most names that one answer lists.</summary>
     public const int MaxNames = 1024;
 
-    /// <summary>Streams or consumers that one answer describes.</summary>
+    /// <summary>Most streams or consumers that one answer describes.</summary>
     public const int MaxDetails = 256;
 
     public int Offset { get; init; }
@@ -147,7 +147,7 @@ internal sealed record StreamNames(int Total, int Offset, int Limit, IReadOnlyLi
 
 internal sealed record StreamList(int Total, int Offset, int Limit, IReadOnlyList<StreamInfo> Streams);
 
-/// <summary><c>STREAM.PURGE</c>: everything, or what is of a subject, before a sequence, or older than the newest few.</summary>
+/// <summary><c>STREAM.PURGE</c>: removes all messages, or only those of a subject, those before a sequence, or all but the newest few.</summary>
 internal sealed record PurgeRequest
 {
     [JsonPropertyName("seq")]
@@ -213,6 +213,6 @@ internal sealed record MessageDeleteRequest
     [JsonPropertyName("seq")]
     public ulong Sequence { get; init; }
 
-    /// <summary>The message's bytes may stay on the disk until there are enough of the kind.</summary>
+    /// <summary>The message's bytes may stay on disk until enough deleted messages have accumulated.</summary>
     public bool NoErase { get; init; }
 }

@@ -8,7 +8,7 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Stores what is published on the subjects of one stream, and tells its publishers.</summary>
+/// <summary>Stores the messages published on one stream's subjects, and sends the pub acks.</summary>
 internal sealed class StreamPublisher(
     StreamSettings stream, string? domain, bool isSilent, Func<IPubAckWriter, ChannelPublisher> open, StoredMessages messages, PublishBacklog backlog,
     InternalPublishers replies) : IInternalSubscriber, IPubAckWriter
@@ -23,7 +23,7 @@ internal sealed class StreamPublisher(
 
     public bool IsReceiver => true;
 
-    /// <summary>Goes on with the stream's new settings. Another publisher could overtake the messages that this one still has.</summary>
+    /// <summary>Applies the stream's new settings in place, because a new publisher could overtake the messages that this one still holds.</summary>
     public void Change(StreamSettings settings) =>
         _rules = new(settings.MaxMessageBytes, SubjectTransform.Of(settings.Transform), SettingsCodec.ConfigOf(settings).NoAck);
 
@@ -118,7 +118,7 @@ internal sealed class StreamPublisher(
         }
     }
 
-    /// <summary>Made with the first message: most gateways publish to few of the streams.</summary>
+    /// <summary>Creates the channel publisher with the first message: most gateways publish to few of the streams.</summary>
     private ChannelPublisher Open()
     {
         lock (_gate)

@@ -7,17 +7,17 @@ using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Answers what clients ask of streams and their messages.</summary>
+/// <summary>Answers API requests about streams and their messages.</summary>
 internal sealed class StreamRequests(
     AccountStreams account, IGrainFactory grains, ChannelClient channels, StoredMessages stored, JetStreamOptions options, string serverName,
     string? clusterName, TimeProvider time, Advisories advisories, ApiCounts counts)
 {
-    /// <summary>How long the answer to a change waits for this gateway to know of it.</summary>
+    /// <summary>How long the answer to a change waits for this gateway's catalog to show the change.</summary>
     private static readonly TimeSpan CatalogPatience = TimeSpan.FromMilliseconds(500);
 
     public AccountStreams Account => account;
 
-    /// <summary>Limits for what clients ask for, as of now.</summary>
+    /// <summary>The current limits for the configurations that clients request.</summary>
     public JetStreamLimits Limits => options.Limits with { MaxReplicas = account.ServerCount };
 
     private DateTimeOffset Now => time.GetUtcNow();
@@ -49,7 +49,7 @@ internal sealed class StreamRequests(
         _ => throw new NotSupportedException($"{operation} is no request about a stream."),
     };
 
-    /// <summary>Describes the account: what it has, and its limits.</summary>
+    /// <summary>Describes the account's usage and limits.</summary>
     public async Task<AccountInfo> DescribeAccountAsync()
     {
         var usages = await account.SumAsync();
@@ -66,7 +66,7 @@ internal sealed class StreamRequests(
         return (AccountInfo)Describe(info, usages);
     }
 
-    /// <summary>Fills in what there is. Each replica counts, as with nats-server.</summary>
+    /// <summary>Fills in a tier's usage. Each replica counts, as with nats-server.</summary>
     private static AccountTier Describe(AccountTier tier, IEnumerable<AccountUsage> usages) => tier with
     {
         Storage = usages.Sum(static usage => usage.Bytes * usage.Replicas),
@@ -104,7 +104,7 @@ internal sealed class StreamRequests(
         return await DescribeAsync(change.Stream!) with { DidCreate = true };
     }
 
-    /// <summary>Reads the configuration of a new stream, or its first mistake.</summary>
+    /// <summary>Applies defaults to a new stream's configuration, and returns it with its first error, if any.</summary>
     public async Task<(StreamConfig Config, ApiError? Error)> SettleAsync(string name, StreamConfig requested)
     {
         var error = StreamRules.Create(name, requested, Limits, out var config) ?? await CheckStorageAsync(config) ?? await CheckOthersAsync(config);
@@ -112,7 +112,7 @@ internal sealed class StreamRequests(
         return (config, error ?? (ChannelWishes.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null));
     }
 
-    /// <summary>A mirror has <c>mirror_direct</c> as its origin has <c>allow_direct</c>, whatever the client asks for.</summary>
+    /// <summary>Sets a mirror's <c>mirror_direct</c> to its origin's <c>allow_direct</c>, whatever the client asks for.</summary>
     private async Task<StreamConfig> FollowOriginAsync(StreamConfig config) => config.Mirror is { } mirror && await FindAsync(mirror.Name) is { } origin
         ? config with { MirrorDirect = SettingsCodec.ConfigOf(origin).AllowDirect }
         : config;
@@ -126,7 +126,7 @@ internal sealed class StreamRequests(
             ?? (options is { MaxFileBytes: null, MaxMemoryBytes: null } ? null : CheckServer(config, await account.ListAllAsync()));
     }
 
-    /// <summary>A stream that there is already keeps what it has, whatever the server's limits are by now.</summary>
+    /// <summary>Checks the server's storage limits. An existing stream keeps the room it has reserved, even if the limits have been lowered since.</summary>
     private ApiError? CheckServer(StreamConfig config, IReadOnlyList<StreamSettings> all)
     {
         var key = account.KeyOf(config.Name);
@@ -195,12 +195,14 @@ internal sealed class StreamRequests(
         return new Done();
     }
 
-    /// <summary>The configuration of a stream's consumer of a name, or of all.</summary>
+    /// <summary>Reads the configuration of the named consumer, or of all the stream's consumers if the name is null.</summary>
     public async Task<Dictionary<string, ConsumerConfig>> ReadConsumersAsync(StreamSettings stream, string? name) =>
         (await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectConsumersAsync(name)) ?? [])
             .ToDictionary(static consumer => consumer.Settings.Name, static consumer => SettingsCodec.ConfigOf(consumer.Settings), StringComparer.Ordinal);
 
-    /// <summary>Why a change was not made; null if it was, and this gateway knows of it.</summary>
+    /// <summary>
+    /// Returns the error of a failed change. After a successful change, waits briefly for this gateway's catalog to show it, and returns null.
+    /// </summary>
     public async Task<ApiError?> FinishAsync(StreamChange change)
     {
         if (change is { Outcome: StreamOutcome.Done, Stream: { } stream })
@@ -379,7 +381,7 @@ internal sealed class StreamRequests(
             });
     }
 
-    /// <summary>A message that a request means; null if there is none.</summary>
+    /// <summary>Reads the requested message; null if there is none.</summary>
     public async Task<StoredMessage?> ReadAsync(StreamSettings stream, MessageGetRequest request)
     {
         var message = await channels.ReadAsync(new ChannelName(stream.Channel), request.ToQuery());

@@ -7,8 +7,8 @@ using static Bayou.Gateway.JetStream.ApiErrors;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>
-/// Rules for the configuration of a stream: defaults, and the first mistake, in the order and the words of nats-server 2.10. Fields without anything behind
-/// them are refused, where a client could believe in them.
+/// Applies defaults to a stream's configuration and finds its first error, in the order and the words of nats-server 2.10. Fields that are not implemented are
+/// refused where a client could rely on them.
 /// </summary>
 internal static class StreamRules
 {
@@ -20,8 +20,8 @@ internal static class StreamRules
     private static readonly TimeSpan ShortestTime = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// A stream that is to be new, by the name in the subject of the request, and what is to be stored if there is no error. One that is there already is no
-    /// mistake if it <see cref="StreamConfig.IsSameAs">says the same</see>; one with <see cref="SubjectNames.Overlap">overlapping subjects</see> is.
+    /// Checks a new stream against the name in the request's subject, and gives the configuration to store if there is no error. An existing stream is no error
+    /// if it has <see cref="StreamConfig.IsSameAs">the same configuration</see>; one with <see cref="SubjectNames.Overlap">overlapping subjects</see> is.
     /// </summary>
     public static ApiError? Create(string name, StreamConfig requested, JetStreamLimits limits, out StreamConfig stored)
     {
@@ -38,7 +38,7 @@ internal static class StreamRules
         };
     }
 
-    /// <summary>A change of a stream that there is, with its consumers by name: new limits must not contradict them.</summary>
+    /// <summary>Checks an update of an existing stream. New limits must not conflict with its consumers, which are given by name.</summary>
     public static ApiError? Update(
         StreamConfig current, StreamConfig requested, JetStreamLimits limits, IReadOnlyDictionary<string, ConsumerConfig> consumers, out StreamConfig stored)
     {
@@ -61,8 +61,8 @@ internal static class StreamRules
     }
 
     /// <summary>
-    /// Whether a request to create a stream only says what was said before. Two settings that change nothing here count for nothing: earlier versions did
-    /// not keep them as they were asked for, and programs say at each start what they want.
+    /// Whether a create request only repeats the stored configuration. Compression and mirror direct, which have no effect here, are ignored: earlier versions
+    /// did not store them as requested, and programs repeat their request at each start.
     /// </summary>
     public static bool Repeats(StreamConfig requested, StreamConfig stored) =>
         (requested with { Compression = stored.Compression, MirrorDirect = stored.MirrorDirect }).IsSameAs(stored);
@@ -126,7 +126,10 @@ internal static class StreamRules
         _ => null,
     };
 
-    /// <summary>A server alone keeps a placement and does nothing with it, as nats-server does. In a cluster it would be a promise.</summary>
+    /// <summary>
+    /// Checks replicas and placement. A single server stores a placement and ignores it, as nats-server does; a cluster refuses it, since clients would rely on
+    /// it.
+    /// </summary>
     private static ApiError? CheckPlacement(StreamConfig config, JetStreamLimits limits) => config switch
     {
         { Replicas: > 1 } when limits.MaxReplicas == 1 => StreamReplicasNotSupported,
@@ -176,7 +179,7 @@ internal static class StreamRules
             ?? (SubjectNames.FindOverlap(subjects) is var (one, other) ? $"subject \"{one}\" overlaps with \"{other}\"" : null);
     }
 
-    /// <summary>A stream that stores what servers and clients tell each other, and acknowledges it, would answer itself.</summary>
+    /// <summary>Checks one subject of a stream. A stream that stored and acknowledged API or system traffic would answer itself.</summary>
     private static string? FindWrong(string subject, StreamConfig config)
     {
         return subject switch

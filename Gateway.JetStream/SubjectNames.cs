@@ -13,18 +13,18 @@ internal static class SubjectNames
 
     private static readonly SearchValues<char> NotInNames = SearchValues.Create(" \t\r\n\f.*>");
 
-    /// <summary>Whether it can be one token of a subject.</summary>
+    /// <summary>Whether the name can be one token of a subject.</summary>
     public static bool IsName(string name) => name.Length > 0 && !name.AsSpan().ContainsAny(NotInNames);
 
     public static bool IsSubject(string subject) => SubjectRules.IsValid(Encoding.UTF8.GetBytes(subject));
 
     public static bool IsLiteral(string subject) => SubjectRules.IsLiteral(Encoding.UTF8.GetBytes(subject));
 
-    /// <summary>Whether a message can be of a subject in each list.</summary>
+    /// <summary>Whether any subject matches a pattern in both lists.</summary>
     public static bool Overlap(IReadOnlyList<string> some, IReadOnlyList<string> others) =>
         some.Any(one => others.Any(other => ChannelPattern.Overlap(one, other)));
 
-    /// <summary>The first two of a list that overlap; null where none do.</summary>
+    /// <summary>The first two subjects of a list that overlap; null if none do.</summary>
     public static (string One, string Other)? FindOverlap(IReadOnlyList<string> subjects)
     {
         for (var i = 0; i < subjects.Count; i++)

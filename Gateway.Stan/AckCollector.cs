@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>
-/// Gathers acks that come over one connection for one subscription, or for what one by wildcard has on <paramref name="channel"/>, and passes them on in
-/// batches: one call is under way, and what arrives meanwhile forms the next.
+/// Batches the acks that come over one connection for one subscription, or for the part of a wildcard subscription on <paramref name="channel"/>. One call is
+/// under way at a time, and acks that arrive meanwhile form the next batch.
 /// </summary>
 internal sealed class AckCollector(
     StanConnection connection, AckInbox inbox, ChannelClient channels, Task serving, ILogger logger, ChannelName? channel = null)
@@ -18,7 +18,7 @@ internal sealed class AckCollector(
     private readonly List<(long Batch, TaskCompletionSource Delivered)> _waiting = [];
     private bool _isSending;
 
-    /// <summary>The batch that was taken last.</summary>
+    /// <summary>Number of the batch that was taken last.</summary>
     private long _lastBatch;
 
     /// <summary>The subscription that the acks are for.</summary>
@@ -27,10 +27,10 @@ internal sealed class AckCollector(
     /// <summary>The subject on which the acks come; empty for a subscription by wildcard. On the read loop only.</summary>
     public byte[] Subject { get; set; } = [];
 
-    /// <summary>Whether it is on its connection's list of what the present read touched. On the read loop only.</summary>
+    /// <summary>Whether this collector is on its connection's <c>TouchedAcks</c> list. On the read loop only.</summary>
     public bool IsTouched { get; set; }
 
-    /// <summary>Whether all that was added has reached the subscription, or is given up. Any thread.</summary>
+    /// <summary>Whether every added ack has reached the subscription or was given up. Any thread.</summary>
     public bool IsDelivered
     {
         get
@@ -64,7 +64,7 @@ internal sealed class AckCollector(
         }
     }
 
-    /// <summary>Sends what was gathered unless a call is under way, which will then do it.</summary>
+    /// <summary>Sends the collected acks. If a call is under way, they are sent when it ends.</summary>
     public void Send()
     {
         lock (_gate)
@@ -80,7 +80,7 @@ internal sealed class AckCollector(
         _ = SendAllAsync();
     }
 
-    /// <summary>Completes when what was added so far has reached the subscription, whatever is added meanwhile.</summary>
+    /// <summary>Completes when the acks added so far have reached the subscription; later acks are not waited for.</summary>
     public Task WhenDeliveredAsync()
     {
         var delivered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -109,7 +109,7 @@ internal sealed class AckCollector(
             }
             catch (Exception exception)
             {
-                // Whatever it was, the next acks must find their way. The protocol provides for it: what is not acknowledged comes again.
+                // Later acks must still be sent, whatever failed. Losing acks is safe: unacknowledged messages are redelivered.
                 StreamingLog.AcksLost(logger, exception, channel?.Value ?? inbox.Subscription.ToString());
             }
         }
@@ -121,7 +121,7 @@ internal sealed class AckCollector(
     {
         lock (_gate)
         {
-            // The batch before has arrived, or is given up.
+            // The previous batch has arrived or was given up, so its waiters are released.
             while (_waiting.Count > 0 && _waiting[0].Batch <= _lastBatch)
             {
                 _waiting[0].Delivered.SetResult();
@@ -138,9 +138,9 @@ internal sealed class AckCollector(
 }
 
 /// <summary>
-/// Finds the collector of the acks that one connection sends for one subscription. Gateways are not told of each subscription that ends, so a collector goes
-/// when it was not used for a while. Nothing is lost with it: its connection knows it until all its acks are delivered. They wait until
-/// <paramref name="serving"/> has ended.
+/// Finds the collector of the acks that one connection sends for one subscription. Gateways are not told of each subscription that ends, so a collector is
+/// dropped after a while without use. No ack is lost by that: the connection keeps the collector until its acks are delivered. Acks wait until
+/// <paramref name="serving"/> completes.
 /// </summary>
 internal sealed class AckCollectors(ChannelClient channels, Task serving, ILogger logger)
 {
@@ -150,7 +150,7 @@ internal sealed class AckCollectors(ChannelClient channels, Task serving, ILogge
     private readonly RecentlyUsed<(StanConnection Connection, AckInbox Inbox, ChannelName? Channel), AckCollector> _recent =
         new(channels.Time) { Limit = Limit };
 
-    /// <summary>With a <paramref name="channel"/> for what a subscription by wildcard has there.</summary>
+    /// <summary>Finds or creates a collector. Pass a <paramref name="channel"/> for the acks of a wildcard subscription on that channel.</summary>
     public AckCollector Find(StanConnection connection, AckInbox inbox, ChannelName? channel = null) =>
         _recent.GetOrAdd((connection, inbox, channel), static (key, self) => self.Create(key.Connection, key.Inbox, key.Channel), this);
 

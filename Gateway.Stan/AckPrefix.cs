@@ -1,8 +1,8 @@
 namespace Bayou.Gateway.Stan;
 
 /// <summary>
-/// The form in which clients get ack inboxes where other servers and applications have inboxes, too: behind a prefix, so that one subscription finds the acks
-/// that are for <paramref name="owner"/>, and nothing else.
+/// Prefixes the ack inboxes given to clients where other servers and applications have inboxes too, so that one subscription matches the acks for
+/// <paramref name="owner"/> and nothing else.
 /// </summary>
 internal sealed class AckPrefix(string owner)
 {
@@ -16,10 +16,10 @@ internal sealed class AckPrefix(string owner)
     /// <summary>Bytes of a subject before the token that says what is acknowledged.</summary>
     internal int Length => _prefix.Length;
 
-    /// <summary>An ack inbox as clients get it.</summary>
+    /// <summary>Adds the prefix to an ack inbox for a client.</summary>
     internal string ToClient(string ackInbox) => _prefix + ackInbox[InboxPrefix.Length..];
 
-    /// <summary>An inbox that a client named: an ack inbox as the channel knows it, anything else as it is.</summary>
+    /// <summary>Removes the prefix from an inbox that a client named; an inbox without the prefix is returned unchanged.</summary>
     internal string FromClient(string inbox) =>
         inbox.StartsWith(_prefix, StringComparison.Ordinal) ? string.Concat(InboxPrefix, inbox.AsSpan(_prefix.Length)) : inbox;
 }

@@ -7,9 +7,9 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>
-/// Takes acks: <c>subject=1, sequence=2</c>, on the inbox of the subscription. What is no ack is ignored, as STAN does. All of them are for
-/// <paramref name="adopted"/>; without it, the subject says for which, behind its first <paramref name="prefixLength"/> bytes. Channels that acks name are
-/// those of the account that has these <paramref name="keys"/>.
+/// Takes acks (<c>subject=1, sequence=2</c>) on a subscription's ack inbox, and ignores anything else, as STAN does. All acks are for
+/// <paramref name="adopted"/> if that is given; otherwise the subject, after its first <paramref name="prefixLength"/> bytes, identifies the subscription.
+/// Channel names in acks belong to the account of <paramref name="keys"/>.
 /// </summary>
 internal sealed class AckSubscriber(AckCollectors collectors, ILogger logger, StanKeys keys, AckInbox? adopted = null, int prefixLength = 0)
     : IInternalSubscriber
@@ -82,7 +82,7 @@ internal sealed class AckSubscriber(AckCollectors collectors, ILogger logger, St
         return adopted is not null || (prefixLength > 0 ? AckInbox.TryParseToken(subject[prefixLength..], out inbox) : AckInbox.TryParse(subject, out inbox));
     }
 
-    /// <summary>The channel that an ack names, if there can be one of that name.</summary>
+    /// <summary>The channel that an ack names; null if the name is missing or invalid.</summary>
     private static string? FindChannel(ReadOnlySpan<byte> payload)
     {
         string? channel = null;

@@ -5,17 +5,16 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>
-/// Keeps the gateway registered. While the registration is current every session that ends is announced here before anybody relies
-/// on its end; when it became current again after a gap, <c>onRegained</c> is called first, since what was announced meanwhile is not
-/// known.
+/// Keeps the gateway registered. While the registration is current, the end of every session is announced here before anything relies on that end. After a gap,
+/// <c>onRegained</c> is called before the registration becomes current again, since announcements may have been missed.
 /// </summary>
 internal sealed class GatewayRegistration(
     GatewayId id, Func<IGatewayRegistryGrain> registry, Action onRegained, TimeProvider time, ILogger logger) : IDisposable
 {
-    /// <summary>Failures in a row that are worth a line in the log.</summary>
+    /// <summary>Number of consecutive failures at which a warning is logged.</summary>
     private const int QuietFailures = 10;
 
-    /// <summary>Several times within the registry's lease.</summary>
+    /// <summary>Short enough for several renewals within the registry's lease.</summary>
     private static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(1);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -27,10 +26,10 @@ internal sealed class GatewayRegistration(
 
     public bool IsCurrent => time.GetTimestamp() < Volatile.Read(ref _currentUntil);
 
-    /// <summary>The registry answers: of the last two renewals one has gone through.</summary>
+    /// <summary>Whether the registry answers: one of the last two renewals has succeeded.</summary>
     public bool IsAnswered => IsCurrent && time.GetElapsedTime(Volatile.Read(ref _renewed)) < 2.5 * RenewInterval;
 
-    /// <summary>Registers, and renews until <see cref="StopAsync"/>. A later call puts another reference in the place of <paramref name="gateway"/>.</summary>
+    /// <summary>Registers, and renews until <see cref="StopAsync"/>. A later call replaces the <paramref name="gateway"/> reference.</summary>
     public async Task StartAsync(IGatewayObserver gateway)
     {
         _gateway = gateway;
@@ -96,7 +95,7 @@ internal sealed class GatewayRegistration(
         }
         catch (Exception exception)
         {
-            // Whatever it was, the renewals must go on. A failover ends within a few of them, and is no news.
+            // Renewals must go on, whatever failed. The first few failures are not logged, since a failover ends within that time.
             if (++_failures == QuietFailures)
             {
                 StreamingLog.RegistrationFailed(logger, exception);

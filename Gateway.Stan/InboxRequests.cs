@@ -10,7 +10,7 @@ using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Gateway.Stan;
 
-/// <summary>Sends requests to clients' inboxes and waits for any reply: heartbeats.</summary>
+/// <summary>Sends heartbeat requests to clients' inboxes and waits for any reply.</summary>
 internal sealed class InboxRequests : IInternalSubscriber
 {
     private readonly ConcurrentDictionary<ulong, TaskCompletionSource<RequestOutcome>> _waiting = new();
@@ -93,6 +93,6 @@ internal sealed class InboxRequests : IInternalSubscriber
 
     public void OnReadCompleted(Connection publisher)
     {
-        // Each reply stands alone.
+        // Nothing to flush: each reply is handled on arrival.
     }
 }

@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Stan;
 
-/// <summary>Walks the fields of a protobuf message in place. For the two messages that come by the million.</summary>
+/// <summary>Walks the fields of a protobuf message in place. Used on the hot paths, for publishes and acks.</summary>
 internal ref struct ProtoReader(ReadOnlySpan<byte> message)
 {
     private const int Varint = 0;

@@ -62,6 +62,6 @@ internal readonly ref struct PubMsg
     public bool HasValidContent =>
         !Guid.IsEmpty && Guid.Length <= ushort.MaxValue && Utf8.IsValid(Guid) && ReplyTo.Length <= ushort.MaxValue && Utf8.IsValid(ReplyTo);
 
-    /// <summary>Whether the names of sender and channel are such names.</summary>
+    /// <summary>Whether the channel name is valid and the client id is valid UTF-8.</summary>
     public bool HasValidNames => Channel.Length <= ushort.MaxValue && StanNames.IsChannel(Channel) && Utf8.IsValid(Channel) && Utf8.IsValid(ClientId);
 }

@@ -5,8 +5,8 @@ using Bayou.Gateway.Routing;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>
-/// Whether a client may publish to the channel that its message names. What it may publish to is said about NATS subjects, and the one that
-/// it used may be another channel's.
+/// Checks that a client may publish to the channel that its message names. Permissions apply to NATS subjects, and the subject that the client used may be that
+/// of another channel.
 /// </summary>
 internal sealed class PublishRights(string publishPrefix)
 {

@@ -3,8 +3,8 @@ using Bayou.Gateway.Channels;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>
-/// Sender and channel of the last publish over a connection. The next one mostly has the same, which then are neither checked nor looked up again. On the
-/// read loop of the connection only.
+/// Caches the sender and channel of a connection's last publish. The next publish usually has the same, and then skips the checks and lookups. On the
+/// connection's read loop only.
 /// </summary>
 internal sealed class PublishSource
 {
@@ -27,7 +27,7 @@ internal sealed class PublishSource
         && !Channel!.IsForgotten
         && sessions.HasKeptAll(_removals);
 
-    /// <summary>Takes what was found for a publish. The sender was looked up after <paramref name="removals"/> sessions had been removed.</summary>
+    /// <summary>Remembers a publish's sender and channel. The sender was looked up when the cache's removal counter was <paramref name="removals"/>.</summary>
     public void Take(in PubMsg publish, SessionCache sessions, int removals, ChannelPublisher channel)
     {
         _clientEnd = publish.ClientId.Length;

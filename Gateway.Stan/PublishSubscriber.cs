@@ -27,7 +27,7 @@ internal sealed class PublishSubscriber(
     {
         if (message.Publisher is not { } publisher)
         {
-            // The server's own answers, on an inbox that a client chose in order to confuse it.
+            // This is one of the server's own answers, sent to an inbox that a client chose in order to confuse the server.
             return;
         }
 
@@ -115,7 +115,7 @@ internal sealed class PublishSubscriber(
         }
     }
 
-    /// <summary>Finds out who sent what waits, one publish after the other, so that their order stays.</summary>
+    /// <summary>Looks up the senders of deferred publishes one at a time, which keeps the publishes in order.</summary>
     private async Task ResolveDeferredAsync(StanConnection connection)
     {
         while (connection.TryTakeDeferred(out var deferred))
@@ -127,13 +127,13 @@ internal sealed class PublishSubscriber(
             }
             catch (Exception exception)
             {
-                // Those behind it must not wait for ever, either.
+                // Only log it: the publishes queued behind this one must still be handled.
                 StreamingLog.PublishFailed(logger, exception);
             }
         }
     }
 
-    /// <summary>Why a publish is refused; null for one whose sender is known.</summary>
+    /// <summary>Looks up a deferred publish's sender, and returns the error to refuse it with; null if the sender may publish.</summary>
     private async Task<string?> CheckSenderAsync(DeferredPublish deferred)
     {
         var (connId, clientId) = SenderOf(deferred.Payload);
@@ -150,7 +150,7 @@ internal sealed class PublishSubscriber(
         }
         catch (Exception exception)
         {
-            // Whatever it was: those who wait behind this one must not wait for ever.
+            // Whatever failed, the publishes queued behind this one must still be handled.
             StreamingLog.LookupFailed(logger, exception, clientId);
             return StanErrors.LeadershipLost;
         }

@@ -7,15 +7,15 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Stan;
 
-/// <summary>Hands requests of one kind, one at a time per client, to what answers them.</summary>
+/// <summary>Passes requests of one kind to their handler, one at a time per client.</summary>
 /// <param name="service">Says how long a request may take.</param>
 /// <param name="replies">Sends the answers.</param>
 /// <param name="handle">Answers a request.</param>
 /// <param name="refusal">
-/// The answer with an error text; null for pings, which are better not answered than refused, and answered before clients are served.
+/// Builds the answer for an error text. Null for pings, which are better left unanswered than refused, and which are answered even before clients are served.
 /// </param>
 /// <param name="afterPublishes">Whether a request waits until everything that its connection published before is answered.</param>
-/// <param name="logger">Hears of requests that failed.</param>
+/// <param name="logger">Logs failed requests.</param>
 internal sealed class RequestSubscriber(
     StreamingService service, InternalPublishers replies, Func<StreamingRequest, Task> handle, Func<string, IMessage>? refusal, bool afterPublishes,
     ILogger logger) : IInternalSubscriber
@@ -33,7 +33,7 @@ internal sealed class RequestSubscriber(
         var request = new StreamingRequest(
             publisher, connection, Encoding.UTF8.GetString(message.ReplyTo), message.Payload.ToArray(), replies, service.NewLimit());
 
-        // Taken here, on the read loop: what must wait for earlier publishes waits for exactly these.
+        // Captured here, on the read loop, so that the request waits for exactly the publishes that came before it.
         var publishesBefore = afterPublishes ? connection.Publishes.WhenPublishesCompletedAsync() : Task.CompletedTask;
         if (!service.TryHold(message.Payload.Length) || !connection.TryEnqueueControl(() => HandleAsync(request, publishesBefore, subject)))
         {
@@ -45,7 +45,7 @@ internal sealed class RequestSubscriber(
 
     public void OnReadCompleted(Connection publisher)
     {
-        // Requests are acted on one by one, as they come.
+        // Nothing to flush: each request is queued on arrival.
     }
 
     /// <summary>Every request names its sender in its first field: by client id, or a ping by connID.</summary>

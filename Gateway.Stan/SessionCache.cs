@@ -7,9 +7,9 @@ using Bayou.Grains.Interfaces.Messages;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>
-/// The open sessions of one account as far as this gateway has met them. A positive answer is safe to keep for as long as
-/// <paramref name="isCurrent"/> says that the gateway is registered: a session's grain does not end it before every registered
-/// gateway has dropped it here. There are no negative ones: who is unknown here is asked for.
+/// Caches the open sessions of one account that this gateway has seen. An entry is valid as long as <paramref name="isCurrent"/> says that the gateway is
+/// registered: a session's grain does not end the session before every registered gateway has dropped it. Misses are not cached: an unknown client is always
+/// looked up at its grain.
 /// </summary>
 internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, TimeProvider time, StanKeys? keys = null)
 {
@@ -19,19 +19,19 @@ internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, T
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Names of the account.</summary>
+    /// <summary>Maps the account's names to the cluster's.</summary>
     public StanKeys Keys { get; } = keys ?? StanKeys.Global;
 
     /// <summary>How long to wait for an unknown client's session to appear.</summary>
     public TimeSpan Patience { get; init; }
 
-    /// <summary>Grows before and after sessions are removed, for <see cref="HasKeptAll"/>.</summary>
+    /// <summary>A counter that is incremented before and after sessions are removed, for <see cref="HasKeptAll"/>.</summary>
     public int Removals => Volatile.Read(ref _removeCount);
 
     /// <summary>Whether every session that was found after <see cref="Removals"/> had this value is open still.</summary>
     public bool HasKeptAll(int removals) => Removals == removals && isCurrent();
 
-    /// <summary>By connID where there is one, else by client id; as a publish names its sender.</summary>
+    /// <summary>Finds a cached session as a publish names it: by connID if there is one, else by client id.</summary>
     public bool TryFind(ReadOnlySpan<byte> connId, ReadOnlySpan<byte> clientId, out GatewaySession? session)
     {
         if (!isCurrent())
@@ -79,10 +79,10 @@ internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, T
         Interlocked.Increment(ref _removeCount);
     }
 
-    /// <summary>Whether a session was open when it was last heard of. It may have ended while the gateway was not registered.</summary>
+    /// <summary>Whether a session is in the cache. It may have ended while the gateway was not registered.</summary>
     public bool Knows(ConnId connId) => _byConnId.ContainsKey(connId.Hex);
 
-    /// <summary>Forgets what it knew.</summary>
+    /// <summary>Drops all cached sessions.</summary>
     public void Clear()
     {
         Interlocked.Increment(ref _removeCount);
@@ -109,7 +109,7 @@ internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, T
         }
     }
 
-    /// <summary>The open session of a client, from its grain if need be. Under what is no client id there is none, and no grain to ask.</summary>
+    /// <summary>Finds a client's open session, at its grain if need be. An invalid client id gives null without a grain call.</summary>
     public async Task<GatewaySession?> FindAsync(ClientId client, CancellationToken givenUp = default)
     {
         if (!client.Value.StartsWith(Keys.Prefix, StringComparison.Ordinal) || !StanNames.IsClientId(client.Value[Keys.Prefix.Length..]))
@@ -142,8 +142,8 @@ internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, T
     }
 
     /// <summary>
-    /// Asks the session's grain and keeps a positive answer, unless some session ended meanwhile: it may have been this one, and the
-    /// answer older than its end. Then the grain is asked again.
+    /// Asks the session's grain and caches the session. If any session ended meanwhile, the grain is asked again: it may have been this session, and the answer
+    /// may be stale.
     /// </summary>
     private async Task<GatewaySession?> AskAsync(ClientId client, CancellationToken givenUp)
     {
@@ -191,6 +191,6 @@ internal sealed class GatewaySession(ClientId client, SessionEpoch epoch, ConnId
     /// <summary>Owner of the session: the name or key that its client logged in with; empty if it has no owner.</summary>
     public string User { get; } = user;
 
-    /// <summary>Whether a user with restrictions may use the session; null stands for a user without any.</summary>
+    /// <summary>Whether a restricted user may use the session; null stands for a user without restrictions.</summary>
     public bool IsOpenTo(string? restrictedUser) => restrictedUser is null || User.Length == 0 || User == restrictedUser;
 }

@@ -12,7 +12,7 @@ namespace Bayou.Gateway.Stan;
 internal sealed class SessionRequests(
     StanSubjects subjects, SessionCache sessions, InternalPublishers replies, IGrainFactory grains, Task serving, TimeProvider time, ILogger logger)
 {
-    /// <summary>The version of the protocol that knows pings and connIDs; clients below it get none of their fields.</summary>
+    /// <summary>The protocol version that has pings and connIDs; older clients get none of the ping fields.</summary>
     private const int PingProtocol = 1;
 
     /// <summary>Below the shortest ping interval of a client, one second.</summary>
@@ -69,7 +69,7 @@ internal sealed class SessionRequests(
             return;
         }
 
-        // A client that has given up tries again under the same id.
+        // Close the session if the client has given up, because it will try again under the same id.
         if (request.IsAbandoned || (hasHeartbeats && !replies.Reaches(connect.HeartbeatInbox)))
         {
             await EndAsync(client, opening);

@@ -6,19 +6,20 @@ using Bayou.Grains.Interfaces.Identity;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>
-/// State of NATS Streaming for one NATS connection: sessions, acks on their way, and requests that wait for each other. A connection that many clients share
-/// has one more of these for each of them.
+/// State of NATS Streaming for one NATS connection: sessions, acks in transit, and queued requests. A connection that many clients share has an additional
+/// instance for each client.
 /// </summary>
 internal sealed class StanConnection : IProtocolState
 {
-    /// <summary>Requests that may wait for each other on one connection; stock clients send one at a time.</summary>
+    /// <summary>Most requests that may be queued on one connection; stock clients send one at a time.</summary>
     private const int MaxWaitingRequests = 4 * 1024;
 
-    /// <summary>Publishes that may wait for their sender to be found; more than stock clients leave unacknowledged.</summary>
+    /// <summary>Most publishes that may wait for their sender's session to be looked up; more than stock clients leave unacknowledged.</summary>
     private const int MaxDeferred = 32 * 1024;
 
     /// <summary>
-    /// Clients remembered behind a connection that they share; beyond that, those that have nothing under way are forgotten, or new ones share one state.
+    /// Most clients with their own state on a shared connection. At the limit idle clients are forgotten; if none is idle, new clients share the connection's
+    /// state.
     /// </summary>
     private const int MaxClients = 16 * 1024;
 
@@ -53,13 +54,13 @@ internal sealed class StanConnection : IProtocolState
     /// <summary>Sender and channel of the last publish, with NATS Streaming. On the read loop only.</summary>
     public PublishSource LastPublish => _lastPublish ??= new();
 
-    /// <summary>Publishes that came in the present read of the connection.</summary>
+    /// <summary>Number of publishes in the current read of the connection.</summary>
     public int PublishCount { get; set; }
 
-    /// <summary>Their size in bytes.</summary>
+    /// <summary>Size of these publishes in bytes.</summary>
     public long PublishBytes { get; set; }
 
-    /// <summary>Collectors that got something in the present read of the connection.</summary>
+    /// <summary>Collectors that got an ack during the current read of the connection.</summary>
     public List<AckCollector> TouchedAcks { get; } = [];
 
     /// <summary>Whether publishes are queued until their sender's session has been looked up. Later publishes queue behind them.</summary>
@@ -75,8 +76,8 @@ internal sealed class StanConnection : IProtocolState
     }
 
     /// <summary>
-    /// The part that is about one client. Clients that share a connection, a route or the uplink, keep to the order of what each of them sends, and do not wait
-    /// for each other. On the read loop only.
+    /// The state of one client on this connection. Clients that share a connection (a route or the uplink) each keep their own order, and do not wait for each
+    /// other. On the read loop only.
     /// </summary>
     public StanConnection Of(ReadOnlySpan<byte> client)
     {
@@ -116,7 +117,7 @@ internal sealed class StanConnection : IProtocolState
         }
     }
 
-    /// <summary>Keeps a publish until its sender is known. <paramref name="mustResolve"/>: the caller has to find out.</summary>
+    /// <summary>Queues a publish until its sender is known. If <paramref name="mustResolve"/> is set, the caller has to start the lookup.</summary>
     /// <returns>False if too many wait already.</returns>
     public bool TryDefer(DeferredPublish publish, out bool mustResolve)
     {
@@ -134,7 +135,7 @@ internal sealed class StanConnection : IProtocolState
         }
     }
 
-    /// <summary>The next publish that waits; ends the deferring if there is none.</summary>
+    /// <summary>Takes the next deferred publish; ends the deferring if there is none.</summary>
     public bool TryTakeDeferred(out DeferredPublish publish)
     {
         lock (_gate)
@@ -165,10 +166,10 @@ internal sealed class StanConnection : IProtocolState
         }
     }
 
-    /// <summary>The collector of acks on a subject, if the last ack came on the same. On the connection's read loop only.</summary>
+    /// <summary>The collector of the last ack, if that ack came on this subject; otherwise null. On the connection's read loop only.</summary>
     public AckCollector? LastAcksOn(ReadOnlySpan<byte> subject) => _lastAcks is { } last && subject.SequenceEqual(last.Subject) ? last : null;
 
-    /// <summary>The last ack was for this collector, and came on this subject. On the connection's read loop only.</summary>
+    /// <summary>Remembers the collector and subject of the last ack. On the connection's read loop only.</summary>
     public void RememberAcks(AckCollector acks, ReadOnlySpan<byte> subject)
     {
         _lastAcks = acks;
@@ -178,12 +179,12 @@ internal sealed class StanConnection : IProtocolState
         }
     }
 
-    /// <summary>A collector has acks to deliver, or has none left. Any thread.</summary>
+    /// <summary>Notes that a collector now has acks to deliver, or has none left. Any thread.</summary>
     public void OnAcksChanged(AckCollector acks)
     {
         lock (_gate)
         {
-            // Asked in here: when both happen at the same time, the last one to come in sees what is true.
+            // IsDelivered is read under the lock, so that of two concurrent calls the later one sees the final state.
             _ = acks.IsDelivered ? _openAcks.Remove(acks) : _openAcks.Add(acks);
         }
     }
@@ -213,7 +214,7 @@ internal sealed class StanConnection : IProtocolState
         }
     }
 
-    /// <summary>Its client has closed a session, with which its subscriptions end.</summary>
+    /// <summary>Notes that a client has closed its session, which also ends its subscriptions.</summary>
     public void OnSessionClosed(ClientId client)
     {
         Publishes.OnUnsubscribed(client);
@@ -233,7 +234,8 @@ internal sealed class StanConnection : IProtocolState
     }
 
     /// <summary>
-    /// The session that was opened over this connection last under that id, if any. Where clients share it, that says nothing about who sent a request.
+    /// The last session opened over this connection under a client id, if any. Null on a shared connection, where that would not identify the sender of a
+    /// request.
     /// </summary>
     public SessionEpoch? SessionOf(ClientId client)
     {
@@ -253,6 +255,6 @@ internal sealed class StanConnection : IProtocolState
 
 /// <summary>A publish that waits until its sender is known: copies of its payload and its reply subject.</summary>
 /// <param name="Payload">The message.</param>
-/// <param name="ReplyTo">Where its pub ack goes.</param>
+/// <param name="ReplyTo">The subject for its pub ack.</param>
 /// <param name="RestrictedUser">The user that sent it, if it may use only its own sessions; else null.</param>
 internal readonly record struct DeferredPublish(byte[] Payload, byte[] ReplyTo, string? RestrictedUser = null);

@@ -11,15 +11,15 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Stan;
 
-/// <summary>Brings messages to the inboxes of NATS Streaming's clients in one account.</summary>
+/// <summary>Delivers messages to the inboxes of NATS Streaming's clients in one account.</summary>
 internal sealed class StanDeliveries(InternalPublishers replies, StreamingTraffic traffic, TimeProvider time, ILogger logger, StoredPayloads payloads)
 {
-    /// <summary>A subscription sends more once its connection has less than this to write.</summary>
+    /// <summary>A subscription sends more once its connection has fewer bytes than this waiting to be written.</summary>
     private const long RoomBytes = 4 << 20;
 
     private const int SmallestMessageBytes = 1024;
 
-    /// <summary>How long a subscription waits for that; the connection's own limits take over from there.</summary>
+    /// <summary>How long a subscription waits for room on its connection; after that the connection's own limits apply.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
     private readonly InternalPublishers _replies = replies;
@@ -30,7 +30,7 @@ internal sealed class StanDeliveries(InternalPublishers replies, StreamingTraffi
 
     public IDeliveryWriter Open(ChannelName channel, string inbox) => new Writer(this, channel, inbox);
 
-    /// <summary>Sends what another process has gathered.</summary>
+    /// <summary>Sends a batch of messages that another process has gathered.</summary>
     public ValueTask<DeliveryOutcome> DeliverAsync(Delivery delivery)
     {
         var writer = new Writer(this, delivery.Channel, delivery.Inbox);
@@ -38,7 +38,7 @@ internal sealed class StanDeliveries(InternalPublishers replies, StreamingTraffi
         while (DeliveryBuffer.TryTake(ref rest, out var message)
             && writer.TryWrite(message.Sequence, message.Timestamp, message.ReplyTo, message.Payload, message.IsEncrypted, message.RedeliveryCount))
         {
-            // Each is sent as it is read.
+            // The loop's condition sends each message.
         }
 
         return writer.FlushAsync();

@@ -20,13 +20,13 @@ internal static class StanErrors
     public const string InvalidClose = "stan: invalid close request";
     public const string ClientReplaced = "client has been replaced or is no longer registered";
 
-    /// <summary>More waits to be stored than the server keeps; nothing was stored.</summary>
+    /// <summary>The server's backlog is full; nothing was stored.</summary>
     public const string EnqueueTimedOut = "timed out enqueuing operation";
 
     /// <summary>The outcome of the operation is unknown.</summary>
     public const string LeadershipLost = "leadership lost while committing log";
 
-    /// <summary>The text of a pub ack. Clients of NATS Streaming expect nothing of a stream, so only its limits and its seal refuse them.</summary>
+    /// <summary>The error text of a pub ack. NATS Streaming clients set no expectations, so a stream refuses them only for its limits or its seal.</summary>
     public static string Of(in PublishVerdict verdict) => verdict.Reason switch
     {
         PublishRefusal.LeadershipLost => LeadershipLost,

@@ -17,9 +17,9 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>
-/// The streaming side of a gateway: listens on the STAN subjects, as one more subscriber of core NATS, and turns requests into
-/// grain calls. Requests for something new wait while the server starts. From then on they are heard only while it can serve: else clients get no-responders at
-/// once instead of silence. Each account has sessions and channels of its own, which it notices once a client of it comes.
+/// The streaming side of a gateway: listens on the STAN subjects, as one more subscriber of core NATS, and turns requests into grain calls. Connect, subscribe
+/// and close requests wait while the server starts. After that they are subscribed only while the server can serve, so that clients otherwise get no-responders
+/// at once instead of silence. Each account has its own sessions and channels, and is served once one of its clients connects.
 /// </summary>
 public sealed class StanGateway : ILocalGateway, IDisposable
 {
@@ -34,7 +34,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     private readonly AckPrefix? _acks;
     private readonly AckCollectors _ackCollectors;
 
-    /// <summary>An answer comes at once; only a very old NATS server does not say that there is none.</summary>
+    /// <summary>A reply or no-responders comes at once; only a very old NATS server stays silent instead.</summary>
     private static readonly TimeSpan DiscoveryTimeout = TimeSpan.FromSeconds(1);
 
     private readonly AccountTable _accounts;
@@ -70,7 +70,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         _accounts = accounts;
         _router = accounts.Global.Router;
 
-        // Of a group of servers that share a directory this one serves the clients of all.
+        // The active server of a group that shares a directory serves the clients of the whole group.
         var servesOthers = options.FaultToleranceGroup.Length > 0;
         _acks = partition?.Acks ?? (_router.HasUplink || servesOthers ? new AckPrefix("bayou." + options.ClusterId) : null);
         _cipher = cipher;
@@ -86,18 +86,18 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         _ackCollectors = new AckCollectors(channels, _service.Serving, logger);
         Id = NewId();
 
-        // Looked up with each call: a gateway by itself knows no grains before it has reached a silo.
+        // The grain is looked up for each call: a standalone gateway can reach no grains before it has connected to a silo.
         _registration = new GatewayRegistration(Id, () => grains.GetGrain<IGatewayRegistryGrain>(0), ForgetSessions, time, logger);
 
-        // Orleans holds observers weakly: this field is what keeps ours.
+        // Orleans holds observers weakly, so this field keeps ours alive.
         _observer = new GatewayObserver(Find);
         Find(ChannelKey.Global);
     }
 
-    /// <summary>This run of the gateway.</summary>
+    /// <summary>Identifies this run of the gateway.</summary>
     public GatewayId Id { get; }
 
-    /// <summary>Clients have been served.</summary>
+    /// <summary>Whether the gateway has begun to serve clients.</summary>
     public bool HasServed => _service.Serving.IsCompleted;
 
     /// <summary>The grains know this gateway, and answered a moment ago.</summary>
@@ -109,7 +109,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     /// <summary>Clients are served: the grains can be called, and the cluster is within reach.</summary>
     public bool IsServing => _service.IsServing;
 
-    /// <summary>Whether clients are within reach: not, where they are those of a NATS system that this server is cut off from.</summary>
+    /// <summary>Whether clients are reachable; false while this server is cut off from the NATS system that they are connected to.</summary>
     public bool ReachesClients => _router.ReachesClients;
 
     IGatewayObserver? ILocalGateway.Current => _isReady && ReachesClients ? _observer : null;
@@ -132,7 +132,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         }
     }
 
-    /// <summary>Whether another server could answer the same clients: they are those of a NATS system.</summary>
+    /// <summary>Whether the clients belong to an external NATS system, where another server could answer them too.</summary>
     public bool SharesClients => _router.HasUplink;
 
     /// <summary>
@@ -150,8 +150,8 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     }
 
     /// <summary>
-    /// Takes what clients send whose session is open: they may have come here from a server that was lost, before this one can serve.
-    /// Publishes and acks wait until it can.
+    /// Starts to take publishes, acks and pings of open sessions, whose clients may have moved here from a lost server before this one can serve. Publishes and
+    /// acks wait until it can.
     /// </summary>
     public void Accept() => _accounts.Serve(
         account => Accept(Find(account)),
@@ -161,12 +161,10 @@ public sealed class StanGateway : ILocalGateway, IDisposable
             Find(account).Requests.StopListening();
         });
 
-    /// <summary>Takes requests for something new, too. They wait until this server can serve.</summary>
+    /// <summary>Starts to take connect, subscribe, unsubscribe and close requests too. They wait until this server can serve.</summary>
     public void Offer() => _accounts.Serve(account => Offer(Find(account)), Leave);
 
-    /// <summary>
-    /// Takes acks on inboxes that another server gave to clients whose sessions were brought here from it. Before <see cref="Serve"/>.
-    /// </summary>
+    /// <summary>Takes acks on the inboxes that another server gave to clients whose sessions were moved here. Call before <see cref="Serve"/>.</summary>
     public void Adopt(IReadOnlyDictionary<string, AckInbox> inboxes)
     {
         foreach (var (subject, inbox) in inboxes)
@@ -182,12 +180,10 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     /// <summary>Ceases to serve; requests from here on get no-responders.</summary>
     public void StopListening() => _service.End();
 
-    /// <summary>
-    /// The cluster is out of reach: what needs it gets no-responders at once, and requests under way get an error.
-    /// </summary>
+    /// <summary>Marks the cluster as out of reach: requests that need it get no-responders at once, and requests under way get an error.</summary>
     public void Withdraw() => _service.Withdraw();
 
-    /// <summary>The cluster is within reach again.</summary>
+    /// <summary>Marks the cluster as within reach again.</summary>
     public void Restore() => _service.Restore();
 
     /// <summary>Ceases to serve, and lets the registration lapse.</summary>
@@ -200,8 +196,8 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     public void Dispose() => _registration.Dispose();
 
     /// <summary>
-    /// The subjects on which a member may acknowledge from anywhere, as far as no pattern finds them: a client that subscribed by wildcard has one ack inbox
-    /// for all channels.
+    /// The subjects on which a member may ack from any server; none if the ack prefix's pattern covers them. Includes the wildcard ack inbox if such
+    /// subscriptions are allowed, since a client that subscribed by wildcard has one ack inbox for all channels.
     /// </summary>
     private IEnumerable<byte[]> SubjectsOf(AckInbox inbox) =>
         _acks is not null ? []
@@ -262,12 +258,13 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         }
         else
         {
-            // Foreign servers are asked for them subject by subject.
+            // Interest in these acks is announced to foreign servers one inbox at a time.
             _service.Keep(
                 "_INBOX.*", new AckSubscriber(_ackCollectors, _logger, account.Keys), AckInbox.Matches, InterestScope.Expected, account.Router);
         }
 
-        // An error would end the client for good, and it counts silence: without the cluster pings are answered as long as nothing is known against it.
+        // Pings are answered even without the cluster, unless the session is known to have ended: an error would end the client for good, and so would too many
+        // unanswered pings.
         _service.Keep(_subjects.Pings, Requests(account, session.PingAsync, refusal: null), router: account.Router);
     }
 

@@ -23,10 +23,10 @@ public static class StanNames
         && name.IndexOf(".."u8) < 0
         && !name.ContainsAny(ForbiddenInChannels);
 
-    /// <summary>A subject that the server can publish to. It is written into the protocol as it is, so that nothing else may get through.</summary>
+    /// <summary>Whether the server can publish to a subject. The check is strict because the subject is written into the protocol unescaped.</summary>
     public static bool IsInbox(string subject) => SubjectRules.IsValidLiteral(Encoding.UTF8.GetBytes(subject));
 
-    /// <summary>A subject that takes in several channels.</summary>
+    /// <summary>Whether a name is a valid wildcard pattern for channels.</summary>
     public static bool IsWildcard(string name) =>
         name.AsSpan().ContainsAny('*', '>') && !name.Contains('/', StringComparison.Ordinal) && ChannelPattern.IsValid(name);
 }

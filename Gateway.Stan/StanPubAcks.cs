@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Stan;
 
-/// <summary>Answers with <c>PubAck</c>, by which a client knows its message again.</summary>
+/// <summary>Answers publishes with a <c>PubAck</c>, whose guid tells the client which message is meant.</summary>
 internal sealed class StanPubAcks(ILogger logger) : IPubAckWriter
 {
     private readonly bool _isTraced = logger.IsEnabled(LogLevel.Trace);

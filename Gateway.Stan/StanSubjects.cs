@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Stan;
 
-/// <summary>The subjects on which clients reach the streaming server. Firewalls and permissions in the field name them.</summary>
+/// <summary>The subjects on which clients reach the streaming server. Firewalls and permissions in existing deployments rely on these names.</summary>
 internal sealed class StanSubjects(string clusterId, string discoverPrefix)
 {
     public string Discover { get; } = $"{discoverPrefix}.{clusterId}";

@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace Bayou.Gateway.Stan;
 
-/// <summary>Writes the two messages that go out by the million. A field with its default value is left out, as protobuf asks.</summary>
+/// <summary>Writes the two messages of the hot paths, pub acks and deliveries. A field with its default value is left out, as protobuf asks.</summary>
 internal static class StanWriter
 {
     /// <summary>Most bytes that a message adds around subject, reply and data.</summary>

@@ -8,7 +8,7 @@ public sealed class StreamingTraffic
     private long _delivered;
     private long _deliveredBytes;
 
-    /// <summary>Publishes that arrived, refused ones included.</summary>
+    /// <summary>Well-formed, permitted publishes that arrived for this server, including those refused later.</summary>
     public long PublishedCount => Interlocked.Read(ref _published);
 
     /// <summary>Size of these publishes in bytes, as the client wrote them.</summary>

@@ -10,10 +10,10 @@ using Bayou.Grains.Interfaces.Messages;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>
-/// Answers subscribe, unsubscribe and subscription close. <paramref name="adopted"/> are ack inboxes that another server gave out, with
-/// those that stand for them here. What is for a channel outside of <paramref name="partition"/> goes unanswered: another server has it. With
-/// <paramref name="acks"/> clients get their ack inboxes behind that prefix. A subscription to one channel is the channel's business, one by wildcard that of
-/// the client's session, where <paramref name="takesWildcards"/> allows it.
+/// Answers subscribe, unsubscribe and subscription close. <paramref name="adopted"/> maps ack inboxes that another server gave out to their equivalents here.
+/// Requests for a channel outside <paramref name="partition"/> go unanswered, since another server owns the channel. With <paramref name="acks"/> clients get
+/// their ack inboxes behind that prefix. The channel's grain handles a subscription to one channel; the client's grain handles a wildcard subscription, if
+/// <paramref name="takesWildcards"/> allows it.
 /// </summary>
 internal sealed class SubscriptionRequests(
     StanSubjects subjects, SessionCache sessions, IGrainFactory grains, IReadOnlyDictionary<string, AckInbox> adopted, TimeProvider time, Partition? partition,
@@ -73,14 +73,14 @@ internal sealed class SubscriptionRequests(
             return;
         }
 
-        // Before the answer, after which the client may publish at once, and is to get that before its ack.
+        // Noted before the answer: the client may publish right after it, and must get that message before its pub ack.
         var isKnown = AckInbox.TryParse(result.AckInbox, out var inbox);
         if (isKnown && !isWildcard)
         {
             request.Connection.Publishes.OnSubscribed(channel, inbox.Subscription, session.Client);
         }
 
-        // The client must have its answer before its first message: some drop what comes earlier.
+        // The client must get the answer before its first message: some clients drop messages that come earlier.
         request.Answer(new SubscriptionResponse { AckInbox = acks?.ToClient(result.AckInbox) ?? result.AckInbox });
         await request.SettleAsync();
         if (isKnown)
@@ -93,10 +93,10 @@ internal sealed class SubscriptionRequests(
         }
     }
 
-    /// <summary>Forgets a durable's position, too.</summary>
+    /// <summary>Ends a subscription and deletes a durable's position.</summary>
     public Task UnsubscribeAsync(StreamingRequest request) => EndAsync(request, remove: true);
 
-    /// <summary>Keeps a durable's position.</summary>
+    /// <summary>Ends a subscription and keeps a durable's position.</summary>
     public Task CloseAsync(StreamingRequest request) => EndAsync(request, remove: false);
 
     private string? Validate(SubscriptionRequest subscribe) =>
@@ -133,7 +133,7 @@ internal sealed class SubscriptionRequests(
         return BinaryPrimitives.ReadUInt64LittleEndian(bytes);
     }
 
-    /// <summary>Tells the session of a channel before it subscribes there, so that its end reaches the channel; false if it has ended.</summary>
+    /// <summary>Records a channel in the session before subscribing, so that the channel learns of the session's end; false if the session has ended.</summary>
     private Task<bool> AddChannelAsync(GatewaySession session, ChannelName channel, CancellationToken givenUp) =>
         LeaderCalls.RetryAsync(time, () => grains.GetGrain<IClientGrain>(session.Client.Value).AddChannelAsync(session.Epoch, channel), givenUp);
 
@@ -166,7 +166,7 @@ internal sealed class SubscriptionRequests(
             return;
         }
 
-        // Acks that the client sent before this request count.
+        // Acks that the client sent before this request must take effect first.
         await request.Connection.WhenAcksDeliveredAsync().WaitAsync(request.GivenUp);
         var asked = new Grains.Interfaces.Messages.UnsubscribeRequest
         {

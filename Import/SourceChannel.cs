@@ -24,15 +24,14 @@ public sealed class SourceChannel
 
     public IReadOnlyList<SourceSubscription> Subscriptions { get; }
 
-    /// <summary>The last sequence that the store knows to have been used, should no message be left to tell; 0 where it does not say.</summary>
+    /// <summary>The last sequence that the store records as used, for a channel with no messages left; 0 if the store does not record it.</summary>
     public ulong LastSequence { get; internal init; }
 
-    /// <summary>Messages of the Raft log, in the clear. Those that the store has, too, are taken from there.</summary>
+    /// <summary>Messages from the Raft log, decrypted. A message that is also in the store is read from the store.</summary>
     internal IReadOnlyList<ChannelMessage> Later { get; init; } = [];
 
     /// <summary>
-    /// The messages in order, read from the store each time. Where sequences are missing the store has no message; what cannot be read
-    /// is reported.
+    /// Reads the messages in order, from the store on each call. Sequences are skipped where the store has no message; unreadable messages are reported.
     /// </summary>
     public IEnumerable<SourceMessage> ReadMessages(Action<Damage> report)
     {
@@ -55,14 +54,14 @@ public sealed class SourceChannel
             }
         }
 
-        // The Raft log was durable before the files were.
+        // The Raft log reached the disk before the files did, so it may have newer messages.
         foreach (var message in Later.Where(message => message.Sequence > last))
         {
             yield return new SourceMessage(message.Sequence, message.Timestamp, message.Reply.Memory, message.Data.Memory);
         }
     }
 
-    /// <summary>Opens a payload. Messages from before encryption was switched on are not encrypted, even if their first byte looks like it.</summary>
+    /// <summary>Decrypts a payload. Messages from before encryption was switched on are not encrypted, even if their first byte suggests so.</summary>
     private bool TryOpen(MsgProto message, SourceCipher cipher, out ReadOnlyMemory<byte> data)
     {
         data = message.Data.Memory;
@@ -81,7 +80,7 @@ public sealed class SourceChannel
 
 /// <summary>A message of a channel.</summary>
 /// <param name="Sequence">Its number in the channel.</param>
-/// <param name="Timestamp">When the server took it, in Unix nanoseconds.</param>
+/// <param name="Timestamp">When the server accepted the message, in Unix nanoseconds.</param>
 /// <param name="ReplyTo">The publisher's reply subject; empty for none.</param>
-/// <param name="Data">What was published, decrypted.</param>
+/// <param name="Data">The payload, decrypted.</param>
 public readonly record struct SourceMessage(ulong Sequence, long Timestamp, ReadOnlyMemory<byte> ReplyTo, ReadOnlyMemory<byte> Data);

@@ -1,4 +1,4 @@
 namespace Bayou.Import;
 
-/// <summary>The source cannot be imported at all, and its message says why to the operator.</summary>
+/// <summary>The source cannot be imported at all; the message tells the operator why.</summary>
 public sealed class SourceException(string message, Exception? cause = null) : Exception(message, cause);

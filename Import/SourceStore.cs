@@ -28,7 +28,7 @@ public sealed class SourceStore
     /// <summary>Subject that clients publish to, without the channel; very old stores have another one than today's servers.</summary>
     public string PublishPrefix { get; }
 
-    /// <summary>How far the Raft log goes; null where none was read.</summary>
+    /// <summary>The last position of the Raft log, as text; null if no log was read.</summary>
     public string? RaftPosition { get; internal init; }
 
     /// <summary>Clients that were connected.</summary>
@@ -40,26 +40,24 @@ public sealed class SourceStore
     /// <summary>Messages decrypted so far.</summary>
     public int DecryptedCount => _tally.Opened;
 
-    /// <summary>Messages met so far that are encrypted, and that the key, if there is one, does not open.</summary>
+    /// <summary>Encrypted messages read so far that could not be decrypted, because the key is missing or wrong.</summary>
     public int StillEncryptedCount => _tally.Closed;
 
     /// <summary>Whether there is a store of nats-streaming-server.</summary>
     public static bool Exists(string directory) => FileStore.Exists(directory);
 
-    /// <summary>
-    /// Reads everything but the messages. <paramref name="report"/> is told of what cannot be read.
-    /// </summary>
-    /// <exception cref="SourceException">There is no store, or it cannot be read with what is known of it.</exception>
+    /// <summary>Reads everything but the messages. <paramref name="report"/> is called for each place that cannot be read.</summary>
+    /// <exception cref="SourceException">There is no store, or it cannot be read with these options.</exception>
     public static SourceStore Open(SourceOptions options, Action<Damage> report) => FileStore.Open(options.Directory, options, report);
 }
 
 /// <summary>Which store is read, and what must be known to read it.</summary>
 public sealed record SourceOptions
 {
-    /// <summary>A file store's directory: what was <c>dir</c> in the server's configuration.</summary>
+    /// <summary>A file store's directory: <c>dir</c> in the server's configuration.</summary>
     public required string Directory { get; init; }
 
-    /// <summary>The directory of the Raft log of the same node, of a server that was one of a cluster; null for none.</summary>
+    /// <summary>The directory of the node's Raft log, if the server was part of a cluster; otherwise null.</summary>
     public string? RaftLogDirectory { get; init; }
 
     /// <summary>Polynomial of the records' checksums, reversed (<c>file_crc_poly</c>). Default: IEEE.</summary>

@@ -10,13 +10,13 @@ internal delegate void MessageHandler(string subject, string? replyTo, in ReadOn
 /// <summary>Operations of NATS that streaming needs.</summary>
 internal interface INatsBus
 {
-    /// <summary>Names the present connection to a server; another one has another name.</summary>
+    /// <summary>Identifies the current connection to a server; changes with every reconnect.</summary>
     string Link { get; }
 
     /// <summary>Whether there is a connection now.</summary>
     bool IsConnected { get; }
 
-    /// <summary>Calls when a connection was lost or is there again, until the result is disposed of.</summary>
+    /// <summary>Calls back whenever the connection is lost or restored, until the result is disposed of.</summary>
     IDisposable Watch(Action onChange);
 
     /// <summary>Creates a unique inbox subject.</summary>
@@ -29,6 +29,6 @@ internal interface INatsBus
     /// <exception cref="TimeoutException">There was no answer in time.</exception>
     Task<byte[]?> RequestAsync(string subject, ReadOnlyMemory<byte> payload, TimeSpan timeout, CancellationToken cancellation);
 
-    /// <summary>Listens to a subject, over all connections to come, until the result is disposed of.</summary>
+    /// <summary>Subscribes to a subject, across reconnects, until the result is disposed of.</summary>
     ValueTask<IAsyncDisposable> SubscribeAsync(string subject, MessageHandler handler, CancellationToken cancellation);
 }

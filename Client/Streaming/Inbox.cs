@@ -7,8 +7,8 @@ using Google.Protobuf;
 namespace Bayou.Client.Streaming;
 
 /// <summary>
-/// The messages of a subscription that have come and were not read yet. There are never more than the subscription may have in flight, since one that comes
-/// again while it waits here is the same one.
+/// Queues the messages of a subscription that have arrived and are not read yet. The queue never exceeds the subscription's in-flight limit, because
+/// redeliveries of a queued message are dropped.
 /// </summary>
 internal sealed class Inbox(INatsBus bus, SubscriptionRequest request)
 {
@@ -19,18 +19,18 @@ internal sealed class Inbox(INatsBus bus, SubscriptionRequest request)
 
     public SubscriptionRequest Request => request;
 
-    /// <summary>Where the server takes acknowledgements.</summary>
+    /// <summary>The subject on which the server takes acks.</summary>
     public string AckInbox { get; set; } = "";
 
-    /// <summary>Whether the server knows of it.</summary>
+    /// <summary>Whether the server knows this subscription.</summary>
     public bool IsSubscribed { get; set; }
 
-    /// <summary>Ends the interest in NATS.</summary>
+    /// <summary>The NATS subscription to the inbox subject.</summary>
     public IAsyncDisposable? Interest { get; set; }
 
     /// <summary>
-    /// Subscribes once more at a server that has forgotten the client. It remembers a durable; any other subscription goes on behind the last message that
-    /// came. That is not known of a subscription to several channels, which begins as it did the first time.
+    /// Builds the request to resubscribe at a server that has forgotten the client. The server remembers a durable's position; any other subscription resumes
+    /// after the last message received. A wildcard subscription has no single position, so it starts as it did the first time.
     /// </summary>
     public SubscriptionRequest Renew()
     {
@@ -83,14 +83,17 @@ internal sealed class Inbox(INatsBus bus, SubscriptionRequest request)
         }
     }
 
-    /// <summary>Only a wait for a connection can be cancelled: what is done should not come again because the program stops behind it.</summary>
+    /// <summary>
+    /// Sends an ack. Only the wait for a connection can be cancelled, so that a processed message is not redelivered just because the program stops right after
+    /// it.
+    /// </summary>
     public ValueTask AcknowledgeAsync(MsgProto message, CancellationToken cancellation) => bus.PublishAsync(
         AckInbox,
         new Ack { Subject = message.Subject, Sequence = message.Sequence }.ToByteArray(),
         replyTo: null,
         bus.IsConnected ? CancellationToken.None : cancellation);
 
-    /// <summary>Nothing more will come; who reads hears why, if there is a reason.</summary>
+    /// <summary>Ends the subscription locally. The reader gets the reason as an exception, if there is one.</summary>
     public async ValueTask EndAsync(Exception? reason)
     {
         _messages.Writer.TryComplete(reason);

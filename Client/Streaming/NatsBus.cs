@@ -3,14 +3,14 @@ using NATS.Client.Core;
 
 namespace Bayou.Client.Streaming;
 
-/// <summary>The connection of NATS.Net that a program has.</summary>
+/// <summary>Adapts the application's NATS.Net connection.</summary>
 internal sealed class NatsBus(INatsConnection nats) : INatsBus
 {
     public string Link => nats.ServerInfo is { } server ? $"{server.Id}/{server.ClientId}" : "";
 
     public bool IsConnected => nats.ConnectionState == NatsConnectionState.Open;
 
-    /// <summary>Not one of the connection's own: those all share a subscription, so a server could not tell when one of them has ended.</summary>
+    /// <summary>Avoids the connection's own inboxes: they share one subscription, so a server could not tell when one of them has ended.</summary>
     public string NewInbox() => $"{nats.Opts.InboxPrefix}.{Nuid.NewNuid()}";
 
     public ValueTask PublishAsync(string subject, ReadOnlyMemory<byte> payload, string? replyTo, CancellationToken cancellation) =>
@@ -18,7 +18,7 @@ internal sealed class NatsBus(INatsConnection nats) : INatsBus
 
     public async Task<byte[]?> RequestAsync(string subject, ReadOnlyMemory<byte> payload, TimeSpan timeout, CancellationToken cancellation)
     {
-        // NATS.Net would wait for a connection however long that takes, and for an answer that was lost with one.
+        // NATS.Net would wait without limit for a connection, and would keep waiting for a reply that was lost with the connection.
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         patience.CancelAfter(timeout);
         var link = IsConnected ? Link : null;
@@ -35,7 +35,7 @@ internal sealed class NatsBus(INatsConnection nats) : INatsBus
             }
             catch (ObjectDisposedException)
             {
-                // It has been answered meanwhile.
+                // The request was answered meanwhile.
             }
         });
         try
@@ -95,7 +95,7 @@ internal sealed class NatsBus(INatsConnection nats) : INatsBus
         }
     }
 
-    /// <summary>Hands messages over where they are read, without a queue between.</summary>
+    /// <summary>Calls the handler directly on the reading thread, without a queue.</summary>
     private sealed class Listener(INatsConnection nats, string subject, MessageHandler handler)
         : NatsSubBase(nats, nats.SubscriptionManager, subject, queueGroup: null, opts: null), IAsyncDisposable
     {
@@ -108,7 +108,7 @@ internal sealed class NatsBus(INatsConnection nats) : INatsBus
 
         protected override void TryComplete()
         {
-            // Nothing waits here.
+            // There is no queue to complete.
         }
     }
 }

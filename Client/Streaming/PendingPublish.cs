@@ -15,6 +15,6 @@ internal sealed class PendingPublish(long number, string channel, ReadOnlyMemory
 
     public bool IsSent { get; set; }
 
-    /// <summary>The server would not have it, for one of two reasons: it does not like the message, or does not know the client.</summary>
+    /// <summary>The server answered "invalid publish request": either the message is invalid or the server does not know the client.</summary>
     public bool IsRefused { get; set; }
 }

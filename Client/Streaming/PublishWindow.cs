@@ -7,19 +7,20 @@ using NATS.Client.Core;
 namespace Bayou.Client.Streaming;
 
 /// <summary>
-/// Publishes that the server has not acknowledged. While it is out of reach they are held, new ones too, and then they go out in their order.
+/// Tracks the publishes that the server has not acknowledged. While the server is out of reach they are held back, new ones too, and afterwards they are sent
+/// in order.
 /// </summary>
-/// <param name="bus">The way there.</param>
-/// <param name="registration">Who publishes.</param>
-/// <param name="clientId">The same, by name.</param>
-/// <param name="options">How many, and how long.</param>
-/// <param name="wake">Has the server asked how things stand; <see cref="SendHeldAsync"/> follows.</param>
+/// <param name="bus">The NATS connection.</param>
+/// <param name="registration">The client's session at the server.</param>
+/// <param name="clientId">The client's id.</param>
+/// <param name="options">The in-flight limit and the publish timeout.</param>
+/// <param name="wake">Triggers a check of the session, which ends with <see cref="SendHeldAsync"/>.</param>
 /// <param name="time">For deadlines.</param>
 internal sealed class PublishWindow(
     INatsBus bus, Registration registration, string clientId, ChannelConnectionOptions options, Action wake, TimeProvider time)
         : IAsyncDisposable
 {
-    /// <summary>Errors of a server for a bad channel name, and for a client that it does not know.</summary>
+    /// <summary>The server's error both for a bad channel name and for an unknown client.</summary>
     private const string InvalidPublish = "stan: invalid publish request";
 
     private readonly SemaphoreSlim _room = new(options.MaxPublishesInFlight);
@@ -64,7 +65,7 @@ internal sealed class PublishWindow(
         }
     }
 
-    /// <summary>Keeps publishes here until the server is there again.</summary>
+    /// <summary>Holds new publishes back until the server is reachable again.</summary>
     public void Hold()
     {
         lock (_gate)
@@ -73,8 +74,8 @@ internal sealed class PublishWindow(
         }
     }
 
-    /// <summary>Sends everything under way once more, since it may be lost.</summary>
-    /// <param name="withRefused">Also what was refused, because the server did not know the client.</param>
+    /// <summary>Marks all pending publishes to be sent again, since they may have been lost.</summary>
+    /// <param name="withRefused">Also resends refused publishes, because the server did not know the client.</param>
     public void Repeat(bool withRefused)
     {
         lock (_gate)
@@ -88,7 +89,7 @@ internal sealed class PublishWindow(
         }
     }
 
-    /// <summary>Sends what was held, in its order, and fails what was refused although the server knows the client.</summary>
+    /// <summary>Sends the held publishes in order, and fails those that were refused although the server knows the client.</summary>
     public async Task SendHeldAsync(CancellationToken cancellation)
     {
         PendingPublish[] pending;
@@ -122,7 +123,7 @@ internal sealed class PublishWindow(
         }
     }
 
-    /// <summary>Fails what is here and what comes.</summary>
+    /// <summary>Fails all pending and future publishes.</summary>
     public void Fail(Exception reason)
     {
         lock (_gate)
@@ -185,7 +186,7 @@ internal sealed class PublishWindow(
             cancellation);
     }
 
-    /// <summary>The subject says to which publish this is the answer.</summary>
+    /// <summary>Handles a pub ack. The last token of the subject is the number of its publish.</summary>
     private void OnAnswer(string subject, string? replyTo, in ReadOnlySequence<byte> payload)
     {
         if (!long.TryParse(subject.AsSpan(_inbox.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var number))

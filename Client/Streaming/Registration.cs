@@ -6,24 +6,24 @@ using NATS.Client.Core;
 namespace Bayou.Client.Streaming;
 
 /// <summary>
-/// Session of a client at the server. It asks now and then whether the client lives, on an inbox that the client named; the client asks whether it is still
-/// known.
+/// A client's session at the server. The server sends heartbeats to an inbox that the client named; the client pings to learn whether the server still knows
+/// it.
 /// </summary>
 internal sealed class Registration(INatsBus bus, ChannelConnectionOptions options, string clientId, TimeProvider time)
 {
     /// <summary>How long to wait for a responder to appear: a server that is starting, or the next leader.</summary>
     private static readonly TimeSpan AbsencePatience = TimeSpan.FromSeconds(5);
 
-    /// <summary>For so long after it was out of reach a server may say that it knows a client, and find out that it does not.</summary>
+    /// <summary>For this long after an outage a server may still confirm a client, and only later find that it does not know the client.</summary>
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(30);
 
     /// <summary>Delay before a request that had no responders is sent again.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>The number of the protocol that has pings.</summary>
+    /// <summary>The protocol version that has pings.</summary>
     private const int Protocol = 1;
 
-    /// <summary>Errors of a cluster between two leaders. Whether the request was carried out is not known then.</summary>
+    /// <summary>Errors of a cluster during a change of leader. They leave open whether the request was carried out.</summary>
     private static readonly string[] PassingErrors =
     [
         "leadership lost while committing log",
@@ -34,7 +34,7 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
         "timed out enqueuing operation",
     ];
 
-    /// <summary>Pings that may go unanswered, which the server is told; this client gives up at none.</summary>
+    /// <summary>The limit of unanswered pings that is announced to the server. This client itself never gives up.</summary>
     private const int MaxPingsOut = 88;
 
     private IAsyncDisposable? _heartbeats;
@@ -43,18 +43,18 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
     private long? _backAt;
 
     /// <summary>
-    /// The request that went unanswered, if one did. The server may have carried it out, or do so yet; so the next one is the same, or it would be another
-    /// client's.
+    /// The connect request that went unanswered, if any. The server may have carried it out or may still do so. The retry must be the same request, or the
+    /// server would take it for another client's.
     /// </summary>
     private ConnectRequest? _lost;
 
-    /// <summary>Whether the server accepted the client, and was not heard to say otherwise since.</summary>
+    /// <summary>Whether the server accepted the client and has not said otherwise since.</summary>
     public bool IsOpen { get; private set; }
 
-    /// <summary>Names this very registration in publishes and pings.</summary>
+    /// <summary>Identifies this registration in publishes and pings.</summary>
     public ByteString ConnId { get; private set; } = ByteString.Empty;
 
-    /// <summary>Where the server takes what.</summary>
+    /// <summary>The subjects on which the server takes each kind of request.</summary>
     public ConnectResponse Subjects { get; private set; } = new();
 
     /// <summary>Registers the client with the server, for the first time or again.</summary>
@@ -78,7 +78,7 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
             throw new ChannelException(response.Error);
         }
 
-        // Refused and known at once is a client whose first request had come through.
+        // A client that is refused but passes the ping is registered too: its earlier request had got through.
         NoteContact();
         IsOpen = true;
     }
@@ -145,10 +145,10 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
         }
     }
 
-    /// <summary>Whether the same request may be accepted in a moment.</summary>
+    /// <summary>Whether an error is temporary, so that a retry of the request may succeed.</summary>
     public static bool IsPassing(string error) => PassingErrors.Contains(error, StringComparer.Ordinal);
 
-    /// <summary>Says what needs no answer, if there is a connection.</summary>
+    /// <summary>Sends a message that needs no reply, if there is a connection.</summary>
     public async Task TellAsync(string subject, IMessage message)
     {
         using var patience = new CancellationTokenSource(RetryDelay, time);
@@ -174,7 +174,7 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
             }
             catch (Exception exception) when (exception is TimeoutException or NatsException or ObjectDisposedException)
             {
-                // The server finds out when it asks whether the client lives.
+                // The server notices when its heartbeats go unanswered.
             }
         }
 
@@ -182,7 +182,7 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
         await StopListeningAsync();
     }
 
-    /// <summary>An error in an answer is the server's refusal.</summary>
+    /// <summary>Throws if the server's reply contains an error.</summary>
     public static void Check(string error)
     {
         if (error.Length > 0)
@@ -192,7 +192,8 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
     }
 
     /// <summary>
-    /// The answer to a ping, which is empty if all is well; null if there is none. Servers without pings say nothing, and that is taken for well.
+    /// Pings the server. Returns the reply, which is empty if all is well, or null if there is no reply. A server without pings counts as having replied that
+    /// all is well.
     /// </summary>
     private async Task<byte[]?> PingAsync(CancellationToken cancellation)
     {
@@ -215,7 +216,8 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
     }
 
     /// <summary>
-    /// Makes up a new registration. The server would ask the inbox of an earlier one whether its client lives, and take an answer for another client.
+    /// Builds a new connect request with a new heartbeat inbox. The old inbox is closed first: the server probes it, and would take a reply to mean that
+    /// another client holds the id.
     /// </summary>
     private async Task<ConnectRequest> PrepareAsync(CancellationToken cancellation)
     {
@@ -265,7 +267,7 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
         }
         catch (Exception exception) when (exception is NatsException or ObjectDisposedException or OperationCanceledException)
         {
-            // The connection has ended; over the next one the server asks again.
+            // The connection has ended; the server sends its next heartbeat over the new one.
         }
     }
 }
@@ -273,16 +275,16 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
 /// <summary>States of a client's registration.</summary>
 internal enum RegistrationState
 {
-    /// <summary>All is as it was.</summary>
+    /// <summary>The server knows the client, and there was no interruption.</summary>
     Known,
 
-    /// <summary>The server knows the client, but was out of reach: what was on its way then may be lost.</summary>
+    /// <summary>The server knows the client but was out of reach, so messages in transit may be lost.</summary>
     Returned,
 
     /// <summary>The server was out of reach and does not know the client any more.</summary>
     Forgotten,
 
-    /// <summary>Another client has taken the name.</summary>
+    /// <summary>Another client has taken the client id.</summary>
     Replaced,
 
     /// <summary>No server answers the ping.</summary>

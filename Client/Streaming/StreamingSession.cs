@@ -5,9 +5,8 @@ using NATS.Client.Core;
 namespace Bayou.Client.Streaming;
 
 /// <summary>
-/// A client with all that it publishes and subscribes to. Now and then, and whenever something looks wrong, it asks the server how things stand (<see
-/// cref="CheckAsync"/>), and brings both sides into line: a server that was restarted may have forgotten the client, and messages may have been lost on the
-/// way.
+/// A client with its publishes and subscriptions. Periodically, and whenever something looks wrong, it checks its registration (<see cref="CheckAsync"/>) and
+/// repairs it: a restarted server may have forgotten the client, and messages may have been lost in transit.
 /// </summary>
 internal sealed class StreamingSession : IAsyncDisposable
 {
@@ -74,7 +73,7 @@ internal sealed class StreamingSession : IAsyncDisposable
                 var error = await RegisterAsync(inbox, inbox.Request, cancellation);
                 if (error == UnknownClient && await AlignAsync(cancellation))
                 {
-                    // The server was restarted a moment ago, and knows the client again.
+                    // The server had just restarted, and the client is now registered again.
                     error = await RegisterAsync(inbox, inbox.Request, cancellation);
                 }
 
@@ -95,7 +94,7 @@ internal sealed class StreamingSession : IAsyncDisposable
     public Task UnsubscribeAsync(Inbox inbox, CancellationToken cancellation) =>
         TakeTurnAsync(() => EndAsync(inbox, _registration.Subjects.UnsubRequests, cancellation), cancellation);
 
-    /// <summary>Ends a subscription, of which the server keeps what it keeps.</summary>
+    /// <summary>Closes a subscription; the server keeps a durable's position.</summary>
     public async Task CloseAsync(Inbox inbox)
     {
         await _turn.WaitAsync();
@@ -119,7 +118,7 @@ internal sealed class StreamingSession : IAsyncDisposable
         await inbox.EndAsync(reason: null);
     }
 
-    /// <summary>Ending a subscription that does not exist tells whether the channel does.</summary>
+    /// <summary>Checks whether a channel exists by closing a subscription that does not: the error tells.</summary>
     public async Task<bool> ExistsAsync(string channel, CancellationToken cancellation)
     {
         ThrowIfEnded();
@@ -139,7 +138,7 @@ internal sealed class StreamingSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Asks the server how things stand and brings both sides into line; false if it cannot be reached.</summary>
+    /// <summary>Pings the server, then registers, subscribes and publishes again as needed; false if the server cannot be reached.</summary>
     internal async Task<bool> CheckAsync(CancellationToken cancellation)
     {
         await _turn.WaitAsync(cancellation);
@@ -163,7 +162,7 @@ internal sealed class StreamingSession : IAsyncDisposable
                 await _wake.WaitAsync(pause, _closing.Token);
                 pause = await CheckAsync(_closing.Token) ? _options.PingInterval : Registration.RetryDelay;
 
-                // However much looks wrong at a time, it is one question.
+                // The pause merges a burst of wake-ups into one check.
                 await Task.Delay(Registration.RetryDelay, _closing.Token);
             }
             catch (OperationCanceledException) when (_closing.IsCancellationRequested)
@@ -177,8 +176,8 @@ internal sealed class StreamingSession : IAsyncDisposable
         }
     }
 
-    /// <summary>As <see cref="CheckAsync"/>, for who has the turn.</summary>
-    /// <exception cref="ChannelException">Another client has taken the name.</exception>
+    /// <summary>As <see cref="CheckAsync"/>, for a caller that holds <c>_turn</c>.</summary>
+    /// <exception cref="ChannelException">Another client has taken the client id.</exception>
     private async Task<bool> AlignAsync(CancellationToken cancellation)
     {
         try
@@ -221,7 +220,7 @@ internal sealed class StreamingSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Has the server send a subscription's messages; returns why it does not.</summary>
+    /// <summary>Subscribes at the server; returns the server's error, or null on success.</summary>
     private async Task<string?> RegisterAsync(Inbox inbox, SubscriptionRequest request, CancellationToken cancellation)
     {
         try
@@ -238,7 +237,7 @@ internal sealed class StreamingSession : IAsyncDisposable
         }
         catch (Exception exception) when (exception is TimeoutException or OperationCanceledException)
         {
-            // It may subscribe yet, and the next request would find a durable taken.
+            // The server may still create the subscription, and the next request would then find the durable in use.
             await _registration.TellAsync(
                 _registration.Subjects.SubCloseRequests,
                 new UnsubscribeRequest { ClientId = ClientId, Subject = request.Subject, Inbox = request.Inbox });
@@ -259,7 +258,7 @@ internal sealed class StreamingSession : IAsyncDisposable
         await inbox.EndAsync(reason: null);
     }
 
-    /// <summary>All requests about subscriptions have the same kind of answer.</summary>
+    /// <summary>Sends a subscribe, unsubscribe or close request; all three have the same type of reply.</summary>
     private Task<SubscriptionResponse> AskAsync(string subject, IMessage request, CancellationToken cancellation) =>
         _registration.RequestAsync(subject, request, SubscriptionResponse.Parser, static response => response.Error, cancellation);
 

@@ -1,22 +1,24 @@
 namespace Bayou.Gateway.JetStream.Backups;
 
 /// <summary>
-/// How far a consumer is, as nats-server's file has it. What it had out, and what was acknowledged in another order, is left out: it is delivered again.
+/// A consumer's position as stored in nats-server's file. Pending messages and acks above the ack floor are left out, so those messages are delivered again.
 /// </summary>
-/// <param name="Deliveries">All of its deliveries up to this one are acknowledged.</param>
-/// <param name="Sequence">The same for messages of the stream.</param>
-/// <param name="FirstGivenUp">The first message up to there that reached its last delivery without an ack; 0 for none.</param>
+/// <param name="Deliveries">All deliveries up to this number are acknowledged.</param>
+/// <param name="Sequence">All messages up to this stream sequence are acknowledged.</param>
+/// <param name="FirstGivenUp">The first message up to that sequence that reached its last delivery without an ack; 0 for none.</param>
 internal readonly record struct ConsumerPosition(ulong Deliveries, ulong Sequence, ulong FirstGivenUp = 0)
 {
     private const byte Magic = 22;
     private const byte Version = 2;
 
-    /// <summary>Where the consumer goes on in a stream that removes acknowledged messages: a message that was given up has to stay.</summary>
+    /// <summary>
+    /// The sequence after which the consumer resumes in a stream that removes acknowledged messages, where a message that was given up must stay.
+    /// </summary>
     public ulong BeforeGivenUp => FirstGivenUp > 0 ? FirstGivenUp - 1 : Sequence;
 
     public static byte[] Write(ConsumerPosition position)
     {
-        // The floor of acks, then the same for deliveries, and nothing that is out or was delivered again.
+        // The ack floor, the same two numbers as the delivered position, and zero pending and redelivered messages.
         var target = new MemoryStream();
         target.Write([Magic, Version]);
         foreach (var number in (ulong[])[position.Deliveries, position.BeforeGivenUp, position.Deliveries, position.BeforeGivenUp, 0, 0])
@@ -33,7 +35,7 @@ internal readonly record struct ConsumerPosition(ulong Deliveries, ulong Sequenc
         return target.ToArray();
     }
 
-    /// <exception cref="InvalidDataException">It is none.</exception>
+    /// <exception cref="InvalidDataException">The file is not a valid consumer position.</exception>
     public static ConsumerPosition Read(ReadOnlySpan<byte> file)
     {
         if (file is not [Magic, var version, .. var rest])
@@ -48,7 +50,7 @@ internal readonly record struct ConsumerPosition(ulong Deliveries, ulong Sequenc
     /// <summary>nats-server counts a message's deliveries until it is acknowledged, so a count below the floor of acks marks one as given up.</summary>
     private static ulong FindGivenUp(ReadOnlySpan<byte> rest, ulong floor)
     {
-        // Two numbers for what was delivered; then a time, and three numbers for each pending message.
+        // Two numbers for the delivered position; then a time, and three numbers for each pending message.
         Skip(ref rest, 2);
         var pending = Take(ref rest);
         Skip(ref rest, pending == 0 ? 0 : 1 + (3 * pending));

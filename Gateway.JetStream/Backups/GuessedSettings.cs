@@ -5,8 +5,8 @@ using Bayou.Records;
 namespace Bayou.Gateway.JetStream.Backups;
 
 /// <summary>
-/// Settings for streams of backups that do not have them. Buckets and object stores have subjects that follow from their names; what else clients have set is
-/// unknown, so nothing is limited.
+/// Guesses the settings of a stream whose backup lacks them. The subjects of buckets and object stores follow from their names; other settings are unknown, so
+/// no limits are set.
 /// </summary>
 public static class GuessedSettings
 {
@@ -15,12 +15,12 @@ public static class GuessedSettings
 
     private const string ObjectStore = "OBJ_";
 
-    /// <summary>As many values of a key as a bucket can keep.</summary>
+    /// <summary>The most values that a bucket can keep for one key.</summary>
     private const int LongestHistory = 64;
 
-    /// <param name="stream">The name with its account.</param>
-    /// <param name="replicas">How many it is to have.</param>
-    /// <param name="created">When it may have been created.</param>
+    /// <param name="stream">The stream's name, with its account.</param>
+    /// <param name="replicas">The number of replicas.</param>
+    /// <param name="created">The assumed creation time.</param>
     public static StreamSettings Of(string stream, int replicas, DateTimeOffset created)
     {
         var name = ChannelKey.Parse(stream).Name;

@@ -5,10 +5,10 @@ using System.Text;
 
 namespace Bayou.Gateway.JetStream.Backups;
 
-/// <summary>HighwayHash with 64 bits, by which nats-server knows whether its files are whole. The key is made of a name.</summary>
+/// <summary>64-bit HighwayHash, the checksum of nats-server's files. The key is derived from a name.</summary>
 internal sealed class HighwayHash(string name)
 {
-    /// <summary>In the files, too.</summary>
+    /// <summary>Bytes of a hash, in memory and in the files.</summary>
     public const int Size = sizeof(ulong);
 
     private const int PacketBytes = 32;
@@ -24,7 +24,7 @@ internal sealed class HighwayHash(string name)
     private readonly byte[] _rest = new byte[PacketBytes];
     private int _restLength;
 
-    /// <summary>The hash of some bytes in a row.</summary>
+    /// <summary>Hashes the concatenation of the given spans.</summary>
     public ulong Compute(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second = default, ReadOnlySpan<byte> third = default, ReadOnlySpan<byte> fourth = default)
     {
         _restLength = 0;
@@ -133,7 +133,7 @@ internal sealed class HighwayHash(string name)
         Mix(_v0, _v1, 2);
     }
 
-    /// <summary>Adds the bytes of two numbers to two others, in another order.</summary>
+    /// <summary>Shuffles the bytes of two source lanes and adds them to two target lanes.</summary>
     private static void Mix(ulong[] source, ulong[] target, int at)
     {
         var (low, high) = (source[at], source[at + 1]);

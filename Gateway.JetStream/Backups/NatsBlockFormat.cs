@@ -6,20 +6,20 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Gateway.JetStream.Backups;
 
 /// <summary>
-/// Messages as nats-server's files have them. Each begins with its length, sequence, time and the length of its subject, and ends with a hash. Both sequence
-/// and length have marks in their highest bits.
+/// The format of messages in nats-server's block files. Each message begins with its length, sequence, time and subject length, and ends with a hash. The
+/// highest bits of sequence and length are flags.
 /// </summary>
 internal static class NatsBlockFormat
 {
     private const int HeadBytes = 22;
 
-    /// <summary>In the length: there are headers, and their length stands before them.</summary>
+    /// <summary>Flag in the length: the message has headers, preceded by their length.</summary>
     private const uint HasHeaders = 1u << 31;
 
-    /// <summary>In the sequence: the message is no more.</summary>
+    /// <summary>Flag in the sequence: the message was erased.</summary>
     private const ulong IsErased = 1ul << 63;
 
-    /// <summary>In the sequence: this is no message, but the word that an earlier one is no more.</summary>
+    /// <summary>Flag in the sequence: the record is a tombstone, which deletes an earlier message.</summary>
     private const ulong IsTombstone = 1ul << 62;
 
     /// <summary>Key for the hashes of a stream's n-th block.</summary>
@@ -28,12 +28,12 @@ internal static class NatsBlockFormat
     public static void Write(Stream target, StoredMessage message, HighwayHash hash) =>
         Write(target, message.Sequence, message.Timestamp, Encoding.UTF8.GetBytes(message.Subject), message.Headers, message.Payload, hash);
 
-    /// <summary>Says that there was a message, so that the stream goes on behind it.</summary>
+    /// <summary>Writes an erased message, so that the restored stream continues after its sequence.</summary>
     public static void WriteErased(Stream target, ulong sequence, long timestamp, HighwayHash hash) =>
         Write(target, sequence | IsErased, timestamp, [], [], [], hash);
 
-    /// <summary>The messages of a block. Those that are no more are added to <paramref name="erased"/>.</summary>
-    /// <exception cref="InvalidDataException">It is none.</exception>
+    /// <summary>Reads the messages of a block. The sequences of deleted messages are added to <paramref name="erased"/>.</summary>
+    /// <exception cref="InvalidDataException">The block is damaged.</exception>
     public static IEnumerable<StoredMessage> Read(ReadOnlyMemory<byte> block, ICollection<ulong> erased)
     {
         while (!block.IsEmpty)

@@ -5,20 +5,20 @@ using Bayou.Records;
 namespace Bayou.Gateway.JetStream.Backups;
 
 /// <summary>
-/// S2, the compression that nats-server has its backups in: Snappy's frames, with longer blocks and a short form for what is repeated from the same distance.
-/// What is written here is framed and not compressed, which every reader takes.
+/// S2, the compression of nats-server's backups: Snappy's frames, with longer blocks and a short form for a copy that repeats the previous distance. This class
+/// writes frames without compression, which every reader accepts.
 /// </summary>
 internal static class S2Format
 {
     private const int MaxWrittenBlock = 64 * 1024;
 
-    /// <summary>A frame's block, uncompressed.</summary>
+    /// <summary>Largest uncompressed size of a frame's block.</summary>
     private const int MaxBlock = 4 * 1024 * 1024;
 
     private const byte Compressed = 0x00;
     private const byte Uncompressed = 0x01;
 
-    /// <summary>From here on frames may be passed over.</summary>
+    /// <summary>Frames of this type and above may be skipped.</summary>
     private const byte FirstSkippable = 0x80;
 
     /// <summary>First bytes of a file.</summary>
@@ -38,8 +38,8 @@ internal static class S2Format
         }
     }
 
-    /// <summary>Writes what a file holds.</summary>
-    /// <exception cref="InvalidDataException">It is none of these, or damaged.</exception>
+    /// <summary>Decompresses a file into the target.</summary>
+    /// <exception cref="InvalidDataException">The file is not S2, or is damaged.</exception>
     public static void Read(Stream source, Stream target)
     {
         Span<byte> head = stackalloc byte[4];
@@ -71,7 +71,7 @@ internal static class S2Format
         }
     }
 
-    /// <summary>Unpacks a block; how many bytes it has.</summary>
+    /// <summary>Decompresses a block and returns its size.</summary>
     internal static int Decode(ReadOnlySpan<byte> source, Span<byte> target)
     {
         try
@@ -97,7 +97,7 @@ internal static class S2Format
                     throw Damaged();
                 }
 
-                // What is copied may be part of what it copies.
+                // Byte by byte, because source and target of the copy may overlap.
                 for (var end = at + length; at < end; at++)
                 {
                     target[at] = target[at - distance];
@@ -119,7 +119,7 @@ internal static class S2Format
         return length < 60 ? length + 1 : (int)Take(ref source, length - 59) + 1;
     }
 
-    /// <summary>How many bytes are repeated; the distance stays as it was where none is given.</summary>
+    /// <summary>Reads a copy instruction and returns its length. The distance is unchanged if the instruction gives none.</summary>
     private static int ReadCopy(ref ReadOnlySpan<byte> source, ref int distance)
     {
         var tag = source[0];

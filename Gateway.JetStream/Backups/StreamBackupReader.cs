@@ -7,17 +7,17 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Gateway.JetStream.Backups;
 
 /// <summary>
-/// Reads a backup, be it from here or from nats-server. The latter says behind its messages which of them are no more, so it is read twice.
+/// Reads a backup made by Bayou or by nats-server. The backup is read twice, because nats-server records a deletion after the message that it deletes.
 /// </summary>
 internal sealed class StreamBackupReader : IDisposable
 {
-    /// <summary>Files of messages end at some MiB.</summary>
+    /// <summary>A generous limit: real message files have a few MiB.</summary>
     private const int MaxFileBytes = 256 * 1024 * 1024;
 
     private readonly FileStream _files = TemporaryFile.Create();
     private readonly HashSet<ulong> _erased = [];
 
-    /// <exception cref="InvalidDataException">It is none.</exception>
+    /// <exception cref="InvalidDataException">The data is not a valid backup.</exception>
     public StreamBackupReader(Stream backup)
     {
         S2Format.Read(backup, _files);
@@ -48,7 +48,7 @@ internal sealed class StreamBackupReader : IDisposable
         LastSequence = Math.Max(LastSequence, _erased.Append(0ul).Max());
         if (Channel is null && Stream?.Metadata?.GetValueOrDefault(ChannelWishes.Channel) is { } known)
         {
-            // Of a version that did not save durables, or of a nats-server that the channel was moved to.
+            // The backup comes from a version that did not save durables, or from a nats-server that the channel was moved to.
             Channel = new ArchivedChannel { Name = known };
         }
     }
@@ -57,15 +57,15 @@ internal sealed class StreamBackupReader : IDisposable
 
     public DateTimeOffset Created { get; }
 
-    /// <summary>The channel of NATS Streaming that the stream is; null if it is none.</summary>
+    /// <summary>The stream's NATS Streaming channel; null if the stream is not such a channel.</summary>
     public ArchivedChannel? Channel { get; }
 
-    /// <summary>The newest message that the stream ever had, as far as the backup knows.</summary>
+    /// <summary>The highest sequence that the stream ever had, as far as the backup knows.</summary>
     public ulong LastSequence { get; }
 
     public Dictionary<string, ArchivedConsumer> Consumers { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The messages from a sequence on, in order, by the files that they are in.</summary>
+    /// <summary>Reads the messages from a sequence on, in order, one array per block file.</summary>
     public IEnumerable<StoredMessage[]> ReadMessages(ulong first)
     {
         foreach (var (name, content) in Files())
@@ -93,7 +93,10 @@ internal sealed class StreamBackupReader : IDisposable
         return description;
     }
 
-    /// <summary>Beside the name that a client may have written into the configuration stands the consumer's own, as <c>Name</c>.</summary>
+    /// <summary>
+    /// Reads a consumer's configuration. The file has the consumer's own <c>Name</c> beside the configuration's optional <c>name</c>; a durable keeps a name
+    /// only if its client set one.
+    /// </summary>
     private static ConsumerConfig ReadConsumer(byte[] content, out DateTimeOffset created)
     {
         var config = ReadDescription<ConsumerConfig>(content, out created);
@@ -125,7 +128,7 @@ internal sealed class StreamBackupReader : IDisposable
     }
 }
 
-/// <summary>A channel of NATS Streaming in the backup of its stream. nats-server passes over it.</summary>
+/// <summary>A NATS Streaming channel in the backup of its stream. nats-server ignores this file.</summary>
 internal sealed record ArchivedChannel
 {
     public const string File = "channel.json";
@@ -141,7 +144,7 @@ internal sealed record ArchivedChannel
 /// <summary>A consumer in a backup.</summary>
 internal sealed record ArchivedConsumer(ConsumerConfig Config, DateTimeOffset Created, ConsumerPosition Position);
 
-/// <summary>Parts of a description beside the configuration.</summary>
+/// <summary>The creation time, which a <c>meta.inf</c> file holds beside the configuration.</summary>
 internal sealed record CreationTime
 {
     [JsonPropertyName("Created")]

@@ -7,12 +7,12 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Gateway.JetStream.Backups;
 
 /// <summary>
-/// A stream as nats-server has it in a backup: the files of its store, packed by tar and framed as <see cref="S2Format"/>. What is written is taken out
-/// again and again, so that only one file of messages is in memory.
+/// Writes a stream's backup in nats-server's format: the files of its store, packed by tar and framed as <see cref="S2Format"/>. The caller keeps draining the
+/// output, so that only one message file is in memory.
 /// </summary>
 internal sealed class StreamBackupWriter : IDisposable
 {
-    /// <summary>A file of messages is ended when it has so much.</summary>
+    /// <summary>Size at which a message file is closed.</summary>
     private const int TargetBytes = 4 * 1024 * 1024;
 
     private readonly string _stream;
@@ -45,7 +45,7 @@ internal sealed class StreamBackupWriter : IDisposable
         }
     }
 
-    /// <summary>The messages are complete, and the stream goes on behind a sequence.</summary>
+    /// <summary>Ends the messages. If the stream's last message is gone, an erased record keeps its sequence.</summary>
     public void EndMessages(ulong last, long lastTime, bool isLastThere)
     {
         if (!isLastThere && last > 0)

@@ -10,29 +10,29 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.JetStream.Backups;
 
 /// <summary>
-/// Makes streams of backups that clients send chunk by chunk. A backup is looked at when it is complete. The stream gets its subjects and all that it does by
-/// itself once its messages are there, so that nothing new comes between them.
+/// Restores streams from backups that clients send chunk by chunk. A backup is read once it is complete. The stream gets its subjects and all its automatic
+/// behaviour only after its messages are restored, so that no new message comes between them.
 /// </summary>
 internal sealed partial class StreamRestores(
     StreamRequests streams, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, TimeProvider time, ILogger logger) : IInternalSubscriber
 {
     private const string Prefix = "$JS.SNAPSHOT.RESTORE.";
 
-    /// <summary>Backups that may be on their way.</summary>
+    /// <summary>Most backups that may be uploaded at a time.</summary>
     private const int MaxUnderWay = 16;
 
-    /// <summary>Messages that one call takes.</summary>
+    /// <summary>Bytes of messages to restore in one call.</summary>
     private const int TargetBytes = 512 * 1024;
 
-    /// <summary>Without a chunk for so long a backup is given up.</summary>
+    /// <summary>An upload is abandoned after this long without a chunk.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentDictionary<string, Restore> _restores = new(StringComparer.Ordinal);
 
-    /// <summary>Where clients send their chunks.</summary>
+    /// <summary>The subjects on which clients send their chunks.</summary>
     public static string ChunkSubjects => Prefix + ">";
 
-    /// <summary>Says where the chunks are to go.</summary>
+    /// <summary>Answers a restore request with the subject for its chunks.</summary>
     public async Task<byte[]> HandleAsync(string name, ReadOnlyMemory<byte> body)
     {
         var (request, config, error) = await CheckAsync(name, body);
@@ -77,7 +77,7 @@ internal sealed partial class StreamRestores(
 
     public void OnReadCompleted(Connection publisher)
     {
-        // Each chunk was taken as it came.
+        // Nothing to flush: each chunk is handled on arrival.
     }
 
     private static StreamSettings Plain(StreamSettings stream) => new()
@@ -105,7 +105,7 @@ internal sealed partial class StreamRestores(
             return (new(), new(), ApiErrors.InvalidJson);
         }
 
-        // No new stream may be sealed, but one that comes back was new once.
+        // The rules refuse a new stream that is sealed, but a restored stream may be sealed, so it is checked without that flag.
         var settled = request.Config with { Name = request.Config.Name is { Length: > 0 } given ? given : name, Sealed = false };
         var (config, error) = await streams.SettleAsync(name, settled);
         config = config with { Sealed = request.Config.Sealed };
@@ -178,7 +178,7 @@ internal sealed partial class StreamRestores(
         }
         catch
         {
-            // Before the first messages of the backup are there, clients may have published to a channel: then it is theirs.
+            // A channel that has no restored messages yet is kept, because clients may have published to it meanwhile.
             if (wanted.IsCapturing || restore.HasBegun)
             {
                 await streams.Account.DeleteAsync(stream.Name);
@@ -264,7 +264,7 @@ internal sealed partial class StreamRestores(
     {
         public ITimer? Deadline { get; set; }
 
-        /// <summary>Messages of it are in the new stream or channel, which takes no others until it is complete.</summary>
+        /// <summary>Whether restored messages are in the new stream or channel, which then takes no others until the restore is complete.</summary>
         public bool HasBegun { get; set; }
 
         public void Dispose()
@@ -278,7 +278,7 @@ internal sealed partial class StreamRestores(
     }
 }
 
-/// <summary><c>STREAM.RESTORE</c>: what the answer to the request for the backup said.</summary>
+/// <summary><c>STREAM.RESTORE</c>: the configuration and state from the answer to the snapshot request.</summary>
 internal sealed record RestoreRequest
 {
     public StreamConfig Config { get; init => field = value ?? new(); } = new();

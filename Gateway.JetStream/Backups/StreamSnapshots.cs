@@ -11,7 +11,7 @@ using Bayou.Records;
 namespace Bayou.Gateway.JetStream.Backups;
 
 /// <summary>
-/// Sends backups of streams, chunk by chunk, to the clients that request them. The receiver acks each chunk, so that no more is under way than it can take.
+/// Sends backups of streams, chunk by chunk, to the clients that request them. The receiver acks each chunk, which limits the bytes in flight.
 /// </summary>
 internal sealed class StreamSnapshots(
     StreamRequests streams, ConsumerRequests consumers, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, TimeProvider time)
@@ -20,7 +20,7 @@ internal sealed class StreamSnapshots(
     private const int DefaultChunkBytes = 128 * 1024;
     private const int LargestChunkBytes = 1024 * 1024;
 
-    /// <summary>So much may be unanswered.</summary>
+    /// <summary>Most bytes that may be sent and not yet acknowledged.</summary>
     private const long WindowBytes = 8 * 1024 * 1024;
 
     /// <summary>The backup is aborted if the window is full and the receiver acks no chunk for this long.</summary>
@@ -28,10 +28,10 @@ internal sealed class StreamSnapshots(
 
     private readonly ConcurrentDictionary<string, Flow> _flows = new(StringComparer.Ordinal);
 
-    /// <summary>Where receivers answer: <c>$JS.SNAPSHOT.ACK.stream.backup.bytes.number</c>.</summary>
+    /// <summary>The subjects on which receivers ack chunks: <c>$JS.SNAPSHOT.ACK.stream.backup.bytes.number</c>.</summary>
     public static string AckSubjects => "$JS.SNAPSHOT.ACK.>";
 
-    /// <summary>Answers a request, and then sends what it asks for.</summary>
+    /// <summary>Answers a snapshot request, and then sends the backup.</summary>
     public async Task HandleAsync(string name, ReadOnlyMemory<byte> body, Action<byte[]> answer)
     {
         var (request, stream, error) = await CheckAsync(name, body);
@@ -41,7 +41,7 @@ internal sealed class StreamSnapshots(
             return;
         }
 
-        // First the consumers: none may be further than the messages of the backup go, or it would miss what is published after a restore.
+        // Consumers are read first: a consumer that is ahead of the backup's messages would miss messages published after a restore.
         var places = request.NoConsumers ? [] : await consumers.DescribeAllAsync(stream!);
         var channel = await FindChannelAsync(stream!);
         var info = await streams.DescribeAsync(stream!);
@@ -61,7 +61,7 @@ internal sealed class StreamSnapshots(
 
     public void OnReadCompleted(Connection publisher)
     {
-        // Each answer was taken as it came.
+        // Nothing to flush: each ack is handled on arrival.
     }
 
     private async Task<(SnapshotRequest Request, StreamSettings? Stream, ApiError? Error)> CheckAsync(string name, ReadOnlyMemory<byte> body)
@@ -107,7 +107,7 @@ internal sealed class StreamSnapshots(
 
                 foreach (var message in excerpt.Messages.Where(message => message.Sequence <= last))
                 {
-                    // A backup can be read without the server's key.
+                    // Decrypted, so that the backup can be read without the server's key.
                     backup.Add(stored.Open(message));
                     newest = message.Sequence;
                 }
@@ -137,7 +137,7 @@ internal sealed class StreamSnapshots(
         }
         catch (Exception)
         {
-            // The client has had its answer, and waits here.
+            // The request is already answered, so the client now waits on the deliver subject.
             replies.SendStatus(request.DeliverSubject, "500 Snapshot Failed");
             throw;
         }
@@ -156,7 +156,7 @@ internal sealed class StreamSnapshots(
 
     private static long UnixTimeOf(DateTimeOffset moment) => moment == default ? 0 : UnixTime.ToNanoseconds(moment);
 
-    /// <summary>Chunks that are under way, and unanswered.</summary>
+    /// <summary>Flow control of one backup: counts the bytes that are sent and not acknowledged.</summary>
     private sealed class Flow(TimeProvider time)
     {
         private readonly Lock _gate = new();
@@ -204,14 +204,14 @@ internal sealed class StreamSnapshots(
     {
         private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
-        /// <summary>As long as nats-server waits.</summary>
+        /// <summary>How long to wait for the receiver to subscribe; the same as in nats-server.</summary>
         private static readonly TimeSpan SubscriptionPatience = TimeSpan.FromSeconds(2);
 
         private int _count;
 
         /// <summary>
-        /// Clients subscribe once they have the answer to their request, and what comes before goes to their inbox for answers. After a while the receiver
-        /// is one that listens to a pattern.
+        /// Waits for the receiver to subscribe. Clients subscribe only after the answer to their request, and earlier chunks would go to their inbox for
+        /// answers. After the timeout the receiver is assumed to use a wildcard subscription.
         /// </summary>
         public async Task WaitForReceiverAsync()
         {
@@ -221,7 +221,7 @@ internal sealed class StreamSnapshots(
             }
         }
 
-        /// <summary>Sends what there is; a rest that is smaller than a chunk waits for more, unless it is the last.</summary>
+        /// <summary>Sends the output in whole chunks. A smaller remainder stays in the output, unless this is the last call.</summary>
         public async Task SendAsync(MemoryStream output, bool isLast)
         {
             var (bytes, length, at) = (output.GetBuffer(), (int)output.Length, 0);
@@ -252,7 +252,7 @@ internal sealed record SnapshotRequest
 
     public bool NoConsumers { get; init; }
 
-    /// <summary>0 for what the server likes.</summary>
+    /// <summary>Bytes of a chunk; 0 for the server's default.</summary>
     public int ChunkSize { get; init; }
 }
 

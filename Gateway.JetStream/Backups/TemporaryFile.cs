@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.JetStream.Backups;
 
-/// <summary>A temporary file that goes when its stream is closed, or its process is killed.</summary>
+/// <summary>A temporary file that is deleted when its stream is closed or its process is killed.</summary>
 internal static class TemporaryFile
 {
     public static FileStream Create()
@@ -9,7 +9,7 @@ internal static class TemporaryFile
         var file = new FileStream(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.None, 128 * 1024, FileOptions.DeleteOnClose);
         if (!OperatingSystem.IsWindows())
         {
-            // Only Windows deletes such a file for a process that was killed. Elsewhere an open file needs no name.
+            // Only Windows honours DeleteOnClose for a killed process. Elsewhere the file can be unlinked now and stays usable while it is open.
             File.Delete(path);
         }
 

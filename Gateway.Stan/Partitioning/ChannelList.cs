@@ -3,11 +3,11 @@ using System.Text;
 
 namespace Bayou.Gateway.Stan.Partitioning;
 
-/// <summary>Lists of channels as servers send them to each other: each name behind its length in two bytes, the lower one first.</summary>
+/// <summary>Encodes the lists of channels that servers send to each other: each name follows its length in two bytes, little endian.</summary>
 internal static class ChannelList
 {
-    /// <summary>As many lists as it takes for each to stay below <paramref name="maxBytes"/>.</summary>
-    /// <exception cref="ArgumentException">A single name is longer.</exception>
+    /// <summary>Encodes the names into as many lists as needed for none to exceed <paramref name="maxBytes"/>.</summary>
+    /// <exception cref="ArgumentException">A single name does not fit into a list.</exception>
     public static IEnumerable<byte[]> Encode(IEnumerable<string> channels, int maxBytes)
     {
         var list = new List<byte>();
@@ -36,7 +36,7 @@ internal static class ChannelList
         }
     }
 
-    /// <summary>False if a name is cut off.</summary>
+    /// <summary>Decodes a list; false if a name is cut off.</summary>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, out List<string> channels)
     {
         channels = [];

@@ -8,8 +8,8 @@ using Google.Protobuf;
 namespace Bayou.Gateway.Stan.Partitioning;
 
 /// <summary>
-/// Finds out whether another server of the same cluster id has a channel of this one's: they ask each other, when they start and whenever a
-/// route comes about, by the messages of NATS Streaming.
+/// Detects whether another server with the same cluster id owns one of this server's channels. Servers ask each other with NATS Streaming's messages, at their
+/// start and whenever a route is established.
 /// </summary>
 public sealed class PartitionCheck : IInternalSubscriber
 {
@@ -17,7 +17,8 @@ public sealed class PartitionCheck : IInternalSubscriber
     private const int HeaderBytes = 256;
 
     /// <summary>
-    /// Pause before the question is repeated, since it may not reach a server that has just come: what servers subscribe to travels after the route is there.
+    /// Pause before the question is repeated. A server that has just connected may miss the question, because subscriptions are exchanged only after the route
+    /// is established.
     /// </summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
 
@@ -48,7 +49,7 @@ public sealed class PartitionCheck : IInternalSubscriber
         router.Subscribe(_inbox, this, scope: InterestScope.Cluster);
     }
 
-    /// <summary>Asks everybody, for a second; who objects.</summary>
+    /// <summary>Asks all servers for one second, and returns the conflicts that they report.</summary>
     public async Task<IReadOnlyList<PartitionConflict>> FindConflictsAsync(CancellationToken cancellation = default)
     {
         for (var i = 0; i < Questions; i++)
@@ -69,11 +70,12 @@ public sealed class PartitionCheck : IInternalSubscriber
         }
     }
 
-    /// <summary>Whether this server has to end, of two that share a channel: always the same one, and the other may go on.</summary>
+    /// <summary>Whether this server must stop when it shares a channel with the given server. Both reach the same result, so the other goes on.</summary>
     public bool MustYieldTo(string serverId) => string.CompareOrdinal(_serverId, serverId) > 0;
 
     /// <summary>
-    /// This server serves its channels, and objects to others who have them. Before, it keeps silent: of two, the one that is at work stays.
+    /// Starts to object to other servers that claim this server's channels. Before this call the server keeps silent, so that of two servers the one already
+    /// serving stays.
     /// </summary>
     public void Serve() => _isServing = true;
 
@@ -96,7 +98,7 @@ public sealed class PartitionCheck : IInternalSubscriber
 
     void IInternalSubscriber.OnReadCompleted(Connection publisher)
     {
-        // Each message stands alone.
+        // Nothing to flush: each message is handled on arrival.
     }
 
     private void OnAnswer(CtrlMsg answer)
@@ -132,7 +134,7 @@ public sealed class PartitionCheck : IInternalSubscriber
     }
 }
 
-/// <summary>Another server has a channel, or a pattern of channels, of this one's. The text is NATS Streaming's.</summary>
+/// <summary>A channel or pattern that both this server and another claim. The text is NATS Streaming's.</summary>
 public sealed record PartitionConflict(string Channel, string ServerId)
 {
     public override string ToString() => $"channel \"{Channel}\" causes conflict with channels on server \"{ServerId}\"";

@@ -35,7 +35,7 @@ internal sealed class BoltFile : IDisposable
     private readonly int _pageBytes;
     private readonly ulong _root;
 
-    /// <exception cref="InvalidDataException">It is no such database, or neither of its meta pages is whole.</exception>
+    /// <exception cref="InvalidDataException">The file is not a bbolt database, or neither of its meta pages is intact.</exception>
     public BoltFile(string path)
     {
         _file = File.OpenHandle(path, share: FileShare.ReadWrite);
@@ -64,7 +64,7 @@ internal sealed class BoltFile : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    /// <summary>The two meta pages lie at the beginning; how large a page is stands in them.</summary>
+    /// <summary>Finds the newer of the two meta pages at the start of the file. Every page size is tried, since only the meta pages state it.</summary>
     private (int PageBytes, ulong Root)? FindMeta()
     {
         (ulong Transaction, int PageBytes, ulong Root)? newest = null;

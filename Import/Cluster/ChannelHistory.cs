@@ -3,7 +3,7 @@ using Bayou.Import.Wire;
 
 namespace Bayou.Import.Cluster;
 
-/// <summary>State of one channel by the commands of a Raft log and the rules of the server.</summary>
+/// <summary>Rebuilds the state of one channel by applying the commands of a Raft log as the server did.</summary>
 internal sealed class ChannelHistory(ulong lastStored)
 {
     private const int SequenceStart = 3;
@@ -54,7 +54,7 @@ internal sealed class ChannelHistory(ulong lastStored)
             return;
         }
 
-        // Who joins a group begins where the group is.
+        // A member that joins a group starts at the group's position.
         var joins = isQueue && Subscriptions.Find(known => IsSameGroup(known.State, state)) is not null;
         state.LastSent = !joins && request.StartPosition == SequenceStart && request.StartSequence > 0 ? request.StartSequence - 1 : 0;
         Subscriptions.Create(state);
@@ -78,7 +78,7 @@ internal sealed class ChannelHistory(ulong lastStored)
         }
     }
 
-    /// <summary>Ends the subscription with this inbox of either kind. A durable's position is kept unless <paramref name="remove"/> says otherwise.</summary>
+    /// <summary>Ends the subscription with this ack inbox or delivery inbox. A durable's position is kept unless <paramref name="remove"/> is set.</summary>
     public void End(string inbox, bool remove)
     {
         var ended = Subscriptions.Find(known => known.State.AckInbox == inbox) ?? Subscriptions.Find(known => known.State.Inbox == inbox);

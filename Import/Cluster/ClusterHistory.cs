@@ -6,8 +6,8 @@ using Google.Protobuf;
 namespace Bayou.Import.Cluster;
 
 /// <summary>
-/// State that a node of a cluster has beside its files: clients and subscriptions, from the newest snapshot of its Raft log and the commands behind it. Which
-/// of the last commands were committed is written nowhere; a node that was stopped last has the ones that were.
+/// The clients and subscriptions of a cluster node, rebuilt from the newest snapshot of its Raft log and the commands after it. The log does not record which
+/// of the last commands were committed; the node that was stopped last has the committed ones.
 /// </summary>
 internal sealed class ClusterHistory
 {
@@ -24,7 +24,7 @@ internal sealed class ClusterHistory
 
     public IEnumerable<string> Channels => _channels.Keys;
 
-    /// <summary>Reads the log in <paramref name="directory"/>; <paramref name="lastStored"/> says how far a channel's files go.</summary>
+    /// <summary>Reads the log in <paramref name="directory"/>; <paramref name="lastStored"/> gives the last sequence in a channel's files.</summary>
     /// <exception cref="SourceException">The log cannot be read.</exception>
     public static ClusterHistory Read(string directory, string clusterId, ReadOnlySpan<byte> key, Func<string, ulong> lastStored)
     {
@@ -63,7 +63,7 @@ internal sealed class ClusterHistory
         }
     }
 
-    /// <summary>A command that is not encrypted begins with another byte than one that is.</summary>
+    /// <summary>Parses a command, and decrypts it first if its first byte marks it as encrypted.</summary>
     private static RaftOperation Parse(in RaftEntry entry, SourceCipher cipher)
     {
         var data = entry.Data;

@@ -25,7 +25,7 @@ internal ref struct MessagePackReader(ReadOnlySpan<byte> bytes)
 
     public string ReadText() => Encoding.UTF8.GetString(ReadBytes());
 
-    /// <summary>Text and binary data alike, which old encoders do not tell apart; empty for nil.</summary>
+    /// <summary>Reads text or binary data, which old encoders do not tell apart; empty for nil.</summary>
     public ReadOnlySpan<byte> ReadBytes()
     {
         var kind = Take();

@@ -3,10 +3,10 @@ using System.Buffers.Binary;
 namespace Bayou.Import.Cluster;
 
 /// <summary>An entry of the Raft log.</summary>
-/// <param name="Index">Its place in the log.</param>
-/// <param name="Term">When it was written.</param>
-/// <param name="IsCommand">Whether it is the server's own; others are Raft's.</param>
-/// <param name="Data">The command, as it lies in the log.</param>
+/// <param name="Index">The entry's index in the log.</param>
+/// <param name="Term">The term in which the entry was written.</param>
+/// <param name="IsCommand">Whether the entry is a command of the server, not one of Raft's own.</param>
+/// <param name="Data">The command's bytes as stored in the log.</param>
 internal readonly record struct RaftEntry(ulong Index, ulong Term, bool IsCommand, byte[] Data)
 {
     private const ulong CommandType = 0;

@@ -6,8 +6,8 @@ using Google.Protobuf;
 namespace Bayou.Import.Cluster;
 
 /// <summary>
-/// Where a node keeps its Raft log: <c>raft.log</c>, and beside it <c>snapshots/term-index-time/state.bin</c>, a u32 of the size and then the
-/// state that everything up to that index amounts to.
+/// The folder with a node's Raft log: <c>raft.log</c>, and beside it <c>snapshots/term-index-time/state.bin</c>, which holds a u32 size followed by the state
+/// at that index.
 /// </summary>
 internal sealed class RaftFolder
 {
@@ -17,7 +17,7 @@ internal sealed class RaftFolder
 
     private RaftFolder(string path) => _path = path;
 
-    /// <summary>Finds the log in the directory that is configured as <c>log_path</c>, or in the cluster's own within it.</summary>
+    /// <summary>Finds the log in the directory configured as <c>log_path</c>, or in its subfolder named after the cluster.</summary>
     public static RaftFolder Find(string directory, string clusterId)
     {
         string[] candidates = [Path.Combine(directory, clusterId), directory];
@@ -26,7 +26,7 @@ internal sealed class RaftFolder
             : throw new SourceException($"There is no {LogFile} in {directory}, nor in its folder {clusterId}.");
     }
 
-    /// <summary>The newest snapshot and the index that it stands at; null and 0 where there is none.</summary>
+    /// <summary>The newest snapshot and its index; null and 0 if there is none.</summary>
     public (RaftSnapshot? State, ulong Index) ReadSnapshot()
     {
         var folder = Path.Combine(_path, "snapshots");
@@ -38,7 +38,7 @@ internal sealed class RaftFolder
         return newest.Path is { } found ? (ReadState(Path.Combine(found, "state.bin")), newest.Place!.Value.Index) : (null, 0);
     }
 
-    /// <summary>Hands over the entries in order.</summary>
+    /// <summary>Passes the entries to the callback in order.</summary>
     /// <exception cref="SourceException">The log is damaged.</exception>
     public void ReadEntries(Action<RaftEntry> take)
     {
@@ -77,7 +77,7 @@ internal sealed class RaftFolder
     private static SourceException Damaged(string file, Exception cause) =>
         new($"The Raft log cannot be read: {file} is damaged, {cause.Message}. Import from another node of the cluster.", cause);
 
-    /// <summary>A snapshot that was not finished has another suffix, and is none.</summary>
+    /// <summary>Parses the name of a snapshot folder; null for an unfinished snapshot, whose name has a suffix.</summary>
     private static (ulong Term, ulong Index, ulong Time)? PlaceOf(string name)
     {
         var parts = name.Split('-');

@@ -1,11 +1,11 @@
 namespace Bayou.Import.Encryption;
 
-/// <summary>Numbers of the encrypted payloads that were met, by their fate.</summary>
+/// <summary>Counts the encrypted payloads read so far, by whether they could be decrypted.</summary>
 internal sealed class EncryptionTally
 {
-    /// <summary>Decrypted.</summary>
+    /// <summary>Payloads that were decrypted.</summary>
     public int Opened { get; set; }
 
-    /// <summary>Encrypted for sure, and not decrypted.</summary>
+    /// <summary>Payloads that are certainly encrypted and were not decrypted.</summary>
     public int Closed { get; set; }
 }

@@ -5,7 +5,7 @@ using System.Text;
 namespace Bayou.Import.Encryption;
 
 /// <summary>
-/// Opens what the server encrypted: messages' payloads, with a key for each channel, and the commands in a Raft log.
+/// Decrypts the server's data: message payloads, with a key for each channel, and the commands in a Raft log.
 /// <code>
 ///   u8 cipher: 1 AES-256-GCM, 2 ChaCha20-Poly1305     anything else: it is not encrypted
 ///   12 bytes nonce: 4 random, u64 big endian counter of a channel's messages that are not empty
@@ -34,13 +34,13 @@ internal sealed class SourceCipher : IDisposable
     {
     }
 
-    /// <summary>Opens nothing.</summary>
+    /// <summary>A cipher without a key, which decrypts nothing.</summary>
     public static SourceCipher None() => new();
 
     /// <summary>For the payloads of a channel.</summary>
     public static SourceCipher ForChannel(ReadOnlySpan<byte> key, string channel)
     {
-        // The server puts as many zeros before the parts as they are long together; old files can only be read with them.
+        // The server puts zeros before the parts, as many as their total length; existing files can only be read if the key is derived the same way.
         var name = Encoding.UTF8.GetBytes(channel);
         var parts = SHA256.HashSizeInBytes + 1 + name.Length;
         var material = new byte[2 * parts];
@@ -53,16 +53,14 @@ internal sealed class SourceCipher : IDisposable
     /// <summary>For the commands of a Raft log.</summary>
     public static SourceCipher ForRaftLog(ReadOnlySpan<byte> key) => new(SHA256.HashData(key));
 
-    /// <summary>
-    /// Whether data have the form that the server gives to the payload of this message when it encrypts: hardly anything else has it.
-    /// </summary>
+    /// <summary>Whether data look like the encrypted payload of the message with this sequence. Plain payloads hardly ever do.</summary>
     public static bool IsSealed(ReadOnlySpan<byte> data, ulong sequence) =>
         MayBeSealed(data) && BinaryPrimitives.ReadUInt64BigEndian(data[CounterOffset..]) is var counter && counter > 0 && counter <= sequence;
 
     /// <summary>Whether data may be encrypted, by their length and their first byte.</summary>
     public static bool MayBeSealed(ReadOnlySpan<byte> data) => data.Length >= SmallestBytes && data[0] is Aes or ChaCha;
 
-    /// <summary>Decrypts; false where the key is another one, or the data are damaged or not encrypted at all.</summary>
+    /// <summary>Decrypts data; false if the key is wrong, or the data are damaged or not encrypted.</summary>
     /// <exception cref="PlatformNotSupportedException">The cipher library of this system lacks ChaCha20-Poly1305.</exception>
     public bool TryOpen(ReadOnlySpan<byte> data, out byte[] opened)
     {

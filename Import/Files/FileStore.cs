@@ -5,7 +5,7 @@ using Bayou.Import.Wire;
 
 namespace Bayou.Import.Files;
 
-/// <summary>Reads a file store, and the Raft log of a node that was one of a cluster.</summary>
+/// <summary>Reads a file store, and its Raft log if the server was a node of a cluster.</summary>
 internal static class FileStore
 {
     private const string ServerFile = "server.dat";

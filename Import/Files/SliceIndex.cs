@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Bayou.Import.Files;
 
 /// <summary>
-/// Where the messages of a slice begin: all that an import needs of the file <c>msgs.N.idx</c>. Nothing rests on it alone, so what is damaged in it is
-/// left out.
+/// The offsets of a slice's messages, which is all that an import needs from <c>msgs.N.idx</c>. Nothing depends on the index alone, so damaged entries
+/// are skipped.
 /// <code>
 ///   file   u32 version, entries          entry   u64 sequence, u64 offset, i64 timestamp, u32 size, u32 CRC-32 of the 28 bytes before
 /// </code>
@@ -45,7 +45,7 @@ internal sealed class SliceIndex
         return index;
     }
 
-    /// <summary>Where the first record behind an offset begins; null if none is known.</summary>
+    /// <summary>Offset of the first record after the given offset; null if none is known.</summary>
     public long? After(long offset)
     {
         var place = _offsets.BinarySearch(offset + 1);

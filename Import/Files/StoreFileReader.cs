@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Bayou.Import.Files;
 
 /// <summary>
-/// Walks the records of one file of the store. What cannot be read is reported and passed over, as far as it is known where the
-/// next record begins.
+/// Walks the records of one file of the store. Damaged records are reported and skipped, as long as the offset of the
+/// next record is known.
 /// <code>
 ///   file    u32 version = 1, records                   record  u32 size of the body; in typed files the highest byte is the type
 ///                                                              u32 CRC-32 of the body
@@ -31,11 +31,11 @@ internal sealed class StoreFileReader : IDisposable
     private bool _lastWasDamaged;
 
     /// <param name="stream">The file, which this reader closes; it must be able to seek.</param>
-    /// <param name="name">What the file is called in reports.</param>
+    /// <param name="name">The file's name in reports.</param>
     /// <param name="isTyped">Whether records have a type.</param>
-    /// <param name="checksum">What their checksums are made by.</param>
-    /// <param name="report">Is told of what cannot be read.</param>
-    /// <param name="index">Where records begin; null if nothing says so.</param>
+    /// <param name="checksum">The CRC of the records.</param>
+    /// <param name="report">Called for each place that cannot be read.</param>
+    /// <param name="index">The offsets of the records; null without an index.</param>
     public StoreFileReader(Stream stream, string name, bool isTyped, Crc32 checksum, Action<Damage> report, SliceIndex? index = null)
     {
         _stream = stream;
@@ -50,7 +50,7 @@ internal sealed class StoreFileReader : IDisposable
     /// <summary>Bytes of the file.</summary>
     public long Length { get; }
 
-    /// <summary>Whether anything was reported.</summary>
+    /// <summary>Whether any damage was reported.</summary>
     public bool IsDamaged { get; private set; }
 
     /// <summary>The next record that can be read; false at the end.</summary>
@@ -106,7 +106,7 @@ internal sealed class StoreFileReader : IDisposable
         }
     }
 
-    /// <summary>False without a reason where the rest of the file is unused space.</summary>
+    /// <summary>Reads the record at the current offset. Returns false with an empty reason if the rest of the file is unused space.</summary>
     private bool TryReadHere(out StoredRecord record, out string reason)
     {
         record = default;
@@ -152,8 +152,8 @@ internal sealed class StoreFileReader : IDisposable
     }
 
     /// <summary>
-    /// The index knows where the next record is. Without it the size of the damaged record has to be believed, once: a second damage
-    /// right behind says that it was wrong.
+    /// Moves past a damaged record, by the index if there is one. Otherwise the damaged record's size is trusted once: if the next record is damaged too, the
+    /// size is taken to be wrong and reading stops.
     /// </summary>
     private void Resume()
     {
@@ -208,7 +208,7 @@ internal sealed class StoreFileReader : IDisposable
 }
 
 /// <summary>A record whose checksum matched.</summary>
-/// <param name="Offset">Where its header begins in the file.</param>
-/// <param name="Type">What it is, in a file that says so; 0 in others.</param>
+/// <param name="Offset">Offset of the record's header in the file.</param>
+/// <param name="Type">The record's type in a typed file; otherwise 0.</param>
 /// <param name="Body">A protobuf message.</param>
 internal readonly record struct StoredRecord(long Offset, byte Type, byte[] Body);

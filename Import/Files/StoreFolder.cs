@@ -9,7 +9,7 @@ internal sealed class StoreFolder(string root, Crc32 checksum)
     private const string SlicePrefix = "msgs.";
     private const string SliceSuffix = ".dat";
 
-    /// <summary>Folders are channels, whatever else lies about.</summary>
+    /// <summary>The channels: every subfolder is one, and files are ignored.</summary>
     public IEnumerable<string> Channels => Directory.EnumerateDirectories(root)
         .Select(path => Path.GetFileName(path)!)
         .Order(StringComparer.Ordinal);
@@ -38,12 +38,12 @@ internal sealed class StoreFolder(string root, Crc32 checksum)
         return File.Exists(path) ? SliceIndex.Read(File.ReadAllBytes(path), checksum) : null;
     }
 
-    /// <summary>The last message of a channel that an index knows of; 0 for none.</summary>
+    /// <summary>The last sequence of a channel according to its indexes; 0 for none.</summary>
     public ulong LastIndexed(string channel) => Directory.Exists(Path.Combine(root, channel))
         ? SlicesOf(channel).Reverse().Select(slice => IndexOf(slice)?.LastSequence ?? 0).FirstOrDefault(last => last > 0)
         : 0;
 
-    /// <summary>The message in a record; what is none is reported.</summary>
+    /// <summary>Parses the protobuf message in a record; reports damage and returns null if it is malformed.</summary>
     public static T? Parse<T>(MessageParser<T> parser, string file, in StoredRecord record, Action<Damage> report)
         where T : class, IMessage<T>
     {

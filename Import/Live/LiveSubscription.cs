@@ -4,7 +4,7 @@ using NATS.Client.Core;
 
 namespace Bayou.Import.Live;
 
-/// <summary>A subscription to a channel of a running server. Nothing is acknowledged by itself.</summary>
+/// <summary>A subscription to a channel of a running server. Messages are not acknowledged automatically.</summary>
 public sealed class LiveSubscription : IAsyncDisposable
 {
     private readonly SourceSession _session;
@@ -17,16 +17,16 @@ public sealed class LiveSubscription : IAsyncDisposable
     {
         (_session, _channel) = (session, channel);
 
-        // The server holds back what is beyond. Only redeliveries could come on top, and those are here already.
+        // The server sends no more than maxInFlight messages. Only redeliveries could exceed that, and they can be dropped: the originals have arrived.
         _messages = Channel.CreateBounded<FeedMessage>(new BoundedChannelOptions(maxInFlight) { FullMode = BoundedChannelFullMode.DropWrite });
     }
 
-    /// <summary>Messages that have come, in that order. It does not end with the session, see <see cref="SourceSession.Ended"/>.</summary>
+    /// <summary>Received messages, in order of arrival. The reader does not complete when the session ends; see <see cref="SourceSession.Ended"/>.</summary>
     public ChannelReader<FeedMessage> Messages => _messages.Reader;
 
     public Task AcknowledgeAsync(IEnumerable<ulong> sequences) => _session.AcknowledgeAsync(_channel, _ackInbox, sequences);
 
-    /// <summary>Ends the subscription. A durable stays, with what is not acknowledged.</summary>
+    /// <summary>Ends the subscription. The server keeps a durable and its unacknowledged messages.</summary>
     public async ValueTask DisposeAsync()
     {
         try
@@ -35,7 +35,7 @@ public sealed class LiveSubscription : IAsyncDisposable
         }
         catch (SourceException)
         {
-            // It ends with its session.
+            // The subscription ends with its session anyway.
         }
     }
 
@@ -51,6 +51,6 @@ public sealed class LiveSubscription : IAsyncDisposable
 }
 
 /// <summary>A message as a subscriber gets it.</summary>
-/// <param name="Message">What is in the channel.</param>
-/// <param name="IsRedelivered">It was sent before, and not acknowledged.</param>
+/// <param name="Message">The message as stored in the channel.</param>
+/// <param name="IsRedelivered">Whether the message was sent before and not acknowledged.</param>
 public readonly record struct FeedMessage(SourceMessage Message, bool IsRedelivered);

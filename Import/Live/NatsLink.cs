@@ -6,8 +6,8 @@ using NATS.Client.Core;
 namespace Bayou.Import.Live;
 
 /// <summary>
-/// A connection to a NATS server whose failures are <see cref="SourceException"/>s. It is not used again after an interruption, since the other server may
-/// have forgotten the session: its holder makes another one once it has <see cref="Ended"/>.
+/// A connection to a NATS server whose failures are <see cref="SourceException"/>s. It is not reused after an interruption, since the other server may have
+/// forgotten the session: once the link has <see cref="Ended"/>, its owner opens a new one.
 /// </summary>
 internal sealed class NatsLink : IAsyncDisposable
 {
@@ -46,7 +46,7 @@ internal sealed class NatsLink : IAsyncDisposable
     public static string NewInbox() => $"_INBOX.{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(11))}";
 
     /// <summary>
-    /// Connects, with TLS if the server demands it or the address is of the scheme <c>tls</c>, and logs in with what the address names before its host:
+    /// Connects, with TLS if the server demands it or the address has the scheme <c>tls</c>, and logs in with the credentials in the address:
     /// <c>user:password@</c> or <c>token@</c>.
     /// </summary>
     /// <exception cref="SourceException">The server cannot be reached, or refuses the connection.</exception>
@@ -64,7 +64,7 @@ internal sealed class NatsLink : IAsyncDisposable
             }
             catch (Exception exception) when (exception is NatsException or TimeoutException or OperationCanceledException)
             {
-                // If it was given up, it fails later; that is reported below already.
+                // Observes the later failure of an abandoned attempt, which is already reported below.
                 _ = connecting.ContinueWith(static task => task.Exception, TaskScheduler.Default);
                 var needsTls = tls == TlsMode.Disable && link._connection.ServerInfo is { TlsRequired: true };
                 await link.DisposeAsync();
@@ -78,7 +78,7 @@ internal sealed class NatsLink : IAsyncDisposable
         }
     }
 
-    /// <summary>Listens to a subject until the result is disposed. The next message waits until the handler has done with one.</summary>
+    /// <summary>Subscribes to a subject until the result is disposed. The handler gets one message at a time.</summary>
     public Task<IAsyncDisposable> SubscribeAsync(string subject, Func<NatsMsg<byte[]>, Task> handler) => UseAsync<IAsyncDisposable>(async () =>
     {
         var subscription = await _connection.SubscribeCoreAsync<byte[]>(subject, cancellationToken: Ended);
@@ -97,8 +97,8 @@ internal sealed class NatsLink : IAsyncDisposable
         return true;
     });
 
-    /// <summary>Asks, and waits for the answer.</summary>
-    /// <exception cref="SourceException">There is none, or the connection is over.</exception>
+    /// <summary>Sends a request and returns the reply.</summary>
+    /// <exception cref="SourceException">There is no reply, or the connection is over.</exception>
     public Task<byte[]> RequestAsync(string subject, byte[] payload) => UseAsync(async () =>
     {
         try
@@ -162,7 +162,7 @@ internal sealed class NatsLink : IAsyncDisposable
         }
         catch (Exception)
         {
-            // A message was not taken. The holder learns through Ended that it has to begin again, and is then sent that message again.
+            // The handler failed on a message. The owner learns through Ended that it has to reconnect, and is then sent that message again.
             await _ended.CancelAsync();
         }
     }

@@ -12,20 +12,20 @@ public sealed class SourceMonitor : IDisposable
 
     private readonly HttpClient _http;
 
-    /// <param name="server">Its address, such as <c>http://host:8222</c>.</param>
+    /// <param name="server">The monitoring address, such as <c>http://host:8222</c>.</param>
     public SourceMonitor(Uri server) => _http = new HttpClient { BaseAddress = server, Timeout = TimeSpan.FromSeconds(5) };
 
     /// <summary>The names of all channels.</summary>
-    /// <exception cref="SourceException">The page cannot be had.</exception>
+    /// <exception cref="SourceException">The page cannot be read.</exception>
     public Task<IReadOnlyList<string>> ListChannelsAsync(CancellationToken cancellation) => ReadAsync("channelsz?", static page => page.Names, cancellation);
 
     /// <summary>All channels with their subscriptions.</summary>
-    /// <exception cref="SourceException">The page cannot be had.</exception>
+    /// <exception cref="SourceException">The page cannot be read.</exception>
     public Task<IReadOnlyList<MonitoredChannel>> ReadChannelsAsync(CancellationToken cancellation) =>
         ReadAsync("channelsz?subs=1&", static page => page.Channels, cancellation);
 
     /// <summary>The ids of all clients that are connected, as far as their heartbeats tell.</summary>
-    /// <exception cref="SourceException">The page cannot be had.</exception>
+    /// <exception cref="SourceException">The page cannot be read.</exception>
     public async Task<IReadOnlyList<string>> ListClientsAsync(CancellationToken cancellation) =>
         [.. (await ReadAsync("clientsz?", static page => page.Clients, cancellation)).Select(static client => client.Id)];
 
@@ -58,7 +58,7 @@ public sealed class SourceMonitor : IDisposable
         }
     }
 
-    /// <summary>Common part of the pages; which list is there depends on the page.</summary>
+    /// <summary>One monitoring page; which list is filled depends on the page.</summary>
     private sealed record Page
     {
         public int Count { get; init; }
@@ -85,7 +85,7 @@ public sealed record MonitoredChannel
 
     public ulong LastSeq { get; init; }
 
-    /// <summary>How many messages it holds now.</summary>
+    /// <summary>Number of messages that the channel holds now.</summary>
     public long Msgs { get; init; }
 
     public IReadOnlyList<MonitoredSubscription> Subscriptions { get; init; } = [];
@@ -98,10 +98,10 @@ public sealed record MonitoredSubscription
 
     public string Inbox { get; init; } = "";
 
-    /// <summary>Durable name of a subscription of one client.</summary>
+    /// <summary>The durable name of a subscription outside a queue group.</summary>
     public string DurableName { get; init; } = "";
 
-    /// <summary>Name of a queue group; of a durable one <c>durable:group</c>.</summary>
+    /// <summary>Name of the queue group; <c>durable:group</c> for a durable group.</summary>
     public string QueueName { get; init; } = "";
 
     public bool IsDurable { get; init; }

@@ -16,8 +16,8 @@ public sealed class SourceSession : IAsyncDisposable
     /// <summary>Cancelled when the connection ends, whichever side ended it.</summary>
     public CancellationToken Ended => _link.Ended;
 
-    /// <summary>Begins a session at the first of several servers that is there.</summary>
-    /// <exception cref="SourceException">There is none, or it refuses.</exception>
+    /// <summary>Opens a session at the first of the servers that accepts it.</summary>
+    /// <exception cref="SourceException">No server can be reached, or all refuse.</exception>
     public static async Task<SourceSession> ConnectAsync(IReadOnlyList<Uri> servers, string cluster, string client, CancellationToken cancellation)
     {
         for (var i = 0; ; i++)
@@ -77,8 +77,8 @@ public sealed class SourceSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Makes sure that the server knows the session still: one that has forgotten it says nothing by itself.</summary>
-    /// <exception cref="SourceException">It does not.</exception>
+    /// <summary>Checks that the server still knows the session: a server that has forgotten it sends no notice.</summary>
+    /// <exception cref="SourceException">The server does not know the session, or does not answer.</exception>
     public async Task PingAsync() => Check(await _link.RequestAsync(_subjects.Ping, new Ping { ConnId = _connId }.ToByteArray()));
 
     /// <summary>Closes the session. Durables stay.</summary>
@@ -139,10 +139,10 @@ public sealed class SourceSession : IAsyncDisposable
 /// <summary>Request for messages from a channel of a running server.</summary>
 public sealed record FeedRequest
 {
-    /// <summary>The protocol's word for a start by sequence.</summary>
+    /// <summary>The protocol's number for starting at a sequence.</summary>
     internal const int BySequence = 3;
 
-    /// <summary>Longer than anything that is done with a message takes.</summary>
+    /// <summary>Longer than the processing of any message takes.</summary>
     internal const int AckWaitSeconds = 60;
 
     public required string Channel { get; init; }
@@ -150,7 +150,7 @@ public sealed record FeedRequest
     /// <summary>Sequence at which a new subscription begins; a durable goes on where it was.</summary>
     public ulong FirstSequence { get; init; }
 
-    /// <summary>Messages that come without an acknowledgement.</summary>
+    /// <summary>Most messages that may be delivered and not yet acknowledged.</summary>
     public required int MaxInFlight { get; init; }
 
     public string DurableName { get; init; } = "";

@@ -1,8 +1,8 @@
 namespace Bayou.Import.Subscriptions;
 
 /// <summary>
-/// Puts the server's records together into subscriptions, by the rules of its own recovery: what belonged to a client that is not
-/// connected is a durable that is offline, or gone.
+/// Assembles the server's records into subscriptions, by the rules of the server's own recovery: a subscription whose client is not connected is an offline
+/// durable, or is dropped.
 /// </summary>
 internal static class SubscriptionGroups
 {
@@ -20,7 +20,7 @@ internal static class SubscriptionGroups
         return found;
     }
 
-    /// <summary>Members of a queue group belong together; everything else stands for itself, by its number.</summary>
+    /// <summary>The grouping key: members of a queue group share one, and any other subscription has its own, by its id.</summary>
     private static (string QueueGroup, bool IsDurable, ulong Number) KeyOf(StoredSubscription subscription) =>
         subscription.IsQueueMember
             ? (subscription.State.QueueGroup, subscription.IsDurable, 0)
@@ -45,7 +45,7 @@ internal static class SubscriptionGroups
     {
         var members = group.Where(member => clients.Contains(member.State.ClientId) && !member.State.IsClosed).ToList();
 
-        // The server keeps the last member of a durable group under no client, or closed; any other one without its client is left from a crash.
+        // The server keeps the last member of a durable group with no client id, or as closed. Any other member without its client is left over from a crash.
         var shadow = group.FirstOrDefault(member => member.IsDurable && (member.State.ClientId.Length == 0 || member.State.IsClosed));
         if (members.Count == 0 && shadow is null)
         {

@@ -2,7 +2,7 @@ using Bayou.Import.Wire;
 
 namespace Bayou.Import.Subscriptions;
 
-/// <summary>The subscriptions of one channel by the number that the server gave them, as its records change them.</summary>
+/// <summary>The subscriptions of one channel by the server's id for them, updated record by record.</summary>
 internal sealed class SubscriptionRecords
 {
     private readonly SortedDictionary<ulong, StoredSubscription> _subscriptions = [];
@@ -13,7 +13,7 @@ internal sealed class SubscriptionRecords
 
     public StoredSubscription Create(SubState state) => _subscriptions[state.Id] = new StoredSubscription(state);
 
-    /// <summary>Changes everything but what is pending.</summary>
+    /// <summary>Replaces a subscription's state and keeps its pending messages.</summary>
     public void Update(SubState state)
     {
         if (_subscriptions.TryGetValue(state.Id, out var known))
@@ -46,7 +46,7 @@ internal sealed class SubscriptionRecords
     }
 }
 
-/// <summary>A subscription as the server keeps it: one member of a queue group is one of its own.</summary>
+/// <summary>A subscription as the server stores it; each member of a queue group is a separate one.</summary>
 internal sealed class StoredSubscription(SubState state)
 {
     public SubState State { get; set; } = state;
@@ -56,7 +56,7 @@ internal sealed class StoredSubscription(SubState state)
 
     public bool IsQueueMember => State.QueueGroup.Length > 0;
 
-    /// <summary>Old servers did not write the mark for plain durables.</summary>
+    /// <summary>Also true for a durable name outside a queue group, because old servers did not set the flag for plain durables.</summary>
     public bool IsDurable => State.IsDurable || (!IsQueueMember && State.DurableName.Length > 0);
 
     public SourceMember ToMember() => new(State.ClientId, State.Inbox, State.AckInbox, State.MaxInFlight, State.AckWaitSeconds);
