@@ -10,20 +10,20 @@ public static class Accounting
 {
     private const int FileOverheadBytes = 8 + 32;
 
-    /// <summary>Bytes that JetStream's file store takes for a message beside its parts, and for headers.</summary>
+    /// <summary>Bytes that JetStream's file store adds to the parts of each message, and (next constant) to its headers.</summary>
     private const int StreamOverheadBytes = 30;
 
     private const int HeadersOverheadBytes = 4;
 
     /// <summary>
-    /// Accounted size of one message; <paramref name="channelNameBytes"/> is the length of the subject it is delivered with, where it has none of its own.
+    /// Accounted size of one message. <paramref name="channelNameBytes"/> is the length of the subject used for a message that has no subject of its own.
     /// </summary>
     public static uint SizeOf(in Record record, int channelNameBytes) => !record.Subject.IsEmpty
         ? (uint)(StreamOverheadBytes + record.Subject.Length + record.Payload.Length
             + (record.Headers.IsEmpty ? 0 : HeadersOverheadBytes + record.Headers.Length))
         : SizeOf(record.Sequence, record.Timestamp, channelNameBytes, record.ReplyTo.Length, record.Payload.Length);
 
-    /// <summary>The same by the lengths of the message's parts.</summary>
+    /// <summary>Accounted size of a message without its own subject, computed from the lengths of its parts.</summary>
     public static uint SizeOf(ulong sequence, long timestamp, int channelNameBytes, int replyToBytes, int payloadBytes) =>
         FileOverheadBytes
         + Varint(1, sequence)

@@ -1,9 +1,8 @@
 namespace Bayou.Records;
 
 /// <summary>
-/// Names one replicated log. Group 0 holds the metadata; every channel has a group of its own.
-/// It is not the channel's name: on disk and on the wire between silos only the group counts, so that a channel can be renamed
-/// or share a group later without a change of format.
+/// Identifies one replicated log. Group 0 holds the metadata; every channel has its own group. Files and traffic between silos use the group id, never the
+/// channel's name, so a channel can later be renamed or share a group without a change of format.
 /// </summary>
 public readonly record struct GroupId(ulong Value) : IComparable<GroupId>
 {

@@ -4,16 +4,16 @@ using static Bayou.Records.RecordBatchLayout;
 namespace Bayou.Records;
 
 /// <summary>
-/// Rest of consecutive batches once messages between them were deleted: the records as they were, each with its own sequence and time. It stands
-/// for all sequences from the first to the last, also for those that have no record any more. All numbers are little endian.
+/// The records that remain of consecutive batches after deletions, unchanged and each with its own sequence and time. A packed batch covers all sequences
+/// from its first to its last, including those whose record is gone. All numbers are little endian.
 /// <code>
 ///   0  u8  kind = 'P'                           16  u64 first sequence
 ///   1  u8  version = 1, u16 zero                24  u64 last sequence
-///   4  u32 length, this header included         32  for each record: u64 sequence, and 1 &lt;&lt; 63 if it counts nothing, as one that was lost;
+///   4  u32 length, this header included         32  for each record: u64 sequence, and 1 &lt;&lt; 63 if its size is not counted, as for a lost message;
 ///   8  u32 number of records, perhaps 0             i64 timestamp
 ///  12  u32 zero                                     then the records
 /// </code>
-/// It has no checksum of its own: the frame that stores it has one over all of it.
+/// A packed batch has no checksum of its own: the checksum of the frame that stores it covers it.
 /// </summary>
 public readonly struct PackedBatch
 {
@@ -27,10 +27,10 @@ public readonly struct PackedBatch
 
     private PackedBatch(ReadOnlyMemory<byte> bytes) => _bytes = bytes;
 
-    /// <summary>First sequence that it stands for.</summary>
+    /// <summary>First sequence that the packed batch covers.</summary>
     public ulong First => BinaryPrimitives.ReadUInt64LittleEndian(_bytes.Span[16..]);
 
-    /// <summary>Last sequence that it stands for.</summary>
+    /// <summary>Last sequence that the packed batch covers.</summary>
     public ulong Last => BinaryPrimitives.ReadUInt64LittleEndian(_bytes.Span[24..]);
 
     /// <summary>Time of the first record, in Unix nanoseconds; 0 if there is none.</summary>
@@ -41,7 +41,7 @@ public readonly struct PackedBatch
 
     private int Count => (int)BinaryPrimitives.ReadUInt32LittleEndian(_bytes.Span[8..]);
 
-    /// <summary>Reads a packed batch that fills <paramref name="bytes"/>; false if they are none.</summary>
+    /// <summary>Reads a packed batch that fills <paramref name="bytes"/>; false if the bytes are not a packed batch.</summary>
     public static bool TryRead(ReadOnlyMemory<byte> bytes, out PackedBatch batch)
     {
         var span = bytes.Span;
@@ -52,9 +52,7 @@ public readonly struct PackedBatch
             && batch.First > 0 && batch.First <= batch.Last;
     }
 
-    /// <summary>
-    /// The records as batches again, one for each run of sequences that were stored at one time. Who sent them is not known any more.
-    /// </summary>
+    /// <summary>Rebuilds record batches, one for each run of consecutive sequences with the same timestamp. Their origin is no longer known.</summary>
     public RecordBatch[] Unpack()
     {
         var batches = new List<RecordBatch>(Count);
@@ -82,7 +80,7 @@ public readonly struct PackedBatch
         return [.. batches];
     }
 
-    /// <summary>Makes one of records that were added in order; <paramref name="table"/> has the sequence and time of each.</summary>
+    /// <summary>Writes a packed batch from records in sequence order; <paramref name="table"/> holds the sequence and time of each record.</summary>
     internal static void Write(
         Span<byte> target, ulong first, ulong last, List<(ulong Sequence, long Timestamp, bool IsCounted)> table, ReadOnlySpan<byte> records)
     {

@@ -26,7 +26,7 @@ public readonly ref struct Record
 
     public bool IsSkipped => _bytes[RecordFlagsOffset] == SkippedMark;
 
-    /// <summary>The subject it was published on; empty stands for the channel's own name.</summary>
+    /// <summary>The subject that the message was published on; empty means the channel's own name.</summary>
     public ReadOnlySpan<byte> Subject => _bytes.Slice(RecordHeaderBytes, SubjectLength);
 
     public ReadOnlySpan<byte> ReplyTo => _bytes.Slice(RecordHeaderBytes + SubjectLength, ReplyLength);
@@ -36,7 +36,7 @@ public readonly ref struct Record
 
     public ReadOnlySpan<byte> Headers => _bytes.Slice(_bytes.Length - PayloadLength - HeadersLength, HeadersLength);
 
-    /// <summary>Whether <see cref="Payload"/> is what <see cref="Encryption.PayloadCipher"/> made of it.</summary>
+    /// <summary>Whether <see cref="Payload"/> was encrypted by <see cref="Encryption.PayloadCipher"/>.</summary>
     public bool IsEncrypted => BinaryPrimitives.ReadUInt16LittleEndian(_bytes[PayloadFormOffset..]) == EncryptedForm;
 
     public ReadOnlySpan<byte> Payload => _bytes[(_bytes.Length - PayloadLength)..];

@@ -23,7 +23,7 @@ public readonly struct RecordBatch
 
     public int Count => (int)BinaryPrimitives.ReadUInt32LittleEndian(Bytes.Span[CountOffset..]);
 
-    /// <summary>For how long the channel remembers the ids of its messages, so that none is stored twice; 0 for not at all.</summary>
+    /// <summary>Seconds for which the channel remembers this batch's message ids, to reject duplicates; 0 for not at all.</summary>
     public ushort IdSeconds => BinaryPrimitives.ReadUInt16LittleEndian(Bytes.Span[IdSecondsOffset..]);
 
     /// <summary>Sequence of the first record; 0 until stamped.</summary>
@@ -41,24 +41,24 @@ public readonly struct RecordBatch
     public ulong BatchNumber => BinaryPrimitives.ReadUInt64LittleEndian(Bytes.Span[BatchNumberOffset..]);
 
     /// <summary>
-    /// How many earlier batches of the same origin were sent to the channel and not answered when this one was sent: they come
-    /// before it, in whatever order they arrive.
+    /// Number of earlier batches from the same origin that were still unanswered when this batch was sent to the channel. Those batches come first, in
+    /// whatever order they arrive.
     /// </summary>
     public uint Ahead => BinaryPrimitives.ReadUInt32LittleEndian(Bytes.Span[AheadOffset..]);
 
-    /// <summary>Bytes of the batch against a channel's byte limit, as <see cref="Accounting"/> reckons.</summary>
+    /// <summary>Bytes that the batch counts towards a channel's byte limit, as computed by <see cref="Accounting"/>.</summary>
     public uint AccountedBytes => BinaryPrimitives.ReadUInt32LittleEndian(Bytes.Span[AccountedBytesOffset..]);
 
-    /// <summary>Verdicts of the leader on records that it left out; empty where it left out none, or says nothing.</summary>
+    /// <summary>The leader's verdicts on the records that it left out; empty if it left none out or gave no verdicts.</summary>
     public ReadOnlyMemory<byte> Verdicts => VerdictSectionBytes is > 0 and var length ? Bytes[^length..^VerdictFrameBytes] : default;
 
     private int VerdictSectionBytes =>
         Bytes.Span[1] == VersionWithVerdicts ? (int)BinaryPrimitives.ReadUInt32LittleEndian(Bytes.Span[^sizeof(uint)..]) : 0;
 
-    /// <summary>Whether it only stands for sequences that have no message, however many.</summary>
+    /// <summary>Whether the batch is only a header that covers a run of sequences without messages.</summary>
     public bool IsGap => Count > 0 && Bytes.Length == HeaderBytes;
 
-    /// <summary>Whether the batch has places, and a message in none of them.</summary>
+    /// <summary>Whether the batch covers at least one sequence but holds no message.</summary>
     public bool IsSkipped
     {
         get
@@ -141,8 +141,8 @@ public readonly struct RecordBatch
     public Enumerator GetEnumerator() => new(this);
 
     /// <summary>
-    /// The record at an offset behind the header, which is moved to the next one; false at the end. For readers that stop on the way and know which
-    /// sequence is next.
+    /// Reads the record at an offset after the header and advances the offset; false at the end. For readers that pause inside a batch and track the next
+    /// sequence themselves.
     /// </summary>
     public bool TryReadAt(ref int offset, ulong sequence, out Record record)
     {
@@ -160,8 +160,8 @@ public readonly struct RecordBatch
     }
 
     /// <summary>
-    /// A copy that lacks some of the records, by their places in the batch, and is to be stamped. Without any it is a header that says which batch came.
-    /// <paramref name="verdicts"/> go with it.
+    /// Copies the batch without the records at the given positions, and appends <paramref name="verdicts"/>. The copy still has to be stamped. If no record
+    /// is left, its header still identifies the batch that arrived.
     /// </summary>
     public Memory<byte> Without(IReadOnlySet<int> places, ReadOnlySpan<byte> verdicts = default)
     {
@@ -237,7 +237,7 @@ public readonly struct RecordBatch
         return true;
     }
 
-    /// <summary>No checksum covers the mark, so its two values are far apart and everything else is damage.</summary>
+    /// <summary>No checksum covers the skip mark, so its two valid values are far apart and any other value counts as damage.</summary>
     private static bool HasSoundMark(ReadOnlySpan<byte> record) =>
         record[RecordFlagsOffset] is 0 or SkippedMark && record[(RecordFlagsOffset + 1)..RecordCrcStart].IndexOfAnyExcept((byte)0) < 0;
 

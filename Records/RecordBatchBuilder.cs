@@ -5,10 +5,10 @@ using static Bayou.Records.RecordBatchLayout;
 namespace Bayou.Records;
 
 /// <summary>
-/// Builds one batch after the other. <see cref="Build"/> hands the array over for good: it is never reused or returned to a pool, and any slice of it keeps it
-/// alive.
+/// Builds record batches, one at a time. <see cref="Build"/> gives its array away: the array is never reused or returned to a pool, and any slice of it
+/// keeps it alive.
 /// </summary>
-/// <param name="isKept">Whether the batches stay in this process, among the newest of their channel.</param>
+/// <param name="isKept">Whether the batches stay in this process, cached among their channel's newest batches.</param>
 public sealed class RecordBatchBuilder(bool isKept = true)
 {
     private const int SmallestArray = 512;
@@ -63,7 +63,7 @@ public sealed class RecordBatchBuilder(bool isKept = true)
         Complete(record);
     }
 
-    /// <summary>Appends a place without a message: its sequence is given away, and subscribers go past it.</summary>
+    /// <summary>Appends a skipped record, which uses up a sequence but holds no message. Subscribers pass over it.</summary>
     public void AddSkipped()
     {
         Add([], [], [], [], []);
@@ -71,8 +71,8 @@ public sealed class RecordBatchBuilder(bool isKept = true)
     }
 
     /// <summary>
-    /// Finishes the batch as number <paramref name="batchNumber"/> of <paramref name="origin"/>, sent while <paramref name="ahead"/>
-    /// batches before it are under way, and starts a new one.
+    /// Finishes the batch as number <paramref name="batchNumber"/> of <paramref name="origin"/>, with <paramref name="ahead"/> earlier batches still in
+    /// flight, and starts a new batch.
     /// </summary>
     public Memory<byte> Build(ulong origin, ulong batchNumber, uint ahead = 0)
     {
@@ -91,12 +91,12 @@ public sealed class RecordBatchBuilder(bool isKept = true)
     }
 
     /// <summary>
-    /// Memory for a batch that stays. The newest ones are kept for a fraction of a second, in which a busy server collects its garbage many times. It
-    /// would move large ones each time, and was found to spend a sixth of its processor time on that; so they are pinned.
+    /// Allocates the array for a batch that stays in memory. The newest batches are kept for a fraction of a second, during which a busy server collects
+    /// garbage many times. Large arrays are pinned, because moving them at each collection was measured to cost a sixth of the processor time.
     /// </summary>
     public static byte[] AllocateArray(int length) => GC.AllocateUninitializedArray<byte>(length, pinned: length >= SmallestPinnedArray);
 
-    /// <summary>A batch that stands for so many sequences without a message.</summary>
+    /// <summary>Builds a gap: a batch that covers the given number of sequences and holds no message.</summary>
     public static Memory<byte> BuildGap(int count)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
@@ -163,8 +163,8 @@ public sealed class RecordBatchBuilder(bool isKept = true)
     }
 
     /// <summary>
-    /// Batches of a busy channel are alike, so the first array is a little larger than the last batch; but not much is set aside for a small one
-    /// that follows a large one.
+    /// A busy channel's batches are similar in size, so the first array is a little larger than the last batch. The guess is capped, so that a small batch
+    /// after a large one wastes little.
     /// </summary>
     private int NextCapacity() => _buffer.Length == 0
         ? Math.Max(SmallestArray, Math.Min(_lastLength + (_lastLength / 8), LargestGuess))

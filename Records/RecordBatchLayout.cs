@@ -18,10 +18,10 @@ namespace Bayou.Records;
 ///  56  u32 accounted bytes, see Accounting   (L)
 ///  60  u32 batches of origin that were under way when this one was sent
 /// </code>
-/// A batch of version 2 ends with what its leader says of records that it left out: those bytes, their CRC-32C as u32, and the length of all three parts
-/// as u32. The gateway writes everything but the fields marked (L), which the leader of the channel stamps. The header's CRC follows the
-/// stamp; the records' CRCs cover only what never changes, so disk, replicas and delivery pass on the gateway's bytes.
-/// A batch that counts records and consists of its header stands for so many sequences without a message.
+/// A version 2 batch ends with the leader's verdicts on the records that it left out: the verdict bytes, their CRC-32C as u32, and the length of all three
+/// parts as u32. The gateway writes everything but the fields marked (L), which the channel's leader stamps. The header's CRC is recomputed after stamping;
+/// the records' CRCs cover only what never changes, so disk, replicas and delivery pass on the gateway's bytes. A batch that is only a header but has a
+/// record count is a gap: it covers that many sequences without a message.
 /// </summary>
 internal static class RecordBatchLayout
 {

@@ -7,8 +7,8 @@ namespace Bayou.Records;
 public static class RecordBatchStamp
 {
     /// <summary>
-    /// Updates how many batches of the same origin are under way ahead of <paramref name="batch"/>, before it is sent again. The bytes must be a copy of those
-    /// that were sent before: a leader may still hold on to the originals.
+    /// Updates how many batches of the same origin are in flight ahead of <paramref name="batch"/>, before it is resent. Pass a copy of the bytes sent
+    /// earlier: a leader may still hold the originals.
     /// </summary>
     public static void SetAhead(Memory<byte> batch, uint ahead)
     {

@@ -3,11 +3,11 @@ using Bayou.Records;
 namespace Bayou.Storage.Postgres;
 
 /// <summary>
-/// Batches that were committed last, so that they can be written again should the database lose them. Its messages are mostly those that are kept in memory for
+/// Keeps the most recently committed batches, to write them again should the database lose them. Most of their messages are cached in memory for
 /// subscribers anyway.
 /// </summary>
 /// <param name="newest">The index of the newest entry of each group.</param>
-/// <param name="maxBytes">How much is kept.</param>
+/// <param name="maxBytes">Limit on the bytes kept.</param>
 internal sealed class CommittedBatches(Dictionary<GroupId, ulong> newest, long maxBytes)
 {
     private readonly Dictionary<GroupId, (ulong Term, ulong Vote)> _votes = [];
@@ -15,7 +15,7 @@ internal sealed class CommittedBatches(Dictionary<GroupId, ulong> newest, long m
     private StoreBatch? _spare;
     private long _bytes;
 
-    /// <summary>The last one that is not kept any more.</summary>
+    /// <summary>Number of the newest batch that is no longer kept.</summary>
     private long _forgotten;
 
     /// <summary>An empty batch.</summary>
@@ -26,7 +26,7 @@ internal sealed class CommittedBatches(Dictionary<GroupId, ulong> newest, long m
         return batch;
     }
 
-    /// <summary>Takes a batch that was committed.</summary>
+    /// <summary>Keeps a committed batch, dropping the oldest ones beyond the limit.</summary>
     public void Add(StoreBatch batch)
     {
         _batches.Enqueue(batch);
@@ -40,9 +40,9 @@ internal sealed class CommittedBatches(Dictionary<GroupId, ulong> newest, long m
         }
     }
 
-    /// <summary>Whether everything after a transaction is here.</summary>
+    /// <summary>Whether all batches after the given transaction are still kept.</summary>
     public bool Covers(long number) => number >= _forgotten;
 
-    /// <summary>Batches that were committed after a transaction, in its order.</summary>
+    /// <summary>The batches committed after the given transaction, in commit order.</summary>
     public IEnumerable<StoreBatch> After(long number) => _batches.Where(batch => batch.Number > number);
 }

@@ -8,12 +8,12 @@ public static class DatabaseSchema
     /// <summary>Any number that no other application locks.</summary>
     private const long LockKey = 0x62_61_79_6f_75;
 
-    /// <summary>Creates what is missing, and brings the rest from one version to the next.</summary>
+    /// <summary>Creates the schema if it is missing, and runs the migration steps that it lacks.</summary>
     /// <param name="connection">An open connection, whose search path begins with the schema.</param>
-    /// <param name="schema">The schema. The user must be allowed to create it, or it must be there.</param>
-    /// <param name="steps">Statements that lead from each version to the next. What was released is never changed.</param>
-    /// <param name="finish">What is to be done each time, within the same transaction.</param>
-    /// <param name="cancellation">Gives up.</param>
+    /// <param name="schema">The schema. It must exist, or the user must be allowed to create it.</param>
+    /// <param name="steps">Statements that lead from each version to the next. A released step is never changed.</param>
+    /// <param name="finish">Runs after the steps on every call, within the same transaction.</param>
+    /// <param name="cancellation">Cancels the call.</param>
     public static async Task PrepareAsync(
         NpgsqlConnection connection, string schema, IReadOnlyList<string> steps, Func<Task>? finish = null, CancellationToken cancellation = default)
     {

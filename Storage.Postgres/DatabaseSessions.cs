@@ -2,7 +2,7 @@ using Npgsql;
 
 namespace Bayou.Storage.Postgres;
 
-/// <summary>Connections to a database whose tables are in a schema of their own, be it directly or through a pool such as PgBouncer.</summary>
+/// <summary>Opens connections to a database whose tables are in their own schema, directly or through a pool such as PgBouncer.</summary>
 public static class DatabaseSessions
 {
     private const string SetPath = "SELECT set_config('search_path', $1, false) WHERE current_setting('search_path') <> $1";
@@ -10,14 +10,14 @@ public static class DatabaseSessions
     private const string Session = "SELECT pg_backend_pid()";
 
     /// <summary>
-    /// Opens connections that look for their tables where <paramref name="searchPath"/> says. It is set once a session has begun: pools refuse it among the
-    /// parameters with which one begins.
+    /// Creates a data source whose connections use <paramref name="searchPath"/>. The path is set after a session has begun, because pools refuse it as a
+    /// startup parameter.
     /// </summary>
     public static NpgsqlDataSource Open(NpgsqlConnectionStringBuilder settings, string searchPath)
     {
         ArgumentNullException.ThrowIfNull(settings);
 
-        // What makes a session like new for its next use would take the path away, and nothing else is ever set in one.
+        // Resetting a session for reuse would clear the path, and nothing else is ever set in a session.
         var own = new NpgsqlConnectionStringBuilder(settings.ConnectionString) { SearchPath = null, NoResetOnClose = true };
         return new NpgsqlDataSourceBuilder(own.ConnectionString)
             .UsePhysicalConnectionInitializer(
@@ -40,9 +40,9 @@ public static class DatabaseSessions
     /// </summary>
     /// <param name="connectionString">Settings of Npgsql.</param>
     /// <param name="searchPath">
-    /// For a caller that needs a session only to keep this search path: the result is true if the role has it anyway (<c>ALTER ROLE</c>).
+    /// For a caller that needs its own session only to keep this search path: the result is true if the role has that path anyway (<c>ALTER ROLE</c>).
     /// </param>
-    /// <param name="cancellation">Gives up.</param>
+    /// <param name="cancellation">Cancels the call.</param>
     public static async Task<bool> AreKeptAsync(string connectionString, string? searchPath = null, CancellationToken cancellation = default)
     {
         var settings = new NpgsqlConnectionStringBuilder(connectionString) { SearchPath = null, Pooling = false };

@@ -5,13 +5,13 @@ using Npgsql;
 namespace Bayou.Storage.Postgres;
 
 /// <summary>
-/// Removes the rows of messages that were deleted in the middle of a channel. The row behind them stands for their sequences from then on: its first sequence
-/// says so, so that none is missed. Of a row that has others, too, the deleted ones are replaced by places without a message.
+/// Removes the rows of messages that were deleted in the middle of a channel. The next row's first sequence is lowered to cover their sequences, so that
+/// none appears to be missing. In a row that also has live messages, the deleted ones become skipped records.
 /// </summary>
-/// <param name="database">Where they are.</param>
+/// <param name="database">The database that holds the rows.</param>
 /// <param name="group">The channel.</param>
 /// <param name="floor">Everything below this sequence is dead.</param>
-/// <param name="dead">Others that are.</param>
+/// <param name="dead">The other dead sequences.</param>
 internal sealed class DeadRows(NpgsqlDataSource database, GroupId group, ulong floor, SequenceSet dead)
 {
     private const int MaxRows = 2000;
@@ -23,7 +23,8 @@ internal sealed class DeadRows(NpgsqlDataSource database, GroupId group, ulong f
         """;
 
     /// <summary>
-    /// Goes through some rows with messages between two sequences, which a checkpoint must have. Returns where to go on; 0 at the end.
+    /// Processes a limited number of rows between two sequences, which a checkpoint must already cover. Returns the sequence to continue from; 0 at the
+    /// end.
     /// </summary>
     public ulong Remove(ulong first, ulong last)
     {
@@ -33,7 +34,7 @@ internal sealed class DeadRows(NpgsqlDataSource database, GroupId group, ulong f
         var gap = 0UL;
         for (var i = 0; i < rows.Count; i++)
         {
-            // The last one stays in any case, to stand for those before it.
+            // The last row always stays, to cover the sequences of the removed rows before it.
             var row = rows[i];
             if (IsDead(row.First, row.Last) && i < rows.Count - 1)
             {

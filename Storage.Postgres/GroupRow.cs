@@ -1,6 +1,6 @@
 namespace Bayou.Storage.Postgres;
 
-/// <summary>A group as its row has it: where it stood at the last checkpoint.</summary>
+/// <summary>A group's row, which holds its state at the last checkpoint.</summary>
 internal static class GroupRow
 {
     private const string Upsert = """

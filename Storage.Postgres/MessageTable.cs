@@ -6,7 +6,7 @@ namespace Bayou.Storage.Postgres;
 /// <summary>Reads the messages of channels. While the database is unreachable, reads fail at once instead of waiting for it.</summary>
 internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway)
 {
-    /// <summary>About as much as a reader should fetch at a time.</summary>
+    /// <summary>Approximate bytes that a reader fetches at a time.</summary>
     private const int TargetBytes = 256 * 1024;
 
     private const int MaxRows = 256;
@@ -19,13 +19,13 @@ internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway)
         SELECT FirstSequence, LastSequence, StoredAt FROM MessageBatch WHERE GroupId = $1 AND LastSequence >= $2 ORDER BY LastSequence LIMIT 1
         """;
 
-    /// <summary>Adds the batches from the one that holds <paramref name="from"/> on, none of which goes beyond <paramref name="to"/>.</summary>
+    /// <summary>Reads batches, starting with the one that holds <paramref name="from"/>. No batch goes beyond <paramref name="to"/>.</summary>
     /// <param name="group">The channel.</param>
-    /// <param name="from">A message.</param>
-    /// <param name="to">The last message that there is.</param>
-    /// <param name="batches">Takes what is found.</param>
-    /// <param name="averageBytes">Of a batch at the last call; by it this one knows how many rows to ask for.</param>
-    /// <returns>The first sequence that the first of them stands for: before it may be some that were deleted. 0 where there is none.</returns>
+    /// <param name="from">The wanted sequence.</param>
+    /// <param name="to">The channel's last sequence.</param>
+    /// <param name="batches">Receives the batches.</param>
+    /// <param name="averageBytes">Average size of a batch at the last call, which determines how many rows to request.</param>
+    /// <returns>The first sequence that the first row covers, which may include deleted messages before its batch; 0 if no row was found.</returns>
     /// <exception cref="DatabaseAwayException">The database does not answer.</exception>
     public ulong Read(GroupId group, ulong from, ulong to, List<RecordBatch> batches, ref int averageBytes)
     {

@@ -2,7 +2,7 @@ using Bayou.Records;
 
 namespace Bayou.Storage.Postgres;
 
-/// <summary>A cursor over a channel. What is new comes from memory, what is old from the database, some rows at a time.</summary>
+/// <summary>A cursor over a channel. Recent batches come from memory, older ones from the database, some rows at a time.</summary>
 internal sealed class PostgresBatchReader(PostgresChannelLog log, bool withTrimmed = false) : IBatchReader
 {
     private readonly List<RecordBatch> _run = [];

@@ -5,17 +5,17 @@ using Bayou.Storage.Subjects;
 namespace Bayou.Storage.Postgres;
 
 /// <summary>
-/// The messages of one channel. They are in the database since they were acknowledged: appending only says that they belong to the channel, and keeps
-/// the newest in memory.
+/// The messages of one channel. They are already in the database when they are acknowledged, so appending only extends the channel's range and caches the
+/// newest batches.
 /// </summary>
-/// <param name="group">Whose they are.</param>
-/// <param name="messages">Which there are.</param>
-/// <param name="table">Has them.</param>
+/// <param name="group">The channel's group.</param>
+/// <param name="messages">The channel's initial range of messages.</param>
+/// <param name="table">Reads the messages from the database.</param>
 /// <param name="tails">Bounds what is kept in memory.</param>
-/// <param name="ordered">Called when deleted messages are to be removed, and whether that is urgent.</param>
+/// <param name="ordered">Called when a compaction is ordered, with whether it is urgent.</param>
 internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, MessageTable table, TailCache tails, Action<bool> ordered) : IChannelLog, ITail
 {
-    /// <summary>Deleted messages are removed once they are so much of all, in percent.</summary>
+    /// <summary>Deleted messages are removed once they exceed this percentage of the stored bytes.</summary>
     private const int DeadPercent = 40;
 
     /// <summary>Batches that a reader takes over from memory at a time.</summary>
@@ -47,7 +47,7 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
 
     public ulong LastSequence => Messages.Last;
 
-    /// <summary>Whether the channel is at its end for good.</summary>
+    /// <summary>Whether the channel was deleted.</summary>
     public bool IsDeleted
     {
         get
@@ -82,7 +82,7 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
 
     public IBatchReader OpenTrimmed(long timestampNanoseconds)
     {
-        // Where the oldest message is too old, the trimmed ones before it are, too.
+        // If the first visible message is older than the time, the trimmed messages before it are too.
         var (first, last, _, kept) = Messages;
         var found = TryFindByTime(timestampNanoseconds, out var sequence) ? sequence : last + 1;
         var reader = new PostgresBatchReader(this, withTrimmed: true);
@@ -100,7 +100,7 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
             var middle = low + ((high - low) / 2);
             if (table.Locate(group, middle) is not { } batch)
             {
-                // Trimmed while it was looked for, or lost.
+                // The message was trimmed during the search, or is lost.
                 low = Messages.First > middle ? Messages.First : throw Missing(middle);
                 continue;
             }
@@ -177,7 +177,7 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
         }
     }
 
-    /// <summary>Everything at once: only rows that hold something deleted are written.</summary>
+    /// <summary>Plans one compaction for the whole channel, since only rows with deleted messages are rewritten.</summary>
     public (ulong First, ulong Last)? PlanCompaction(ulong messageBytes, Func<ulong, ulong, bool> maySpare)
     {
         lock (_gate)
@@ -188,7 +188,7 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
                 return null;
             }
 
-            // What has to stay is among the newest.
+            // The messages to be spared are among the newest, so the range is shortened from its end.
             while (first < last && maySpare(first, last))
             {
                 last = first + ((last - first) / 2);
@@ -214,7 +214,7 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
         ordered(isErasure);
     }
 
-    /// <summary>The oldest order, if a checkpoint has everything up to it: what it says is not needed for a restart then.</summary>
+    /// <summary>The oldest compaction order, once a checkpoint covers its log entry and a restart no longer needs the dead rows; otherwise null.</summary>
     internal CompactionOrder? NextOrder(ulong appliedIndex)
     {
         lock (_gate)

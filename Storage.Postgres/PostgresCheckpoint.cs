@@ -2,7 +2,7 @@ using Bayou.Records;
 
 namespace Bayou.Storage.Postgres;
 
-/// <summary>A checkpoint under way: new rows for the groups, after which what they replace can go.</summary>
+/// <summary>A checkpoint in progress: it writes the groups' rows, after which the rows that they supersede can be removed.</summary>
 internal sealed class PostgresCheckpoint(IReadOnlyList<GroupId> dirty, Func<GroupId, MessageRange> messagesOf, Action<IReadOnlyList<CheckedInGroup>> complete)
     : ICheckpoint
 {
@@ -22,5 +22,5 @@ internal sealed class PostgresCheckpoint(IReadOnlyList<GroupId> dirty, Func<Grou
     public void Complete() => complete(_groups);
 }
 
-/// <summary>A group as its owner gave it to a checkpoint, and which messages it had then.</summary>
+/// <summary>A group's state as its owner gave it to a checkpoint, with its range of messages at that time.</summary>
 internal sealed record CheckedInGroup(GroupCheckpoint Group, MessageRange Messages);

@@ -6,7 +6,7 @@ namespace Bayou.Storage.Postgres;
 /// <summary>Reads what a new owner begins with: each group as of its last checkpoint, and the entries after that.</summary>
 internal sealed class PostgresRecovery
 {
-    /// <summary>In seconds: everything is sorted before the first row comes.</summary>
+    /// <summary>Query timeout in seconds. Long, because all rows are sorted before the first is returned.</summary>
     private const int LongestQuery = 600;
 
     private const string Groups = """
@@ -33,19 +33,19 @@ internal sealed class PostgresRecovery
 
     public List<RecoveredGroup> Recovered { get; } = [];
 
-    /// <summary>Groups that there are rows of, deleted ones as well.</summary>
+    /// <summary>All groups that have a row, including deleted groups.</summary>
     public List<GroupId> All { get; } = [];
 
     /// <summary>The messages of each group at its last checkpoint.</summary>
     public Dictionary<GroupId, MessageRange> Messages { get; } = [];
 
-    /// <summary>Reads it all, and notes the index of the newest entry of each group in <paramref name="newest"/>.</summary>
+    /// <summary>Reads all groups and entries, and notes the index of each group's newest entry in <paramref name="newest"/>.</summary>
     public static PostgresRecovery Read(NpgsqlDataSource database, Dictionary<GroupId, ulong> newest)
     {
         using var connection = database.OpenConnection();
         using var transaction = connection.BeginTransaction(System.Data.IsolationLevel.RepeatableRead);
 
-        // Next to nothing is wanted of tables that may be large: group by group along their keys, whatever the statistics say.
+        // Very few rows are needed from tables that may be large, so force index lookups per group, whatever the statistics say.
         using (
             var settings =
                 new NpgsqlCommand("SET LOCAL enable_hashjoin = off; SET LOCAL enable_mergejoin = off; SET LOCAL enable_seqscan = off", connection, transaction))

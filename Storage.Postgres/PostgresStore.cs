@@ -8,12 +8,12 @@ using Npgsql;
 namespace Bayou.Storage.Postgres;
 
 /// <summary>
-/// A store in PostgreSQL, for a server that has the only replica of everything: what would be in the journal and the segments is rows, written once. One server
-/// at a time owns it.
+/// A store in PostgreSQL, for a server that has the only replica of every group. The data of the journal and the segments are rows here, written once. One
+/// server at a time owns the store.
 /// </summary>
 public sealed class PostgresStore : ISiloStore
 {
-    /// <summary>One writes, one reads, and one removes what is not needed any more.</summary>
+    /// <summary>One connection writes, one reads, and one removes obsolete rows.</summary>
     private const int FewestConnections = 3;
 
     private static readonly TimeSpan WaitInterval = TimeSpan.FromMilliseconds(100);
@@ -59,7 +59,7 @@ public sealed class PostgresStore : ISiloStore
         _sweeper = new Sweeper(database);
         Starts = [new SiloStart(identity.Epoch, (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1))];
 
-        // Reading may take a while, and an owner has to be heard of.
+        // Recovery may take a while, and other servers must see the owner's heartbeats meanwhile.
         _writer.Start();
         var recovery = PostgresRecovery.Read(database, newest);
         Groups = recovery.Recovered;
@@ -123,15 +123,15 @@ public sealed class PostgresStore : ISiloStore
     /// <inheritdoc/>
     public event Action<TimeSpan>? JournalSynced;
 
-    /// <summary>Takes over the store, once no other server owns it, and reads what is there. The tables are made where there are none.</summary>
-    /// <param name="options">Where it is.</param>
-    /// <param name="watch">Has looked at its owner for as long as this server has waited for it.</param>
+    /// <summary>Takes over the store, once no other server owns it, and recovers its content. Creates the tables if they are missing.</summary>
+    /// <param name="options">The store's location and settings.</param>
+    /// <param name="watch">Has watched the store's owner while this server waited for the store.</param>
     /// <param name="fail">Called at most once, when the store is lost to this server. It must stop the process.</param>
-    /// <param name="log">Takes sentences for the operator.</param>
+    /// <param name="log">Receives messages for the operator.</param>
     /// <param name="time">Measures silence and transactions.</param>
-    /// <param name="cancellation">Gives up.</param>
-    /// <exception cref="StoreInUseException">Another server has it.</exception>
-    /// <exception cref="IOException">The database cannot be reached, or does not keep what it confirms.</exception>
+    /// <param name="cancellation">Cancels the call.</param>
+    /// <exception cref="StoreInUseException">Another server owns the store.</exception>
+    /// <exception cref="IOException">The database cannot be reached, or does not make commits durable.</exception>
     public static async Task<PostgresStore> OpenAsync(
         PostgresStoreOptions options, StoreWatch watch, Action<Exception> fail, Action<string> log, TimeProvider time, CancellationToken cancellation = default)
     {
@@ -141,7 +141,7 @@ public sealed class PostgresStore : ISiloStore
             var claim = Guid.NewGuid();
             var (identity, level) = await ClaimAsync(options, watch, claim, time, cancellation);
 
-            // From here on nothing is asynchronous: a thread that hears of sockets may be the one that waits, and would wait for itself.
+            // The rest blocks, so it must not run on a thread that handles socket events: that thread would wait for itself.
             var store = await Task.Run(() => Open(options, identity, level, claim, time, fail, log), cancellation);
             watch.End();
             return store;
@@ -157,7 +157,7 @@ public sealed class PostgresStore : ISiloStore
         }
     }
 
-    /// <summary>Starts writing, after the store was opened. One that is not started is filled by an import.</summary>
+    /// <summary>Marks the store as in service: checkpoints then do not wait out an outage. A store filled by an import is not started.</summary>
     public void Start() => _isStarted = true;
 
     /// <inheritdoc/>
@@ -206,7 +206,7 @@ public sealed class PostgresStore : ISiloStore
         }
     }
 
-    /// <summary>Removes rows of messages that were deleted, some at a time, once a checkpoint knows of it.</summary>
+    /// <summary>Removes rows of deleted messages, some at a time, once a checkpoint covers the compaction order.</summary>
     public CompactionStep Compact(long byteBudget)
     {
         try
@@ -361,7 +361,7 @@ public sealed class PostgresStore : ISiloStore
         {
             if (IsAway && _isStarted)
             {
-                // It comes when the database does; nothing depends on it, least of all a server that is to stop.
+                // The checkpoint is written when the database is back. Nothing depends on it, and a stopping server must not wait for it.
                 return;
             }
         }
@@ -382,7 +382,7 @@ public sealed class PostgresStore : ISiloStore
         _sweeper.Start();
     }
 
-    /// <summary>Asks for a checkpoint, which does the work of an urgent order.</summary>
+    /// <summary>Announces a compaction order. An urgent order also asks for a checkpoint, since it cannot run before one.</summary>
     private void OnOrdered(GroupId group, bool isUrgent)
     {
         lock (_gate)
@@ -415,23 +415,23 @@ public sealed class PostgresStore : ISiloStore
     }
 }
 
-/// <summary>Where a store in PostgreSQL is, and who uses it.</summary>
+/// <summary>Settings of a store in PostgreSQL: its location, the server that uses it, and sizes.</summary>
 public sealed record PostgresStoreOptions
 {
     /// <summary>Settings of Npgsql. Where they have no search path, the tables are in the schema <c>bayou_store</c>.</summary>
     public required string ConnectionString { get; init; }
 
-    /// <summary>Connections at a time; 0 for what the connection string says, or 100.</summary>
+    /// <summary>Most connections at a time; 0 for the connection string's limit, or 100.</summary>
     public int MaxConnections { get; init; }
 
-    /// <summary>Name of this server for others while it has the store, such as its host and process id.</summary>
+    /// <summary>Name that other servers see while this server owns the store, such as its host and process id.</summary>
     public required string Server { get; init; }
 
     /// <inheritdoc cref="StorageOptions.Level"/>
     public int Level { get; init; } = StorageOptions.NewestLevel;
 
     /// <summary>
-    /// Whether other servers wait for this one to end. Then one that has lost its connection is given the time to come back. Default false.
+    /// Whether other servers stand by to take over from this one. An owner that has lost its connection is then given time to reconnect. Default false.
     /// </summary>
     public bool HasStandby { get; init; }
 
@@ -439,7 +439,7 @@ public sealed record PostgresStoreOptions
     public long CheckpointBytes { get; init; } = 16 << 20;
 
     /// <summary>
-    /// Bytes of the newest writes that are kept in memory, to be written again should the database lose them. Default 64 MiB, mostly those of
+    /// Bytes of the newest writes that are kept in memory, to be written again should the database lose them. Default 64 MiB, mostly shared with
     /// <see cref="TailCacheBytes"/>.
     /// </summary>
     public long CommittedBytes { get; init; } = 64 << 20;
@@ -448,7 +448,7 @@ public sealed record PostgresStoreOptions
     public long TailCacheBytes { get; init; } = 64 << 20;
 }
 
-/// <summary>Task for the writer: a write of a group, or statements of the store's own, and whom to tell.</summary>
+/// <summary>A task for the writer: a group's write or the store's own statements, and a callback for its completion.</summary>
 internal readonly record struct StoreTask(JournalWrite? Write, IReadOnlyList<Statement> Statements, Action? Done = null)
 {
     public void AddTo(StoreBatch batch)

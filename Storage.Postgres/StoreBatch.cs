@@ -4,10 +4,10 @@ namespace Bayou.Storage.Postgres;
 
 /// <summary>Content of one transaction: gathered from the writes of many groups, in their order.</summary>
 /// <param name="newest">The index of the newest entry of each group.</param>
-/// <param name="votes">What each group has written of its term.</param>
+/// <param name="votes">The term and vote that each group has last written.</param>
 internal sealed class StoreBatch(Dictionary<GroupId, ulong> newest, Dictionary<GroupId, (ulong Term, ulong Vote)> votes)
 {
-    /// <summary>The transaction.</summary>
+    /// <summary>Number of the transaction.</summary>
     public long Number { get; set; }
 
     public List<MessageRow> Messages { get; } = [];
@@ -30,7 +30,7 @@ internal sealed class StoreBatch(Dictionary<GroupId, ulong> newest, Dictionary<G
         Bytes = 0;
     }
 
-    /// <summary>Takes what a group wants to have stored.</summary>
+    /// <summary>Adds a group's write to the transaction.</summary>
     public void Add(JournalWrite write)
     {
         var group = write.Group;
@@ -86,7 +86,7 @@ internal sealed class StoreBatch(Dictionary<GroupId, ulong> newest, Dictionary<G
 
     private void Add(GroupId group, in JournalEntry entry)
     {
-        // The log of an only replica is never taken back. What comes again, as checkpoints have it, is there.
+        // The log of an only replica is never truncated, so an entry that is appended again, as for a checkpoint, is already stored.
         if (newest.TryGetValue(group, out var last) && entry.Index <= last)
         {
             return;

@@ -6,15 +6,15 @@ using NpgsqlTypes;
 namespace Bayou.Storage.Postgres;
 
 /// <summary>
-/// The one connection that writes. The row of the owner fences it: every transaction ends with a change of that row which only the connection can make that
-/// attached last, and so one whose answer was lost can be told to be committed or never to be.
+/// The only connection that writes, fenced by the owner's row. Every transaction ends with an update of that row, which only the most recently attached
+/// connection can make. After a lost answer, attaching again therefore shows that the transaction either was committed or never will be.
 /// </summary>
 internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Guid claim) : IDisposable
 {
-    /// <summary>A database that went on from an earlier state may have given the epoch to another server since.</summary>
+    /// <summary>Checks the claim as well as the epoch: a database that went back to an earlier state may have given the same epoch to another server.</summary>
     private const string Take = "UPDATE Owner SET Backend = pg_backend_pid() WHERE Epoch = $1 AND Claim = $2 RETURNING Batch";
 
-    /// <summary>Statement by which the next owner of the store knows that something was there.</summary>
+    /// <summary>Marks a database that went back to an earlier epoch, so that the next owner suspects lost messages.</summary>
     private const string Disown = "UPDATE Owner SET Backend = -1, History = '-' WHERE Epoch < $1";
 
     private const string NoteLoss = """
@@ -29,24 +29,24 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
 
     private const string CopyEntries = "COPY Entry (GroupId, LogIndex, Term, Kind, Data) FROM STDIN (FORMAT BINARY)";
 
-    /// <summary>So many are sooner inserted than copied, which takes more words with the database.</summary>
+    /// <summary>Up to this many rows, INSERT is faster than COPY, which needs more round trips.</summary>
     private const int FewRows = 16;
 
     /// <summary>
-    /// Where PostgreSQL says that it has committed and did not wait for its synchronous standby, because the wait was cancelled: as by the driver, whose time
-    /// was up. It says so in a warning, and the commit counts as done.
+    /// The PostgreSQL routine that warns when a commit's wait for the synchronous standby was cancelled, as by the driver's timeout. The database gives
+    /// only this warning, and reports the commit as done.
     /// </summary>
     private const string GaveUpOnStandby = "SyncRepWaitForLSN";
 
     private NpgsqlConnection? _connection;
     private bool _isDoubtful;
 
-    /// <summary>A connection may break by itself.</summary>
+    /// <summary>Whether the connection is open; it may break at any time.</summary>
     public bool IsAttached => _connection is { State: ConnectionState.Open };
 
     /// <summary>
-    /// Ends what an owner's last connection left: where its machine is gone, the database would not know for hours, and keep the rows locked that come next.
-    /// Only a session that is one of ours, by a name to which PgBouncer may add a host.
+    /// Terminates the session of an owner's last connection. If the owner's machine is gone, the database would not notice for hours, and would keep the
+    /// rows locked that are written next. Only Bayou's sessions match, by an application name to which PgBouncer may add a host.
     /// </summary>
     public const string EndSession = """
         SELECT pg_terminate_backend(pid) FROM Owner JOIN pg_stat_activity ON pid = Backend
@@ -54,17 +54,17 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         """;
 
     /// <summary>
-    /// The same for an earlier writing connection of this server. A pool may since have given its session to another connection of this server, so only the
+    /// Terminates an earlier writing session of this server. A pool may since have given that session to another connection of this server, so only the
     /// writer's unique application name tells them apart.
     /// </summary>
     private const string EndOwnSession = EndSession + " AND application_name LIKE 'bayou writer%'";
 
     private const string BeWriter = "SET application_name = 'bayou writer'";
 
-    /// <summary>Connects. From here on no earlier connection of any server can commit, and what one has committed is known.</summary>
+    /// <summary>Connects. From then on no earlier connection of any server can commit, so the last committed transaction is known.</summary>
     /// <returns>The number of the last transaction that was committed.</returns>
     /// <exception cref="StoreInUseException">Another server has taken over.</exception>
-    /// <exception cref="StoreRolledBackException">The database is in a state from before this server had the store.</exception>
+    /// <exception cref="StoreRolledBackException">The database has gone back to a state from before this server owned the store.</exception>
     public long Attach()
     {
         Detach();
@@ -82,7 +82,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
                         + "The server starts anew on what is there, and says what may be missing");
             }
 
-            // What was committed before has gone the same way, and is as safe.
+            // If this update has reached the synchronous standby, so have all earlier commits.
             RequireCertainty();
             _connection = connection;
             return committed;
@@ -106,15 +106,14 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     }
 
     /// <summary>
-    /// Has no session used again that there is by now: what an administrator changes for a database or a role, such as that it only reads, holds for those that
-    /// begin later.
+    /// Retires all existing sessions. An administrator's change to a database or a role, such as making it read-only, applies only to new sessions.
     /// </summary>
     public void RenewSessions() => database.Clear();
 
-    /// <summary>Everything that was committed is there: should the database go on from another state later, that can be told.</summary>
+    /// <summary>Records the database's history once it holds all commits, so that a later switch to another state can be detected.</summary>
     public void Settle() => Execute(_connection!, new Statement(NoteHistory, epoch, claim));
 
-    /// <summary>Has the next start know what the database lost: all messages of some channels behind those that it has.</summary>
+    /// <summary>Records for the next start how many messages the database has lost at the end of each channel.</summary>
     /// <param name="newest">The newest message of each channel.</param>
     /// <param name="number">The last transaction that the database has.</param>
     public void Report(IEnumerable<(GroupId Group, ulong Sequence)> newest, long number) =>
@@ -125,7 +124,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     {
         if (batch.Messages.Count + batch.Entries.Count <= FewRows)
         {
-            // Statements that are sent together are a transaction, and this way they are answered together.
+            // Statements sent together form one transaction, and need only one round trip.
             Run([.. batch.Messages.Select(ToInsert), .. batch.Entries.Select(ToInsert), .. batch.Statements, Advance(batch.Number)]);
             RequireCertainty();
             return;
@@ -139,7 +138,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         RequireCertainty();
     }
 
-    /// <summary>Says that the owner is alive, which need not outlive the database.</summary>
+    /// <summary>Writes a heartbeat to show that the owner is alive. It need not survive a crash of the database.</summary>
     public void Beat(long number)
     {
         using var transaction = _connection!.BeginTransaction();
@@ -147,7 +146,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         transaction.Commit();
     }
 
-    /// <summary>Says that the store is free. Where that does not arrive, others find out by themselves.</summary>
+    /// <summary>Marks the store as free. If that fails, other servers find out by themselves.</summary>
     public void Release()
     {
         using var command = new NpgsqlCommand("UPDATE Owner SET Backend = 0 WHERE Epoch = $1 AND Backend = pg_backend_pid()", _connection)
@@ -243,8 +242,8 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     }
 }
 
-/// <summary>An entry of a channel's log that holds messages: a row of its own, which is where they stay.</summary>
+/// <summary>A channel's log entry that holds messages. It gets its own row, in which the messages stay.</summary>
 internal readonly record struct MessageRow(GroupId Group, ulong LogIndex, ulong Term, RecordBatch Batch);
 
-/// <summary>An entry of a group's log that is needed until it is applied and a checkpoint says so.</summary>
+/// <summary>A group's log entry that is needed only until a checkpoint records it as applied.</summary>
 internal readonly record struct StoredEntry(GroupId Group, JournalEntry Entry);

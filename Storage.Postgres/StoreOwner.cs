@@ -2,7 +2,7 @@ using Npgsql;
 
 namespace Bayou.Storage.Postgres;
 
-/// <summary>How a server comes to own the store.</summary>
+/// <summary>Claims the store for a server.</summary>
 internal static class StoreOwner
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
@@ -29,7 +29,7 @@ internal static class StoreOwner
         """;
 
     /// <summary>Requires settings by which acknowledged messages survive a crash of the database.</summary>
-    /// <exception cref="IOException">It does not promise that.</exception>
+    /// <exception cref="IOException">The database does not guarantee durability.</exception>
     public static async Task RequireDurabilityAsync(NpgsqlConnection connection, CancellationToken cancellation)
     {
         foreach (var setting in (string[])["synchronous_commit", "fsync"])
@@ -46,15 +46,15 @@ internal static class StoreOwner
     /// <summary>
     /// Takes the store, if it has no owner or its owner is gone. Without a standby server, an owner that seems alive is given the time to prove it.
     /// </summary>
-    /// <param name="database">Where it is.</param>
-    /// <param name="watch">Has looked at its owner.</param>
-    /// <param name="server">What others are told of this one.</param>
-    /// <param name="claim">Tells this owner from one of the same epoch: the database may forget the one or the other.</param>
-    /// <param name="knownLevel">The level of formats that this server knows.</param>
+    /// <param name="database">The database that holds the store.</param>
+    /// <param name="watch">Watches the store's current owner.</param>
+    /// <param name="server">This server's name, as shown to other servers.</param>
+    /// <param name="claim">Tells this owner from another of the same epoch, since the database may forget either.</param>
+    /// <param name="knownLevel">The newest format level that this server knows.</param>
     /// <param name="time">Measures silence.</param>
-    /// <param name="cancellation">Gives up.</param>
-    /// <exception cref="StoreInUseException">Another server has it.</exception>
-    /// <returns>Whose the store is, and its level.</returns>
+    /// <param name="cancellation">Cancels the call.</param>
+    /// <exception cref="StoreInUseException">Another server owns the store.</exception>
+    /// <returns>The store's identity and format level.</returns>
     public static async Task<(SiloIdentity Identity, int Level)> ClaimAsync(
         NpgsqlDataSource database, StoreWatch watch, string server, Guid claim, int knownLevel, TimeProvider time, CancellationToken cancellation)
     {
@@ -76,7 +76,7 @@ internal static class StoreOwner
             await end.ExecuteNonQueryAsync(cancellation);
         }
 
-        // A pool may have handed that session to this server, which would find out with its next request.
+        // A pool may have handed the terminated session to this server, whose next request would then fail.
         database.Clear();
         await using var connection = await database.OpenConnectionAsync(cancellation);
         await using var transaction = await connection.BeginTransactionAsync(cancellation);
@@ -88,7 +88,7 @@ internal static class StoreOwner
         var (identity, isSuspect, level) = await ClaimAsync(connection, [watch.Epoch, server, claim], cancellation) ?? throw InUse(watch);
         if (isSuspect)
         {
-            // The former owner was not done when the database went on from another state than its last, as a standby does that takes over.
+            // The former owner had not released the store when the database switched history, as in a failover, so messages may be lost.
             await using var suspect = new NpgsqlCommand(SuspectLoss, connection);
             await suspect.ExecuteNonQueryAsync(cancellation);
         }

@@ -11,7 +11,7 @@ internal static class StoreSchema
     /// <summary>Error code for a server that writes after another one has taken over.</summary>
     public const string TakenOver = "BY001";
 
-    /// <summary>Each brings the tables from one version to the next. What was released is never changed.</summary>
+    /// <summary>Migration steps, each from one version of the tables to the next. A released step is never changed.</summary>
     public static readonly IReadOnlyList<string> Steps =
     [
         $"""
@@ -78,7 +78,7 @@ internal static class StoreSchema
         END $$;
         """,
 
-        // A server that says no level, as the first release does, knows level 1.
+        // A server that states no level, such as the first release, counts as level 1.
         """
         ALTER TABLE Owner ADD Level integer NOT NULL DEFAULT 1;
 
@@ -93,7 +93,7 @@ internal static class StoreSchema
         CREATE TRIGGER RequireLevel BEFORE UPDATE OF Epoch ON Owner FOR EACH ROW EXECUTE FUNCTION RequireLevel();
         """,
 
-        // Trimmed messages from this one on are kept. 0, as the first release leaves it: none.
+        // Trimmed messages from this sequence on are kept. 0, as the first release leaves it, means none.
         "ALTER TABLE ReplicatedGroup ADD KeptSequence bigint NOT NULL DEFAULT 0",
     ];
 }

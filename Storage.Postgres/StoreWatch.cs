@@ -8,7 +8,7 @@ namespace Bayou.Storage.Postgres;
 /// </summary>
 public sealed class StoreWatch : IDisposable
 {
-    /// <summary>A server writes, or says that it is there, six times as often.</summary>
+    /// <summary>Silence after which an owner counts as gone. A live owner writes, or sends a heartbeat, six times in this period.</summary>
     public static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
 
     /// <summary>Time for an owner to reconnect after it has lost its connection, as when the database restarts.</summary>
@@ -48,7 +48,7 @@ public sealed class StoreWatch : IDisposable
     /// <summary>Name that the owning server gives itself; empty if the store never had an owner.</summary>
     public string Owner { get; private set; } = "";
 
-    /// <summary>Looks once. The answer is worth more the oftener it is asked.</summary>
+    /// <summary>Checks once whether the store is free. Poll it: an owner's silence only shows over several calls.</summary>
     public async Task<bool> IsFreeAsync(CancellationToken cancellation = default)
     {
         try
@@ -69,7 +69,7 @@ public sealed class StoreWatch : IDisposable
             var isFree = Judge(reader);
             if (!isFree)
             {
-                // Whether a free one can be used is known when it is opened.
+                // For a free store, the outage ends only once the store has been opened.
                 _outage.End();
             }
 
@@ -89,7 +89,7 @@ public sealed class StoreWatch : IDisposable
         }
     }
 
-    /// <summary>The database could not be used: nothing is known of the owner any more, and new sessions may see something else than old ones.</summary>
+    /// <summary>Records a failure to use the database. Forgets the owner, and drops old sessions, since new ones may see a different state.</summary>
     internal void Lose(Exception reason)
     {
         (_seen, _absentSince) = (null, null);
@@ -97,7 +97,7 @@ public sealed class StoreWatch : IDisposable
         _outage.Note(reason);
     }
 
-    /// <summary>The store is this server's.</summary>
+    /// <summary>Ends any reported outage, once this server owns the store.</summary>
     internal void End() => _outage.End();
 
     /// <inheritdoc/>
@@ -113,7 +113,7 @@ public sealed class StoreWatch : IDisposable
             _absentSince = null;
         }
 
-        // While the database is at work for the owner, there is nothing to conclude.
+        // While the database is running a statement of the owner, the owner's silence means nothing.
         var isBusy = owner.GetBoolean(5);
         if (_seen != seen || isBusy)
         {
@@ -122,7 +122,7 @@ public sealed class StoreWatch : IDisposable
 
         _absentSince = owner.GetBoolean(4) ? null : _absentSince ?? now;
 
-        // Where the database may have lost something, as with a standby that has taken over, the owner alone still has it.
+        // If the database may have lost commits, as after a failover, only the owner still has them, so it gets longer to reconnect.
         var absence = owner.GetBoolean(6) ? Silence : Absence;
         return !isBusy && (owner.GetBoolean(3)
             || (_absentSince is { } since && _time.GetElapsedTime(since, now) >= (HasStandby ? absence : TimeSpan.Zero))

@@ -13,13 +13,13 @@ internal sealed class StoreWriter : IDisposable
     /// <summary>A transaction takes no further write beyond this size.</summary>
     private const int MaxBatchBytes = 1 << 20;
 
-    /// <summary>Size of a batch from which on a publisher waits for its answer first.</summary>
+    /// <summary>Up to this batch size, publishers are taken to be waiting for their answers, so the completion handler may take its time.</summary>
     private const int SmallBatchBytes = 16 * 1024;
 
-    /// <summary>How often a server says that it is there while it has nothing to write.</summary>
+    /// <summary>Interval of the heartbeats while the server has nothing to write.</summary>
     private static readonly TimeSpan BeatInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A database that does not answer does not hold up a server that is to stop.</summary>
+    /// <summary>Longest wait for the writer at shutdown, so that an unresponsive database does not hold up the server.</summary>
     private static readonly TimeSpan LongestStop = TimeSpan.FromSeconds(5);
 
     private readonly StoreConnection _connection;
@@ -67,7 +67,7 @@ internal sealed class StoreWriter : IDisposable
     /// <summary>The database has no room. Any thread.</summary>
     public bool IsFull => _isFull;
 
-    /// <summary>How long the transaction under way has been at it; zero if there is none. Any thread.</summary>
+    /// <summary>How long the current transaction has taken so far; zero if there is none. Any thread.</summary>
     public TimeSpan WritingFor => Volatile.Read(ref _writingSince) is var since and not 0 ? _time.GetElapsedTime(since) : TimeSpan.Zero;
 
     public JournalStatistics Statistics
@@ -83,7 +83,7 @@ internal sealed class StoreWriter : IDisposable
 
     public void Start() => _thread.Start();
 
-    /// <summary>Queues something, from any thread.</summary>
+    /// <summary>Queues a task, from any thread.</summary>
     public void Add(in StoreTask task)
     {
         lock (_waiting)
@@ -117,7 +117,7 @@ internal sealed class StoreWriter : IDisposable
     {
         try
         {
-            // Those who stand by should hear of the new owner before they wonder.
+            // Send a heartbeat at once, so that standby servers see the new owner before they take it for gone.
             TryBeat();
             while (Take())
             {
@@ -139,7 +139,7 @@ internal sealed class StoreWriter : IDisposable
         }
     }
 
-    /// <summary>Takes what waits, up to the size of a batch, or nothing when it is time for a beat; false at the end.</summary>
+    /// <summary>Takes the waiting tasks, up to the size of a batch, or none when a heartbeat is due; false once the writer is to stop.</summary>
     private bool Take()
     {
         _taken.Clear();
@@ -192,7 +192,7 @@ internal sealed class StoreWriter : IDisposable
         return true;
     }
 
-    /// <summary>Returns once the batch is committed, however often it takes to get it there; false if it was told to stop while it could not.</summary>
+    /// <summary>Commits the batch, retrying as often as needed; false if the writer is told to stop while the database is away.</summary>
     private bool TryCommit()
     {
         _batch.Number = ++_number;
@@ -216,7 +216,7 @@ internal sealed class StoreWriter : IDisposable
             }
             catch (PostgresException)
             {
-                // Rows of another owner may be in the way: then this says so.
+                // The error may come from another owner's rows. In that case Attach throws the takeover exception instead.
                 _connection.Detach();
                 _connection.Attach();
                 throw;
@@ -226,7 +226,7 @@ internal sealed class StoreWriter : IDisposable
         return false;
     }
 
-    /// <summary>Connects, and sees to it that the database has everything that it had confirmed. Returns the last transaction that it had by itself.</summary>
+    /// <summary>Connects, and rewrites confirmed transactions that the database has lost. Returns the last transaction that it had before that.</summary>
     private long Attach()
     {
         var last = _connection.Attach();
@@ -275,7 +275,7 @@ internal sealed class StoreWriter : IDisposable
         }
     }
 
-    /// <summary>Others need not wait. Where they are not told, they find out.</summary>
+    /// <summary>Marks the store as free, so that other servers need not wait. If that fails, they find out by themselves.</summary>
     private void Release()
     {
         try
@@ -316,7 +316,7 @@ internal sealed class StoreWriter : IDisposable
     {
         if (_isAway)
         {
-            // Others may have begun while the database did less than now.
+            // Other sessions may have begun while the database was restricted, such as to reading only.
             _connection.RenewSessions();
             (_isAway, _isFull) = (false, false);
             _outage.End();

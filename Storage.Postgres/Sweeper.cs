@@ -9,10 +9,10 @@ namespace Bayou.Storage.Postgres;
 /// </summary>
 internal sealed class Sweeper(NpgsqlDataSource database) : IDisposable
 {
-    /// <summary>Groups that are seen to at once.</summary>
+    /// <summary>Groups swept at a time.</summary>
     private const int MaxGroups = 200;
 
-    /// <summary>Rows of a group that are deleted at once: more would hold up others, and the stop.</summary>
+    /// <summary>Rows of a group deleted at a time; more would delay other work and the shutdown.</summary>
     private const int MaxRows = 1000;
 
     private static readonly string Applied = $"""
@@ -51,7 +51,7 @@ internal sealed class Sweeper(NpgsqlDataSource database) : IDisposable
         }
     }
 
-    /// <summary>Begins to remove what there is, unless that is under way.</summary>
+    /// <summary>Starts a sweep, unless one is running.</summary>
     public void Start()
     {
         if (_running.IsCompleted)

@@ -4,7 +4,7 @@ using Bayou.Storage.Subjects;
 
 namespace Bayou.Storage;
 
-/// <summary>Giving back what deleted messages take: an entry of the log decides it, and it is done in the background, by the <see cref="Compactor"/>.</summary>
+/// <summary>Reclaims the space of deleted messages. A log entry orders the compaction, and the <see cref="Compactor"/> runs it in the background.</summary>
 public sealed partial class ChannelLog
 {
     private readonly List<CompactionOrder> _orders;
@@ -25,7 +25,7 @@ public sealed partial class ChannelLog
 
             if (_segments[^1] is { IsSealed: false } active && last >= active.Key.First)
             {
-                // All replicas end it here, since they stand at the same entry.
+                // Every replica seals the segment at the same place, since all do so at the same log entry.
                 SealActive(active);
                 last = active.Last;
             }
@@ -70,7 +70,7 @@ public sealed partial class ChannelLog
                 return null;
             }
 
-            // Segments that hold trimmed messages alone go as a whole. What a message takes on the disk is more than what it counts.
+            // Segments with only trimmed messages are removed whole. The factor scales accounted sizes to the larger sizes on disk.
             var trimmed = _segments.TakeWhile(segment => segment.Last < _first).Count();
             var counted = messageBytes + _segments.Skip(trimmed).Sum(static segment => segment.DeadBytes);
             var factor = counted == 0 ? 1 : _segments.Skip(trimmed).Sum(static segment => segment.Length) / counted;
@@ -116,10 +116,10 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>Damage is to be mended first, since whatever is left of a damaged segment would pass for all that there was.</summary>
+    /// <summary>Whether planning must wait. Damage must be repaired first, or compaction would take a damaged segment's remains for its full content.</summary>
     private bool IsBusy => _isDeleted || _orders.Count > 0 || _import is not null || _segments.Exists(static segment => segment.Fault is not null);
 
-    /// <summary>The next order that can be carried out, and what it is about; false if there is none now.</summary>
+    /// <summary>Takes the next compaction order that can run, with its source segments; false if none can run now.</summary>
     internal bool TryBeginCompaction([NotNullWhen(true)] out CompactionOrder? order, out SegmentInfo[] sources)
     {
         lock (_gate)
@@ -129,7 +129,7 @@ public sealed partial class ChannelLog
             {
                 if (RunOf(_orders[0].First, _orders[0].Last) is not { } run)
                 {
-                    // Another replica has given what it comes to, or a trim has taken it.
+                    // The order is obsolete: its result was imported from another replica, or its segments were trimmed.
                     _orders.RemoveAt(0);
                     continue;
                 }
@@ -148,7 +148,7 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>False when a trim, an import or a deletion has come between.</summary>
+    /// <summary>Whether the order is still being carried out; false once a trim, an import or a deletion has cancelled it.</summary>
     internal bool IsUnderWay(CompactionOrder order)
     {
         lock (_gate)
@@ -157,7 +157,7 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>Puts what was written, and is durable, in the place of what it was made of. False as <see cref="IsUnderWay"/>.</summary>
+    /// <summary>Replaces the source segments with the new, durable segment. False if the order was cancelled (see <see cref="IsUnderWay"/>).</summary>
     internal bool TryFinishCompaction(CompactionOrder order, in SegmentInfo written)
     {
         long replaced;
@@ -191,7 +191,7 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>Returns how long the files are that are not needed any more.</summary>
+    /// <summary>Replaces a run of segments with one segment, and returns the total bytes of the replaced files.</summary>
     private long ReplaceRun((int At, int Count) run, in SegmentInfo written, double deadBytes)
     {
         var replaced = _segments.GetRange(run.At, run.Count);
@@ -208,14 +208,14 @@ public sealed partial class ChannelLog
         return replaced.Sum(static segment => segment.Length);
     }
 
-    /// <summary>Sealed segments that make up exactly these sequences.</summary>
+    /// <summary>Finds the run of sealed segments that covers exactly these sequences; null if there is none.</summary>
     private (int At, int Count)? RunOf(ulong first, ulong last)
     {
         var (from, to) = (_segments.FindIndex(segment => segment.Key.First == first), _segments.FindIndex(segment => segment.Last == last));
         return from >= 0 && to >= from && _segments[to].IsSealed ? (from, to - from + 1) : null;
     }
 
-    /// <summary>Segments around one that together make no more than one.</summary>
+    /// <summary>Extends a segment by its neighbours as long as all fit into one segment, and returns their sequence range.</summary>
     private (ulong First, ulong Last) Extend(int at, Func<ChannelSegment, double> measure, Func<ulong, ulong, bool> maySpare)
     {
         var (from, to, left) = (at, at, _services.Options.SegmentBytes - measure(_segments[at]));

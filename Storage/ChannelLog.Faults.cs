@@ -2,12 +2,12 @@ using Bayou.Storage.Segments;
 
 namespace Bayou.Storage;
 
-/// <summary>Known damage.</summary>
+/// <summary>Tracks known damage in the channel's segments.</summary>
 public sealed partial class ChannelLog
 {
     /// <summary>
-    /// Damage that was seen, by a start, a reader or a scrub, and not repaired: at most one entry per segment, in order. Reading there
-    /// throws <see cref="StorageCorruptException"/>.
+    /// Unrepaired damage found by recovery, a reader or a scrub: at most one entry per segment, in order. Reading a damaged range throws
+    /// <see cref="StorageCorruptException"/>.
     /// </summary>
     public IReadOnlyList<SegmentFault> Faults
     {
@@ -20,7 +20,7 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>Takes note of damage that a reader met; false when the segment has been given up or replaced, so that it is none.</summary>
+    /// <summary>Records damage that a reader found; false if the segment has since been removed or replaced, so the damage does not count.</summary>
     internal bool NoteFault(ChannelSegment segment, StorageCorruptException damage)
     {
         lock (_gate)
@@ -35,7 +35,7 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>The same for a caller that knows the segment only from a manifest.</summary>
+    /// <summary>Records damage for a caller that knows the segment only from a manifest.</summary>
     internal bool NoteFault(in SegmentInfo info, StorageCorruptException damage)
     {
         lock (_gate)
@@ -62,10 +62,7 @@ public sealed partial class ChannelLog
         _services.FaultFound(Group);
     }
 
-    /// <summary>
-    /// A segment ends while a part of it is damaged. It stays without footer and hash, so that nothing certifies the damage, until
-    /// it is replaced.
-    /// </summary>
+    /// <summary>Seals a partly damaged segment. Until it is replaced it has no footer and no hash, so that nothing vouches for the damaged bytes.</summary>
     private void SealDamaged(ChannelSegment segment, StorageCorruptException damage)
     {
         if (_services.Policy == DamagePolicy.Refuse)

@@ -3,8 +3,8 @@ using Bayou.Storage.Segments;
 namespace Bayou.Storage;
 
 /// <summary>
-/// Giving segments to other replicas and taking them in. Committed data are the same bytes everywhere, so a longer file under the
-/// same name holds all of the shorter one: whichever of the two a crash leaves behind, the last checkpoint can be read.
+/// Sends segments to other replicas and imports theirs. Committed data are the same bytes on every replica, so a longer file of the same name contains the
+/// shorter one. The last checkpoint therefore stays readable whichever of the two files a crash leaves behind.
 /// </summary>
 public sealed partial class ChannelLog
 {
@@ -13,10 +13,10 @@ public sealed partial class ChannelLog
     /// <summary>True between the end of an import and its installation.</summary>
     private bool _isInstalling;
 
-    /// <summary>True while an import or repair is planned, which relies on its staged files and on the segments as they are.</summary>
+    /// <summary>True while an import or repair is being planned. Staged files and segments must not change meanwhile.</summary>
     private bool _isPlanning;
 
-    /// <summary>An import or repair is under way, or an import waits for its installation: another cannot begin.</summary>
+    /// <summary>Whether an import or repair is under way, or an import awaits installation. No other can begin meanwhile.</summary>
     public bool IsImporting
     {
         get
@@ -29,8 +29,8 @@ public sealed partial class ChannelLog
     }
 
     /// <summary>
-    /// The channel as it stands, all of it handed to the operating system, so that <see cref="TryRead"/> can serve every byte it names.
-    /// When called by the appending thread, it stands at the applied index.
+    /// Writes buffered batches to the operating system and returns the channel's manifest, so <see cref="TryRead"/> can serve every byte that the manifest
+    /// names. Called on the appending thread, the manifest is at the applied index.
     /// </summary>
     public ChannelManifest Describe()
     {
@@ -42,8 +42,8 @@ public sealed partial class ChannelLog
     }
 
     /// <summary>
-    /// Fills <paramref name="buffer"/> with bytes of a segment that a manifest of this channel named. False when they are gone: the
-    /// segment was trimmed or compacted, and a newer manifest is needed. <see cref="StorageCorruptException"/> when they are damaged here.
+    /// Fills <paramref name="buffer"/> with bytes of a segment named in a manifest of this channel. False if the segment has been trimmed or compacted, so
+    /// a newer manifest is needed. Throws <see cref="StorageCorruptException"/> if the local bytes are damaged.
     /// </summary>
     public bool TryRead(ulong segmentFirst, long offset, Span<byte> buffer, ulong generation = 0)
     {
@@ -81,10 +81,10 @@ public sealed partial class ChannelLog
     }
 
     /// <summary>
-    /// Begins to take over a newer version of the channel from other replicas. What this silo has of it is kept; the rest is
-    /// <see cref="SegmentImport.Missing"/>. Readers and appends go on. One import or repair at a time. Blocks on the disk.
-    /// <see cref="InvalidDataException"/> when a segment here is not the one that the manifest names: the replicas have diverged.
-    /// <see cref="InvalidOperationException"/> when the manifest is older than the channel.
+    /// Starts importing a newer version of the channel from other replicas. Bytes that this silo already has are kept; the rest is
+    /// <see cref="SegmentImport.Missing"/>. Readers and appends continue. One import or repair at a time. Blocks on the disk. Throws
+    /// <see cref="InvalidDataException"/> if a local segment differs from the manifest's (the replicas have diverged), and
+    /// <see cref="InvalidOperationException"/> if the manifest is older than the channel.
     /// </summary>
     public SegmentImport BeginImport(ChannelManifest manifest)
     {
@@ -103,9 +103,9 @@ public sealed partial class ChannelLog
     }
 
     /// <summary>
-    /// Begins to replace damaged segments by those of another replica, whose <paramref name="manifest"/> may be of any later or
-    /// earlier moment: what is damaged here and whole there is <see cref="SegmentImport.Missing"/>. <see cref="SegmentImport.Complete"/>
-    /// takes it off <see cref="Faults"/>. Otherwise as <see cref="BeginImport"/>.
+    /// Starts replacing damaged segments with another replica's, whose <paramref name="manifest"/> may be older or newer. Ranges that are damaged here and
+    /// intact on that replica are <see cref="SegmentImport.Missing"/>. <see cref="SegmentImport.Complete"/> removes them from <see cref="Faults"/>.
+    /// Otherwise like <see cref="BeginImport"/>.
     /// </summary>
     public SegmentImport BeginRepair(ChannelManifest manifest)
     {
@@ -123,8 +123,8 @@ public sealed partial class ChannelLog
     }
 
     /// <summary>
-    /// Makes the channel what a completed import brought, once the snapshot that names it is durable in the journal. Segments that
-    /// it does not name are given up as by a trim.
+    /// Switches the channel to a completed import. Call it once the snapshot that names the import is durable in the journal. Segments that the manifest
+    /// does not name are given up, as by a trim.
     /// </summary>
     public void Install(ChannelManifest manifest)
     {
@@ -199,7 +199,7 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>One call for all that was gathered, and for what of the channel is kept and was never synced.</summary>
+    /// <summary>Syncs the whole disk, which covers both the staged files and the kept segments that were never synced.</summary>
     internal void SyncStaged() => _services.Disk.SyncAll();
 
     internal void End(SegmentImport import)
@@ -227,7 +227,7 @@ public sealed partial class ChannelLog
 
     internal void RemoveStaged() => new SegmentStaging(Group, _services).Remove(_ => true);
 
-    /// <summary>Plans without the lock, since that reads whole segments.</summary>
+    /// <summary>Plans the import outside the lock, because planning reads whole segments.</summary>
     private SegmentImport Begin(Func<SegmentStaging, SegmentImport> plan)
     {
         try
@@ -266,12 +266,12 @@ public sealed partial class ChannelLog
             _services.Disk.CreateDirectory(SegmentKey.FolderOf(Group));
             _services.Disk.Rename(staged.Key.StagedPath, staged.Key.Path);
 
-            // Only now: a reader must not open the old file again.
+            // Only after the rename, or a reader could open the old file again.
             _services.Files.Forget(staged.Key);
         }
     }
 
-    /// <summary>A sealed segment is replaced; into the active one, to which appends go on, the bytes are written where they belong.</summary>
+    /// <summary>Repairs one segment. A sealed segment is replaced; the active segment still takes appends, so it is patched in place.</summary>
     private void Repair(StagedSegment staged)
     {
         if (!staged.Info.IsSealed)
@@ -323,7 +323,7 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>Nothing but what the manifest names has a meaning any more, whatever an interrupted import may have left.</summary>
+    /// <summary>Marks every segment file that the manifest does not name for removal, including leftovers of an interrupted import.</summary>
     private void CondemnUnnamed()
     {
         var named = _segments.Select(segment => segment.Key).ToHashSet();
@@ -347,9 +347,7 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>
-    /// Appends that came since the import began may have gone into files that it found here and counts on, cutting what was beyond.
-    /// </summary>
+    /// <summary>Whether appends since the import began may have written to, and truncated, local files that the import relies on.</summary>
     internal bool HasOutgrown(SegmentImport import)
     {
         lock (_gate)

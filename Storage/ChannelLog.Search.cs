@@ -2,7 +2,7 @@ using Bayou.Storage.Segments;
 
 namespace Bayou.Storage;
 
-/// <summary>Finding the place of a sequence or a time.</summary>
+/// <summary>Finds the position of a sequence or a time.</summary>
 public sealed partial class ChannelLog
 {
     /// <inheritdoc/>
@@ -51,8 +51,8 @@ public sealed partial class ChannelLog
     }
 
     /// <summary>
-    /// The index of a segment that is not sealed, completed from the file after a restart. What lies behind damage is not in it: a
-    /// reader who wants that is led to the damage.
+    /// Returns the index of an unsealed segment, completing it from the file after a restart. Frames after damage are not indexed, so a reader that wants
+    /// them runs into the damage.
     /// </summary>
     private SparseIndex WholeIndex(ChannelSegment segment)
     {
@@ -71,7 +71,7 @@ public sealed partial class ChannelLog
         return segment.Index;
     }
 
-    /// <summary>A message from which reading on meets the wanted time soon.</summary>
+    /// <summary>Finds a sequence at or shortly before the given time, from which to scan forward.</summary>
     private bool TryHintByTime(long timestamp, bool withTrimmed, out ulong sequence)
     {
         ChannelSegment segment;

@@ -17,7 +17,9 @@ public sealed partial class ChannelLog : IChannelLog, ITail
     private int _unwrittenCount;
     private ulong _first;
 
-    /// <summary>Segments stay from the one with this message on. Before <see cref="_first"/> they do so for a while, for the ids of trimmed messages.</summary>
+    /// <summary>
+    /// Segments are kept from the one that holds this sequence on. Those before <see cref="_first"/> stay for a while, for the ids of trimmed messages.
+    /// </summary>
     private ulong _kept;
     private ulong _last;
     private ulong _lastLogIndex;
@@ -135,8 +137,8 @@ public sealed partial class ChannelLog : IChannelLog, ITail
     public IBatchReader OpenScan() => new ChannelLogReader(this, _services, reusesChunks: true);
 
     /// <summary>
-    /// Hides all messages before <paramref name="firstSequence"/> and gives up segments that hold only such, up to the one with <paramref name="kept"/>. Their
-    /// files are removed after the next checkpoint, which no longer names them. Never moves backwards.
+    /// Hides all messages before <paramref name="firstSequence"/> and gives up the segments that hold only hidden messages, stopping at the segment that
+    /// holds <paramref name="kept"/>. Their files are removed after the next checkpoint, which no longer names them. Never moves backwards.
     /// </summary>
     public void TrimTo(ulong firstSequence, ulong kept = 0)
     {
@@ -185,7 +187,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
         }
     }
 
-    /// <summary>Gives up everything; files are removed after the next checkpoint. Readers see an end.</summary>
+    /// <summary>Deletes all messages; the files are removed after the next checkpoint. Readers see the end of the channel.</summary>
     public void Delete()
     {
         lock (_gate)
@@ -201,7 +203,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
         }
     }
 
-    /// <summary>Ends the log without giving anything up: its files are moved away.</summary>
+    /// <summary>Closes the log without marking its files for removal, because they are being moved to quarantine.</summary>
     internal void Close()
     {
         lock (_gate)
@@ -217,7 +219,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
         }
     }
 
-    /// <summary>Whether the channel is at its end for good.</summary>
+    /// <summary>Whether the channel was deleted or closed.</summary>
     internal bool IsDeleted
     {
         get
@@ -229,7 +231,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
         }
     }
 
-    /// <summary>The channel as it stands, for a checkpoint that is going to write it all.</summary>
+    /// <summary>The current manifest, without flushing: the checkpoint that asks for it flushes later.</summary>
     internal ChannelManifest ToManifest()
     {
         lock (_gate)
@@ -238,7 +240,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
         }
     }
 
-    /// <summary>Hands everything to the operating system.</summary>
+    /// <summary>Writes all buffered batches to the operating system.</summary>
     internal void Flush()
     {
         lock (_gate)
@@ -267,8 +269,8 @@ public sealed partial class ChannelLog : IChannelLog, ITail
     }
 
     /// <summary>
-    /// Tells a reader where to go on. From memory up to <paramref name="run"/>'s length of batches are handed over; from a file
-    /// the place, which is <paramref name="offset"/> if the reader is still in <paramref name="current"/>.
+    /// Tells a reader where to continue. Cached batches are copied into <paramref name="run"/>, as many as fit. Otherwise the result is a position in a
+    /// segment file, which is <paramref name="offset"/> if the reader is still in <paramref name="current"/>.
     /// </summary>
     internal ReadStep Step(ref ulong wanted, RecordBatch[] run, ChannelSegment? current, long offset, bool withTrimmed)
     {
@@ -301,7 +303,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
         }
     }
 
-    /// <summary>First message that is here, be it trimmed or not.</summary>
+    /// <summary>Sequence of the oldest stored message, trimmed or not.</summary>
     private ulong OldestStored => _segments.Count > 0 ? Math.Min(_first, _segments[0].Key.First) : _first;
 
     private ChannelSegment ActiveFor(int frameBytes, ulong first, long timestamp)
@@ -344,7 +346,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
 
     private long ClearTail()
     {
-        // A checkpoint under way may name what is about to go: then it has to be in the file.
+        // A running checkpoint may name the batches that are about to leave memory, so they must be in the file.
         WriteTail();
         var bytes = 0L;
         while (_tail.Count > 0)

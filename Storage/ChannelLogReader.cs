@@ -4,14 +4,14 @@ using Bayou.Storage.Segments;
 namespace Bayou.Storage;
 
 /// <summary>
-/// A cursor over a channel. What is new comes from memory, what is old from the segments, chunk by chunk. One thread at a time
-/// uses it; appends and trims go on beside it.
+/// A cursor over a channel. Recent batches come from memory, older ones from the segments, chunk by chunk. One thread at a time uses it; appends and trims
+/// may run concurrently.
 /// </summary>
 public sealed class ChannelLogReader : IBatchReader
 {
     private const int RunLength = 64;
 
-    /// <summary>Distance up to which reading on is faster than a search.</summary>
+    /// <summary>Distance in sequences up to which reading forward is faster than a search.</summary>
     private const int NearBy = 256;
 
     private readonly ChannelLog _log;
@@ -21,7 +21,7 @@ public sealed class ChannelLogReader : IBatchReader
     private readonly RecordBatch[] _recent = new RecordBatch[RunLength];
     private RecordBatch[] _run = [];
 
-    /// <summary>The last sequence that a packed frame stands for whose batches are the run; 0 for any other run.</summary>
+    /// <summary>Last sequence covered by the packed frame that the current run came from; 0 for any other run.</summary>
     private ulong _runLast;
     private int _runAt;
     private int _runCount;
@@ -43,7 +43,7 @@ public sealed class ChannelLogReader : IBatchReader
     /// <inheritdoc/>
     public void Seek(ulong sequence)
     {
-        // What was trimmed meanwhile may still be in the run.
+        // The run may still hold batches that have been trimmed meanwhile.
         if (sequence <= _wanted || (sequence > _runLast && sequence - _wanted > NearBy) || sequence < _log.FirstSequence)
         {
             (_runAt, _runCount, _runLast, _segment) = (0, 0, 0, null);
@@ -111,7 +111,7 @@ public sealed class ChannelLogReader : IBatchReader
                 return false;
             }
 
-            // What frames stand for has no gaps: whole ones behind one that is missing are damage as well.
+            // Frames cover the sequences without gaps, so a missing frame is damage even if the following frames are intact.
             if (frame.First > _wanted)
             {
                 throw new StorageCorruptException(_segment.Key.Path, offset, $"message {_wanted} should be here, and {frame.First} is");

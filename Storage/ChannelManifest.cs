@@ -5,8 +5,8 @@ using Bayou.Storage.Segments;
 namespace Bayou.Storage;
 
 /// <summary>
-/// A channel's messages as they stood at one log index: which there are, and in which segments. It never changes; a checkpoint, a
-/// snapshot and the message that offers a snapshot carry it. Its encoding, little endian:
+/// Describes a channel's messages at one log index: their sequence range and their segments. Immutable; carried by checkpoints, snapshots and the message
+/// that offers a snapshot. Its encoding, little endian:
 /// <code>
 ///   0  u32 CRC-32C of bytes 4..end          40  segments, 52 bytes each
 ///   4  u32 segments, and 1 &lt;&lt; 31 = version 2      0  u64 last sequence      24  u64 log index of the last batch
@@ -15,8 +15,8 @@ namespace Bayou.Storage;
 ///  24  u64 log index of the last batch
 ///  32  u64 first sequence of the first segment; each segment begins where the one before ended
 /// </code>
-/// Where a segment has a generation, or orders of a compaction are not carried out yet, it is version 2: each segment has its generation behind it, as u64,
-/// and the orders come last.
+/// Version 2 is used if a segment has a generation or compaction orders are pending: each segment is followed by its generation as u64, and the orders come
+/// last.
 /// </summary>
 public sealed class ChannelManifest : IEquatable<ChannelManifest>
 {
@@ -32,7 +32,7 @@ public sealed class ChannelManifest : IEquatable<ChannelManifest>
     private readonly SegmentInfo[] _segments;
     private readonly CompactionOrder[] _orders;
 
-    /// <summary>Throws <see cref="ArgumentException"/> when the parts cannot be those of one channel.</summary>
+    /// <summary>Throws <see cref="ArgumentException"/> if the arguments contradict each other.</summary>
     public ChannelManifest(
         ulong firstSequence, ulong lastSequence, ulong lastLogIndex, IReadOnlyList<SegmentInfo> segments, IReadOnlyList<CompactionOrder>? orders = null)
     {
@@ -53,7 +53,7 @@ public sealed class ChannelManifest : IEquatable<ChannelManifest>
     /// <summary>Log index of the last batch ever appended; 0 before the first.</summary>
     public ulong LastLogIndex { get; }
 
-    /// <summary>In order, without gaps; only the last may be unsealed.</summary>
+    /// <summary>The segments in order, without gaps; only the last may be unsealed.</summary>
     public IReadOnlyList<SegmentInfo> Segments => _segments;
 
     /// <summary>Compaction orders in the log that are still to be done, in order.</summary>

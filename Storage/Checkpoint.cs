@@ -3,9 +3,7 @@ using Bayou.Storage.Journal;
 
 namespace Bayou.Storage;
 
-/// <summary>
-/// A checkpoint under way. The journal goes on in a new file; the old ones are given up when <see cref="Complete"/> returns.
-/// </summary>
+/// <summary>A checkpoint in progress. The journal continues in a new file; the old files are released when <see cref="Complete"/> returns.</summary>
 public sealed class Checkpoint : ICheckpoint
 {
     private readonly SiloStore _store;
@@ -47,14 +45,13 @@ public sealed class Checkpoint : ICheckpoint
     }
 
     /// <summary>
-    /// Makes it all durable and gives up the journal before it. <see cref="InvalidOperationException"/>, with nothing changed, when a
-    /// dirty group was not added (unless it was deleted meanwhile) or has not journaled its unapplied entries again.
-    /// Blocks on the disk.
+    /// Makes the checkpoint durable and releases the journal before it. Throws <see cref="InvalidOperationException"/>, changing nothing, if a dirty group
+    /// was not added (unless it was deleted meanwhile) or has not journaled its unapplied entries again. Blocks on the disk.
     /// </summary>
     public void Complete() => _store.Complete(this);
 }
 
-/// <param name="Group">What its owner gave.</param>
-/// <param name="Channel">Its messages at the same log index.</param>
-/// <param name="RecordBytes">Size of its record in the file.</param>
+/// <param name="Group">The state that the group's owner supplied.</param>
+/// <param name="Channel">The group's messages at the same log index.</param>
+/// <param name="RecordBytes">Size of the group's record in the checkpoint file.</param>
 internal sealed record CheckpointGroup(GroupCheckpoint Group, ChannelManifest Channel, int RecordBytes);

@@ -4,8 +4,8 @@ using Bayou.Storage.Subjects;
 namespace Bayou.Storage;
 
 /// <summary>
-/// Compaction that an entry of a channel's log has decided: some segments are rewritten as one, without what was deleted as of that entry. Every replica does
-/// the same, and so has the same bytes again. Until it is done the order is part of the manifest.
+/// A compaction ordered by an entry of a channel's log: some segments are rewritten as one, without the messages deleted as of that entry. Every replica
+/// does the same and ends up with the same bytes. The order is part of the manifest until it is done.
 /// </summary>
 public sealed class CompactionOrder
 {
@@ -16,10 +16,10 @@ public sealed class CompactionOrder
     private CompactionOrder(ulong generation, ulong first, ulong last, ulong floor, bool isErasure, byte[] dead) =>
         (Generation, First, Last, Floor, IsErasure, _dead) = (generation, first, last, floor, isErasure, dead);
 
-    /// <summary>An order as of an entry.</summary>
+    /// <summary>Creates the order for a log entry.</summary>
     /// <param name="generation">The entry's log index.</param>
     /// <param name="first">First sequence of the first segment.</param>
-    /// <param name="last">Last sequence of the last one.</param>
+    /// <param name="last">Last sequence of the last segment.</param>
     /// <param name="floor">Everything below this sequence is dead.</param>
     /// <param name="dead">The other dead sequences, at least those from first to last. The set may change afterwards.</param>
     /// <param name="isErasure">No copy of the deleted messages may stay on the disk.</param>
@@ -30,7 +30,7 @@ public sealed class CompactionOrder
         return new CompactionOrder(generation, first, last, floor, isErasure, written.WrittenSpan.ToArray());
     }
 
-    /// <summary>Log index of the entry, by which the new segment is known.</summary>
+    /// <summary>Log index of the ordering entry; part of the new segment's name.</summary>
     public ulong Generation { get; }
 
     /// <summary>First sequence of the first segment.</summary>
@@ -42,13 +42,13 @@ public sealed class CompactionOrder
     /// <summary>Everything below this sequence is dead.</summary>
     internal ulong Floor { get; }
 
-    /// <summary>No copy of what was deleted is to stay anywhere on the disk.</summary>
+    /// <summary>Whether no copy of the deleted messages may stay anywhere on the disk.</summary>
     internal bool IsErasure { get; }
 
-    /// <summary>Size of the deleted messages when the order was given, as far as it was known here.</summary>
+    /// <summary>Size of the deleted messages when the order was given, as far as this replica knew.</summary>
     internal double DeadBytes { get; set; }
 
-    /// <summary>Others that are dead.</summary>
+    /// <summary>The dead sequences in addition to those below the floor.</summary>
     internal SequenceSet Dead => SequenceSet.Read(_dead);
 
     internal int EncodedBytes => HeaderBytes + _dead.Length;
@@ -64,7 +64,7 @@ public sealed class CompactionOrder
         _dead.CopyTo(bytes[HeaderBytes..]);
     }
 
-    /// <summary>Reads the order at the start of <paramref name="bytes"/>, which a checksum covers.</summary>
+    /// <summary>Reads the order at the start of <paramref name="bytes"/>. The caller has verified their checksum.</summary>
     internal static CompactionOrder Decode(ReadOnlySpan<byte> bytes)
     {
         var length = BinaryPrimitives.ReadUInt32LittleEndian(bytes[32..]);

@@ -13,9 +13,7 @@ public sealed record GroupCheckpoint
 
     public required ulong AppliedTerm { get; init; }
 
-    /// <summary>
-    /// Part of its former state that the replica still lacks: the fault it was recovered with, until it is repaired. Without it the loss is forgotten.
-    /// </summary>
+    /// <summary>The fault that the replica was recovered with, until it is repaired. If it is left out here, the loss is forgotten.</summary>
     public GroupFault? Fault { get; init; }
 
     /// <summary>The owner's own encoding of its state; must not change until the checkpoint is complete.</summary>

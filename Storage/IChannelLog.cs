@@ -9,7 +9,7 @@ namespace Bayou.Storage;
 /// </summary>
 public interface IChannelLog
 {
-    /// <summary>The same log as segment files, which can be copied to other replicas and mended; null in a database.</summary>
+    /// <summary>This log as segment files, which can be copied to other replicas and repaired; null for a database store.</summary>
     ChannelLog? Files { get; }
 
     /// <summary>Last message ever appended; 0 before the first.</summary>
@@ -21,76 +21,78 @@ public interface IChannelLog
     /// </summary>
     void Append(in RecordBatch batch, ulong logIndex);
 
-    /// <summary>A cursor of its own for one reader, at the first message.</summary>
+    /// <summary>Opens a cursor for one reader, at the first message.</summary>
     IBatchReader OpenReader();
 
-    /// <summary>The same for a reader that scans a whole channel, and lets go of each batch before it takes the next one.</summary>
+    /// <summary>Opens a cursor for scanning the whole channel. The caller must be done with each batch before it reads the next.</summary>
     IBatchReader OpenScan();
 
     /// <summary>
-    /// The same for trimmed messages that are kept, and then the others, from one on that is not much older than <paramref name="timestampNanoseconds"/>.
+    /// Opens a cursor that also returns trimmed messages that are still kept. It starts at a message not much older than
+    /// <paramref name="timestampNanoseconds"/>.
     /// </summary>
     IBatchReader OpenTrimmed(long timestampNanoseconds);
 
-    /// <summary>The first message that is not older than <paramref name="timestampNanoseconds"/> (Unix time); false when all are.</summary>
+    /// <summary>Finds the first message that is not older than <paramref name="timestampNanoseconds"/> (Unix time); false if all are older.</summary>
     bool TryFindByTime(long timestampNanoseconds, out ulong sequence);
 
     /// <summary>
-    /// Hides all messages before <paramref name="firstSequence"/>; what they take is given back later. From <paramref name="kept"/> on they are kept until a
-    /// trim says otherwise, since deduplication needs their ids; 0 for none. Never moves backwards.
+    /// Hides all messages before <paramref name="firstSequence"/>; their space is reclaimed later. Hidden messages from <paramref name="kept"/> on (0 for
+    /// none) stay stored until a later trim, because deduplication needs their ids. Never moves backwards.
     /// </summary>
     void TrimTo(ulong firstSequence, ulong kept = 0);
 
-    /// <summary>Whether there are messages that a trim has kept.</summary>
+    /// <summary>Whether trimmed messages are still stored.</summary>
     bool HoldsTrimmed { get; }
 
     /// <summary>
-    /// Gives up all messages, and leaves out some that never were here: the next batch begins at <paramref name="firstSequence"/>. Never moves
-    /// backwards.
+    /// Drops all messages and skips ahead over sequences that were never stored here: the next batch begins at <paramref name="firstSequence"/>. Never
+    /// moves backwards.
     /// </summary>
     void SkipTo(ulong firstSequence);
 
     /// <summary>
-    /// Orders a compaction, for an entry of the log: the segments between two sequences are to be rewritten as one, without the messages that are dead as of
-    /// now: those below <paramref name="floor"/> and those in <paramref name="dead"/>. An erasure leaves no copy of them.
+    /// Orders a compaction for a log entry: the segments between two sequences are to be rewritten as one, without the messages that are dead now (those
+    /// below <paramref name="floor"/> and those in <paramref name="dead"/>). An erasure leaves no copy of the dead messages.
     /// </summary>
     void Compact(ulong logIndex, ulong first, ulong last, ulong floor, SequenceSet dead, bool isErasure);
 
-    /// <summary>Something that <see cref="Compact"/> was told is still to be done.</summary>
+    /// <summary>Whether an order given to <see cref="Compact"/> is still pending.</summary>
     bool HasOrders { get; }
 
     /// <summary>Resets the counts of <see cref="CountDeleted"/>, before the caller reports the deleted messages again.</summary>
     void ForgetDeleted();
 
-    /// <summary>Takes note that the messages between two sequences, which count so many bytes together, were deleted. Any thread.</summary>
+    /// <summary>Records that the messages between two sequences, of the given total size, were deleted. Any thread.</summary>
     void CountDeleted(ulong first, ulong last, double bytes);
 
     /// <summary>
-    /// Which sequences to <see cref="Compact"/>, as far as it is known here; null unless enough of what is stored was deleted. All messages that there are
-    /// count <paramref name="messageBytes"/>. Where <paramref name="maySpare"/> is true of the first and last sequence of a segment, that stays.
+    /// Chooses the sequences to <see cref="Compact"/>, from this replica's counts; null unless enough of the stored data was deleted.
+    /// <paramref name="messageBytes"/> is the accounted size of all live messages. A segment is left alone if <paramref name="maySpare"/> is true for its
+    /// first and last sequence.
     /// </summary>
     (ulong First, ulong Last)? PlanCompaction(ulong messageBytes, Func<ulong, ulong, bool> maySpare);
 
-    /// <summary>Which sequences to <see cref="Compact"/> for one message to be gone from the disk; null if that has to wait.</summary>
+    /// <summary>Chooses the sequences to <see cref="Compact"/> to erase one message from the disk; null if the erasure has to wait.</summary>
     (ulong First, ulong Last)? PlanErasure(ulong sequence);
 
-    /// <summary>Gives up everything. Readers see an end.</summary>
+    /// <summary>Deletes all messages. Readers see the end of the channel.</summary>
     void Delete();
 }
 
-/// <summary>A cursor over the messages of a channel. One thread at a time uses it; appends and trims go on beside it.</summary>
+/// <summary>A cursor over the messages of a channel. One thread at a time uses it; appends and trims may run concurrently.</summary>
 public interface IBatchReader : IDisposable
 {
     /// <summary>The message that the next read looks for.</summary>
     ulong NextSequence { get; }
 
-    /// <summary>Goes to a message, which need not exist yet or any more.</summary>
+    /// <summary>Moves to a sequence, whose message need not exist yet or any more.</summary>
     void Seek(ulong sequence);
 
     /// <summary>
-    /// The next batch that holds the wanted message or, if there is none under its sequence, a later one; false at the end, where a later call may
-    /// find more. A batch may begin before the wanted message. The reader stays where it is, and others are not concerned, when this throws.
+    /// Reads the batch that holds the wanted message or, if that sequence has no message, the next later batch. False at the end; a later call may find
+    /// more. A batch may begin before the wanted message. An exception leaves this reader's position unchanged and does not affect other readers.
     /// </summary>
-    /// <exception cref="UnreadableException">What is there cannot be read now: it is damaged, or out of reach.</exception>
+    /// <exception cref="UnreadableException">The batch cannot be read now: it is damaged, or the store is unreachable.</exception>
     bool TryRead(out RecordBatch batch);
 }

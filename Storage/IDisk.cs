@@ -1,7 +1,7 @@
 namespace Bayou.Storage;
 
 /// <summary>
-/// The only way from the store to files. Paths are relative to one root, separated by '/'. An operation that changes the disk
+/// The store's only access to files. Paths are relative to one root, separated by '/'. An operation that changes the disk
 /// throws <see cref="DiskFailureException"/> when it fails; callers do not retry it, except for a write that found no space
 /// (<see cref="DiskFullException"/>).
 /// </summary>
@@ -10,21 +10,21 @@ public interface IDisk : IDisposable
     /// <summary>Bytes that can still be written.</summary>
     long FreeBytes { get; }
 
-    /// <summary>Bytes that the disk has in all; 0 for one that never gets full.</summary>
+    /// <summary>Total size of the disk in bytes; 0 for a disk that never gets full.</summary>
     long CapacityBytes => 0;
 
     /// <summary>Opens a file for reading and writing. A missing file is a <see cref="FileNotFoundException"/> unless <paramref name="create"/>.</summary>
     IDiskFile Open(string path, bool create = false);
 
     /// <summary>
-    /// Opens a file for reading what is on the disk itself, past what the system remembers of it, as far as the disk can. Memory may
-    /// hold data that a failed sync never brought to the disk, and hides damage to data that was read before.
+    /// Opens a file for reads that bypass the system's cache, where the disk supports it. The cache may hold data that a failed sync never brought to the
+    /// disk, and it hides damage to data that was read before.
     /// </summary>
     IDiskFile OpenUncached(string path) => Open(path);
 
     /// <summary>
-    /// Opens a file that is written in whole blocks of 4 KiB, from memory on such a boundary, and synced at once. Its bytes go to the disk past what the system
-    /// remembers of it, as far as the disk can, which spares a copy and makes the sync shorter.
+    /// Opens a file that is written in whole 4 KiB blocks, from memory aligned to 4 KiB, and synced at once. Writes bypass the system's cache where the
+    /// disk supports it, which saves a copy and shortens the sync.
     /// </summary>
     IDiskFile OpenUnbuffered(string path) => Open(path);
 
@@ -33,12 +33,10 @@ public interface IDisk : IDisposable
     /// <summary>Length of a file in bytes, or -1 where there is none.</summary>
     long LengthOf(string path);
 
-    /// <summary>Names (without the directory) of what lies in a directory, sorted; empty where there is no such directory.</summary>
+    /// <summary>Sorted names (without the directory) of a directory's entries; empty if the directory does not exist.</summary>
     IReadOnlyList<string> List(string directory);
 
-    /// <summary>
-    /// Makes a file that occupies so much space without writing to all of it; false where the disk cannot, or has no room.
-    /// </summary>
+    /// <summary>Creates a file that occupies the given space without writing all of it; false if the disk cannot do that or has no room.</summary>
     bool TryReserve(string path, long bytes) => false;
 
     /// <summary>Removes a file; one that is not there is no error.</summary>
@@ -47,7 +45,7 @@ public interface IDisk : IDisposable
     /// <summary>Removes a directory if it is empty; otherwise does nothing.</summary>
     void DeleteEmptyDirectory(string path);
 
-    /// <summary>Gives a file another name, replacing what has that name.</summary>
+    /// <summary>Renames a file, replacing any file of the target name.</summary>
     void Rename(string source, string target);
 
     void CreateDirectory(string path);
@@ -58,7 +56,7 @@ public interface IDisk : IDisposable
     /// <summary>Makes everything written through this disk durable.</summary>
     void SyncAll();
 
-    /// <summary>From now on says, once, when the disk is found to be another server's, so that nothing may be written to it any more.</summary>
+    /// <summary>Registers a callback that is called once if another server is found to own the disk. Nothing may be written after that.</summary>
     void Watch(Action<Exception> fail)
     {
     }

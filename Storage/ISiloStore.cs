@@ -3,84 +3,85 @@ using Bayou.Records;
 namespace Bayou.Storage;
 
 /// <summary>
-/// Everything a silo keeps, whatever it is kept on: what was acknowledged, where each group stood at the last checkpoint, and the messages of
-/// the channels. Only files can be damaged and mended: that is asked of <see cref="Files"/>.
+/// Everything a silo stores, in files or in a database: acknowledged writes, each group's state at the last checkpoint, and the channels' messages. Only a
+/// file store handles damage and repair; use <see cref="Files"/> for that.
 /// </summary>
 public interface ISiloStore : IDisposable
 {
-    /// <summary>The same store as files; null in a database, which holds the only replica of each group.</summary>
+    /// <summary>This store as a file store; null for a database store, which holds the only replica of each group.</summary>
     SiloStore? Files { get; }
 
     /// <summary>Owner of the data. The epoch is one higher than at any start before.</summary>
     SiloIdentity Identity { get; }
 
-    /// <summary>The starts that the data have been through, the present one first, as far as they are remembered.</summary>
+    /// <summary>The remembered starts of the silo on these data, the current one first.</summary>
     IReadOnlyList<SiloStart> Starts { get; }
 
-    /// <summary>The cluster that the silo belongs to for good, by <see cref="JoinCluster"/>; empty if there is none.</summary>
+    /// <summary>The cluster that <see cref="JoinCluster"/> has permanently bound the silo to; empty if there is none.</summary>
     Guid BoundTo { get; }
 
-    /// <summary>The newest level of formats that this server knows.</summary>
+    /// <summary>The newest format level that this server knows.</summary>
     int KnownLevel { get; }
 
-    /// <summary>The level that a server has to know to open the store. Nothing of a higher one may be written.</summary>
+    /// <summary>The format level that a server must know to open the store. No format of a higher level may be written.</summary>
     int Level { get; }
 
     /// <summary>Groups that were recovered, in order of their ids; empty after <see cref="ReleaseRecovered"/>.</summary>
     IReadOnlyList<RecoveredGroup> Groups { get; }
 
     /// <summary>
-    /// Publishes should be refused, and nothing else: acknowledgements, trims and checkpoints are what makes room again. Cheap enough to ask for
-    /// every publish.
+    /// Whether publishes should be refused for lack of space. Other writes must continue, since acknowledgements, trims and checkpoints free space. Cheap
+    /// enough to check for every publish.
     /// </summary>
     bool IsNearlyFull { get; }
 
     /// <summary>
-    /// The same until there is clearly more room, so that others can take over meanwhile and need not give back at once. Looks at the disk: for a question now
-    /// and then.
+    /// Like <c>IsNearlyFull</c>, but stays true until there is clearly more room, so that work moved to other silos need not move back at once. Queries the
+    /// disk, so check it only now and then.
     /// </summary>
     bool IsShortOfSpace { get; }
 
     /// <summary>Whether a read may wait for another machine, and so must not run on a thread that others wait for.</summary>
     bool IsRemote { get; }
 
-    /// <summary>The store is out of reach for now: what is written becomes durable once it is back, and had better not be much.</summary>
+    /// <summary>Whether the store is unreachable for now. Writes become durable once it is back, so callers should queue little.</summary>
     bool IsAway { get; }
 
     /// <summary>Counters of what was written.</summary>
     JournalStatistics Statistics { get; }
 
     /// <summary>
-    /// Called when enough has been written since the last checkpoint began, or one would make room that is needed, once until the next one begins. Any
-    /// thread. It must be short and must not call the store.
+    /// Raised when enough has been written since the last checkpoint began, or when a checkpoint would free needed space; once until the next checkpoint
+    /// begins. Any thread. A handler must be short and must not call the store.
     /// </summary>
     event Action? CheckpointDue;
 
     /// <summary>
-    /// Called on the writer's thread after every write of a batch was completed. True says that nothing waits to be written, or that the batch was
-    /// small: the handler may take its time then, where otherwise it should leave the thread to the next batch.
+    /// Raised on the writer's thread after all writes of a batch were completed. True means that no write is waiting or the batch was small, so the handler
+    /// may take its time; on false it should return quickly, to free the thread for the next batch.
     /// </summary>
     event Action<bool>? BatchCompleted;
 
     /// <summary>Called on the writer's thread with the time that making a batch durable took. It must be short.</summary>
     event Action<TimeSpan>? JournalSynced;
 
-    /// <summary>Called when a channel has something for <see cref="Compact"/>. Any thread. It must be short and must not call the store.</summary>
+    /// <summary>Raised when a channel has work for <see cref="Compact"/>. Any thread. A handler must be short and must not call the store.</summary>
     event Action? CompactionDue;
 
     /// <summary>
-    /// Called when a group has other files than the last checkpoint names: its owner has to write something, if only an empty
-    /// <see cref="JournalWrite"/>, for the next one to hold it. True says that something was erased, of which copies remain until then. Any thread. It must be
-    /// short and must not call the store.
+    /// Raised when a group's files differ from those that the last checkpoint names. The group's owner must write something, if only an empty
+    /// <see cref="JournalWrite"/>, so that the next checkpoint includes the group. True means an erasure, of which copies remain until that checkpoint. Any
+    /// thread. A handler must be short and must not call the store.
     /// </summary>
     event Action<GroupId, bool>? Compacted;
 
     /// <summary>
-    /// Something is lost that may have been the only record of groups that are not in <see cref="Groups"/>, until <see cref="SiloStore.ConfirmGroups"/>.
+    /// Whether lost data may have held the only records of groups missing from <see cref="Groups"/>. Stays true until
+    /// <see cref="SiloStore.ConfirmGroups"/>.
     /// </summary>
     bool MayLackGroups { get; }
 
-    /// <summary>The sequences of messages that were lost (<see cref="RecoveredGroup.LostCount"/>) are left out from here on.</summary>
+    /// <summary>Confirms that the sequences of lost messages (<see cref="RecoveredGroup.LostCount"/>) are skipped from now on.</summary>
     void ConfirmLosses();
 
     /// <summary>Begins to write.</summary>
@@ -92,10 +93,12 @@ public interface ISiloStore : IDisposable
     /// </summary>
     void Append(JournalWrite write);
 
-    /// <summary>The messages of a channel. The same object for every call, until it is deleted: then one for the group's next life.</summary>
+    /// <summary>
+    /// Opens a channel's message log. Every call returns the same object until the log is deleted; after that, a new log for the re-created group.
+    /// </summary>
     IChannelLog OpenLog(GroupId group);
 
-    /// <summary>Adds a batch of another server's to a channel of an empty store; the first checkpoint makes it all durable, and nothing before that.</summary>
+    /// <summary>Adds a batch from another server to a channel of an empty store. The import is durable only with the first checkpoint.</summary>
     void Import(GroupId group, in RecordBatch batch, ulong logIndex);
 
     /// <summary>Begins a checkpoint. May wait for what was queued before. One at a time; not to be called from a callback of the store.</summary>
@@ -104,44 +107,43 @@ public interface ISiloStore : IDisposable
     /// <summary>Records the cluster that the silo belongs to, and the level that is in force there.</summary>
     void JoinCluster(Guid cluster, int level = 1);
 
-    /// <summary>From here on only servers that know this level open the store. Blocks until that is durable; one call at a time.</summary>
+    /// <summary>From now on only servers that know this format level can open the store. Blocks until that is durable; one call at a time.</summary>
     void RequireLevel(int level);
 
     /// <summary>Whether a write has waited longer than the limit without anything becoming durable. Callers should then not count on the store.</summary>
     bool IsStalled(TimeSpan limit);
 
-    /// <summary>Lets go of <see cref="Groups"/>, once their owners have what they need.</summary>
+    /// <summary>Frees <see cref="Groups"/>, once the groups' owners have taken what they need.</summary>
     void ReleaseRecovered();
 
     /// <summary>Drops the newest messages from memory, where they are kept for readers that keep up. Any thread.</summary>
     void ReleaseCache();
 
-    /// <summary>Drops the messages from memory that were there at the last call already. One thread at a time.</summary>
+    /// <summary>Drops the cached messages that were already cached at the previous call. One thread at a time.</summary>
     void AgeCache();
 
-    /// <summary>Reads and writes about so many bytes to give back what deleted messages take. One call at a time.</summary>
+    /// <summary>Runs one step of compaction, reading and writing about the given number of bytes. One call at a time.</summary>
     CompactionStep Compact(long byteBudget);
 }
 
-/// <summary>A checkpoint under way: what a restart begins from.</summary>
+/// <summary>A checkpoint in progress. Once complete, it is the state that a restart begins from.</summary>
 public interface ICheckpoint
 {
-    /// <summary>Groups written since the last checkpoint or found faulty at the start, in order: each must be given by its owner.</summary>
+    /// <summary>Groups written since the last checkpoint or found faulty at the start, in order. The owner of each must add it.</summary>
     IReadOnlyList<GroupId> DirtyGroups { get; }
 
     /// <summary>
-    /// Takes a group as it stands. Called by the group's owner, from any thread, when its channel log stands at the applied index.
-    /// Entries above the applied index must be appended to the store again, in order and up to the last one, before
-    /// <see cref="Complete"/>; that needs no waiting, the store keeps the order. So must a snapshot that was appended and that the
-    /// state does not contain yet.
+    /// Adds a group's current state. Called by the group's owner, from any thread, while its channel log is at the applied index. Before
+    /// <see cref="Complete"/>, the owner must append all entries above the applied index to the store again, in order, and also any appended snapshot that
+    /// the state does not contain yet. It need not wait for these writes, since the store keeps their order.
     /// </summary>
     void Add(GroupCheckpoint group);
 
-    /// <summary>Makes it all durable and gives up what it replaces. Blocks.</summary>
+    /// <summary>Makes the checkpoint durable and releases the data that it replaces. Blocks.</summary>
     void Complete();
 }
 
 /// <summary>Result of one call of <see cref="ISiloStore.Compact"/>.</summary>
-/// <param name="Bytes">Bytes read and written. 0 means that something is in the way.</param>
+/// <param name="Bytes">Bytes read and written. 0 means that the compaction cannot proceed now.</param>
 /// <param name="IsDone">Nothing is left to do.</param>
 public readonly record struct CompactionStep(long Bytes, bool IsDone);

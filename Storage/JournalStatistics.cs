@@ -1,6 +1,6 @@
 namespace Bayou.Storage;
 
-/// <summary>Counters of the journal since the start; take two and subtract.</summary>
+/// <summary>Counters of the journal since the start; subtract two readings to measure an interval.</summary>
 public readonly record struct JournalStatistics
 {
     /// <summary>Group commits.</summary>
@@ -18,7 +18,7 @@ public readonly record struct JournalStatistics
     /// <summary>Bytes written since the last checkpoint began.</summary>
     public long BytesSinceCheckpoint { get; init; }
 
-    /// <summary>Bytes that a restart would have to read: written since the last checkpoint that was completed began.</summary>
+    /// <summary>Bytes that a restart would have to read: those written since the last completed checkpoint began.</summary>
     public long JournalBytes { get; init; }
 
     /// <summary>Time spent in the write and sync of group commits.</summary>

@@ -29,7 +29,7 @@ public sealed class JournalWrite
     /// <summary>Called on the writer's thread after the sync that covers this write. It must be short and must not throw.</summary>
     public Action<JournalWrite>? Completed { get; set; }
 
-    /// <summary>For the owner.</summary>
+    /// <summary>Free for the owner's use.</summary>
     public object? State { get; set; }
 
     internal JournalWrite? Next { get; set; }
@@ -40,7 +40,7 @@ public sealed class JournalWrite
 
     internal byte[] EncodedSnapshot { get; set; } = [];
 
-    /// <summary>The last write of a group whose files are moved to the quarantine of this number; 0 for any other.</summary>
+    /// <summary>Number of the quarantine that the group's files are moved to, if this is the last write before that; otherwise 0.</summary>
     internal uint Quarantine { get; init; }
 
     internal GroupFault? Fault { get; init; }
@@ -83,6 +83,6 @@ public enum JournalRecordKind : byte
     /// <summary>Like <see cref="GroupDeleted"/>, but the messages were moved aside, and the group may be created here again.</summary>
     GroupQuarantined = 6,
 
-    /// <summary>The store was missing something when it was opened: what follows was written with that knowledge.</summary>
+    /// <summary>Recovery found that the group had lost data; the records that follow were written with that knowledge.</summary>
     Fault = 7,
 }

@@ -2,7 +2,7 @@ using Bayou.Records;
 
 namespace Bayou.Storage;
 
-/// <summary>A group as the last checkpoint and the journal since then tell it.</summary>
+/// <summary>A group as recovered from the last checkpoint and the journal since then.</summary>
 public sealed record RecoveredGroup
 {
     public required GroupId Group { get; init; }
@@ -22,25 +22,25 @@ public sealed record RecoveredGroup
     public required IReadOnlyList<JournalEntry> Entries { get; init; }
 
     /// <summary>
-    /// Part of its state that the replica had beyond this and has lost; null when nothing. What is here can be trusted all the same: it is the replica as it
-    /// stood before what was lost, and <see cref="HardState"/>'s commit index is not beyond the last entry.
+    /// Describes state that the replica had and has lost; null if it lost nothing. The recovered state can still be trusted: it is the replica as it was
+    /// before the lost writes, and <see cref="HardState"/>'s commit index is not beyond the last entry.
     /// </summary>
     public GroupFault? Fault { get; init; }
 
     /// <summary>
-    /// How many messages behind the last one a store that went back to an earlier state has lost, at most. Clients may have seen them, and so their sequences
-    /// are not to be given to others.
+    /// Upper bound on the messages after the last one that the store lost by going back to an earlier state. Clients may have seen those messages, so their
+    /// sequences must not be reused.
     /// </summary>
     public ulong LostCount { get; init; }
 }
 
 /// <summary>
-/// Part of its former state that a replica may have acknowledged, and that was not recovered. Until it is repaired the replica must not count as one that never
-/// had these entries: it may not campaign, and may vote only for logs that are not behind <see cref="KnownTerm"/> and <see cref="KnownIndex"/>.
+/// Describes state that a replica may have acknowledged and did not recover. Until it is repaired, the replica must not act as if it never had these
+/// entries: it may not campaign, and may vote only for logs that are not behind <see cref="KnownTerm"/> and <see cref="KnownIndex"/>.
 /// </summary>
 public sealed record GroupFault
 {
-    /// <summary>Nothing is known of the group, not even that it was there: what holds where <see cref="SiloStore.MayLackGroups"/>.</summary>
+    /// <summary>The fault of a group of which nothing is known, not even whether it existed here; see <see cref="SiloStore.MayLackGroups"/>.</summary>
     public static readonly GroupFault Unknown = new() { MayLackEntries = true, MayLackHardState = true };
 
     /// <summary>Term of the entry at <see cref="KnownIndex"/>.</summary>
@@ -52,10 +52,10 @@ public sealed record GroupFault
     /// </summary>
     public ulong KnownIndex { get; init; }
 
-    /// <summary>Entries beyond <see cref="KnownIndex"/> may have been there too: a part of the journal is lost and does not say what it held.</summary>
+    /// <summary>Entries beyond <see cref="KnownIndex"/> may have existed too: a part of the journal with unknown content is lost.</summary>
     public bool MayLackEntries { get; init; }
 
-    /// <summary>A later term or vote than the recovered one may have been there: the replica may have voted and does not know.</summary>
+    /// <summary>A later term or vote than the recovered one may be lost, so the replica may have voted without knowing it.</summary>
     public bool MayLackHardState { get; init; }
 }
 

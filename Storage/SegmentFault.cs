@@ -4,8 +4,8 @@ namespace Bayou.Storage;
 /// <param name="SegmentFirst">First sequence of the segment.</param>
 /// <param name="Offset">Where the damage begins, in bytes.</param>
 /// <param name="Length">
-/// How far it may reach. Behind a damaged frame nothing can be found without trusting it, so that is to the end of what was written;
-/// 0 when only the footer is damaged.
+/// How far the damage may reach. Frames after a damaged frame cannot be located without trusting it, so this extends to the end of the written bytes; 0 if
+/// only the footer is damaged.
 /// </param>
-/// <param name="Reason">What was seen.</param>
+/// <param name="Reason">Description of the damage.</param>
 public readonly record struct SegmentFault(ulong SegmentFirst, long Offset, long Length, string Reason);

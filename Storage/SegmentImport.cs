@@ -3,9 +3,9 @@ using Bayou.Storage.Segments;
 namespace Bayou.Storage;
 
 /// <summary>
-/// Segments of a channel on their way from other replicas: for a snapshot (<see cref="ChannelLog.BeginImport"/>) or in place of
-/// damaged ones (<see cref="ChannelLog.BeginRepair"/>). Bytes come in any order and from anybody; nothing that readers see changes
-/// before <see cref="Complete"/>. One thread at a time uses it.
+/// Receives a channel's segments from other replicas, for a snapshot (<see cref="ChannelLog.BeginImport"/>) or to replace damaged segments
+/// (<see cref="ChannelLog.BeginRepair"/>). Bytes may arrive in any order and from any replica; readers see no change before <see cref="Complete"/>. One
+/// thread at a time uses it.
 /// </summary>
 public sealed class SegmentImport : IDisposable
 {
@@ -23,10 +23,10 @@ public sealed class SegmentImport : IDisposable
         }
     }
 
-    /// <summary>Manifest that the bytes must make up.</summary>
+    /// <summary>The manifest that the imported segments must match.</summary>
     public ChannelManifest Manifest { get; }
 
-    /// <summary>Ranges to fetch, in order: of what it has already, this silo keeps all that is the same.</summary>
+    /// <summary>Ranges to fetch, in order. Matching bytes that this silo already has are not fetched again.</summary>
     public IReadOnlyList<SegmentRange> Missing => [.. _staged.Values.SelectMany(segment => segment.Missing)];
 
     /// <summary>Sum of <see cref="Missing"/>, in bytes.</summary>
@@ -41,7 +41,7 @@ public sealed class SegmentImport : IDisposable
     /// <summary>The segments are in place and durable.</summary>
     public bool IsCompleted { get; internal set; }
 
-    /// <summary>The channel as the import found it; null for a repair, which replaces only what is damaged.</summary>
+    /// <summary>The channel's manifest when the import began; null for a repair, which replaces only damaged segments.</summary>
     internal ChannelManifest? Replaced { get; }
 
     internal bool IsRepair => Replaced is null;
@@ -63,8 +63,8 @@ public sealed class SegmentImport : IDisposable
     }
 
     /// <summary>
-    /// The part of <see cref="Complete"/> that takes its time: checks every frame and the hashes, and syncs. Readers and appends go on
-    /// meanwhile. The same exceptions.
+    /// Does the slow part of <see cref="Complete"/>: checks every frame and the hashes, and syncs. Readers and appends continue meanwhile. Throws the same
+    /// exceptions.
     /// </summary>
     public void Prepare()
     {
@@ -80,9 +80,9 @@ public sealed class SegmentImport : IDisposable
     }
 
     /// <summary>
-    /// Checks every frame and the hashes, syncs, and moves the segments into place. <see cref="StorageCorruptException"/> when something
-    /// is not what the manifest names: it is <see cref="Missing"/> again, and everything else is as before.
-    /// <see cref="InvalidOperationException"/> while bytes are missing or when the channel has changed meanwhile. Blocks on the disk.
+    /// Checks every frame and the hashes, syncs, and moves the segments into place. Blocks on the disk. Throws <see cref="StorageCorruptException"/> if
+    /// bytes do not match the manifest: they are <see cref="Missing"/> again, and nothing else changes. Throws <see cref="InvalidOperationException"/> if
+    /// bytes are missing or the channel has changed meanwhile.
     /// <para>
     /// After a completed import the channel takes no appends until <see cref="ChannelLog.Install"/> or <see cref="Dispose"/>.
     /// </para>
@@ -99,14 +99,14 @@ public sealed class SegmentImport : IDisposable
         IsCompleted = true;
     }
 
-    /// <summary>Gives the import up and removes what it gathered.</summary>
+    /// <summary>Ends the import and removes its staged files.</summary>
     public void Abandon()
     {
         Dispose();
         _log.RemoveStaged();
     }
 
-    /// <summary>Ends the import. What was gathered stays for the next one, which a restart may come before.</summary>
+    /// <summary>Ends the import. Its staged files stay for the next import, even across a restart.</summary>
     public void Dispose() => _log.End(this);
 
     private void RequireAll()

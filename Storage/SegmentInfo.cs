@@ -9,20 +9,19 @@ namespace Bayou.Storage;
 /// </summary>
 /// <param name="First">First sequence; names the file.</param>
 /// <param name="Last">Last sequence.</param>
-/// <param name="FirstTimestamp">Of the first batch, in Unix nanoseconds.</param>
-/// <param name="LastTimestamp">Of the last batch.</param>
+/// <param name="FirstTimestamp">Time of the first batch, in Unix nanoseconds.</param>
+/// <param name="LastTimestamp">Time of the last batch.</param>
 /// <param name="LastLogIndex">Log index of the last batch.</param>
 /// <param name="Length">Bytes of header and frames, without the footer, which follows from them.</param>
-/// <param name="IsSealed">Nothing is appended to it any more.</param>
+/// <param name="IsSealed">The segment takes no more appends.</param>
 /// <param name="Hash">
-/// XxHash128 of the <paramref name="Length"/> bytes of a sealed segment; 0 where it is not known, because the segment is not sealed
-/// or was damaged when it was.
+/// XxHash128 of the <paramref name="Length"/> bytes of a sealed segment; 0 if the segment is not sealed, or was damaged when it was sealed.
 /// </param>
 public readonly record struct SegmentInfo(
     ulong First, ulong Last, long FirstTimestamp, long LastTimestamp, ulong LastLogIndex, long Length, bool IsSealed, UInt128 Hash)
 {
     /// <summary>
-    /// Log index of the entry that ordered the compaction which wrote this segment; 0 for one that is as it was appended. Part of the file's name.
+    /// Log index of the entry that ordered the compaction which wrote this segment; 0 for a segment never compacted. Part of the file's name.
     /// </summary>
     public ulong Generation { get; init; }
 

@@ -6,8 +6,8 @@ namespace Bayou.Storage;
 public readonly record struct SiloIdentity(Guid Silo, Guid Cluster, ulong Epoch);
 
 /// <summary>
-/// One start of a silo: the epoch that its data directory counts in the upper 48 bits, a random number in the lower 16.
-/// A greater epoch is newer. Of two starts with one epoch, as of a directory and a copy of it, neither is.
+/// Identifies one start of a silo: the data directory's epoch in the upper 48 bits, a random number in the lower 16. A greater epoch is newer. If two
+/// starts have the same epoch, as with a directory and its copy, neither is newer.
 /// </summary>
 public readonly record struct SiloStart(ulong Value)
 {
@@ -16,16 +16,16 @@ public readonly record struct SiloStart(ulong Value)
 
     private const int NonceBits = 16;
 
-    /// <summary>A start from its parts.</summary>
+    /// <summary>Creates a start from its epoch and random number.</summary>
     public SiloStart(ulong epoch, ushort nonce)
         : this((epoch << NonceBits) | nonce)
     {
     }
 
-    /// <summary>The how manyth start of its directory it was.</summary>
+    /// <summary>Ordinal number of this start among the starts of its data directory.</summary>
     public ulong Epoch => Value >> NonceBits;
 
-    /// <summary>Whether it came after another one of the same directory.</summary>
+    /// <summary>Whether this start came after another start of the same directory.</summary>
     public bool IsNewerThan(SiloStart other) => Epoch > other.Epoch;
 
     /// <inheritdoc/>

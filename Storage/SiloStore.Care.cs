@@ -6,20 +6,19 @@ using Bayou.Storage.Segments;
 
 namespace Bayou.Storage;
 
-/// <summary>Damage, what becomes of its victims, and the space on the disk.</summary>
+/// <summary>Handles damage, quarantine and disk space.</summary>
 public sealed partial class SiloStore
 {
     /// <summary>
-    /// A part of the journal is lost that may have held the only records of groups that are not in <see cref="Groups"/>: the owner has to
-    /// take a group that it expects here and does not find for one with <see cref="GroupFault.Unknown"/>. Stays so over restarts until
-    /// <see cref="ConfirmGroups"/>.
+    /// Whether a lost part of the journal may have held the only records of groups missing from <see cref="Groups"/>. The owner must then treat an expected
+    /// group that is missing as having <see cref="GroupFault.Unknown"/>. Stays true across restarts until <see cref="ConfirmGroups"/>.
     /// </summary>
     public bool MayLackGroups => Volatile.Read(ref _mayLackGroups);
 
     /// <summary>
-    /// Publishes should be refused, and nothing else: less than <see cref="StorageOptions.AdmissionFreePercent"/> of the disk is free, or the
-    /// journal has reached <see cref="StorageOptions.MaxJournalBytes"/>. Cheap enough to ask for every publish. The store itself goes on
-    /// taking writes, since acknowledgements, trims and checkpoints are what makes room again.
+    /// Whether publishes should be refused: less than <see cref="StorageOptions.AdmissionFreePercent"/> of the disk is free, or the journal has reached
+    /// <see cref="StorageOptions.MaxJournalBytes"/>. Cheap enough to check for every publish. The store itself still takes writes, since acknowledgements,
+    /// trims and checkpoints free space.
     /// </summary>
     public bool IsNearlyFull => _space.IsLow || _writer.IsOverBound;
 
@@ -27,16 +26,16 @@ public sealed partial class SiloStore
     public bool IsShortOfSpace => _space.IsShort || _writer.IsOverBound;
 
     /// <summary>
-    /// The owner knows of every group that this silo had, and has given a <see cref="GroupFault"/> to those that need one. Durable with
-    /// the next checkpoint.
+    /// Confirms that the owner knows every group that this silo had, and has given a <see cref="GroupFault"/> to those that need one. Durable with the next
+    /// checkpoint.
     /// </summary>
     public void ConfirmGroups() => Volatile.Write(ref _mayLackGroups, false);
 
     /// <summary>
-    /// Ends a replica that cannot be trusted: its segments are moved to <c>quarantine/</c>, where the store never removes them, and the group is
-    /// gone. It may be created again with a write that says <see cref="JournalWrite.GroupCreated"/> and a new <see cref="OpenLog"/>; the old log
-    /// is at its end for readers and takes no appends. To be called by the group's owner after its last write of the old replica, with no
-    /// import under way, and not from a callback of the store. Blocks on the disk.
+    /// Removes a replica that cannot be trusted. Its segments are moved to <c>quarantine/</c>, where the store never deletes them. The group may be created
+    /// again by a write with <see cref="JournalWrite.GroupCreated"/> and a new <see cref="OpenLog"/>; the old log shows readers its end and takes no
+    /// appends. Called by the group's owner after its last write of the old replica, with no import under way, and not from a callback of the store. Blocks
+    /// on the disk.
     /// </summary>
     public void Quarantine(GroupId group)
     {
@@ -53,34 +52,33 @@ public sealed partial class SiloStore
     }
 
     /// <summary>
-    /// Verifies about <paramref name="byteBudget"/> bytes of what is durable, going on where the last call stopped: the copies of the
-    /// checkpoint, which are mended here, and all segments, whose damage goes to <see cref="ChannelLog.Faults"/>. Reads around the
-    /// system's cache. One thread at a time; a new start begins a new pass. Its pace is the caller's: a full pass in seven days, at
-    /// no more than 8 MB/s, is what the server asks for.
+    /// Verifies about <paramref name="byteBudget"/> bytes of durable data, continuing where the last call stopped. Damaged checkpoint copies are repaired
+    /// here; damaged segments are reported in <see cref="ChannelLog.Faults"/>. Reads bypass the system's cache. One thread at a time; a restart begins a
+    /// new pass. The caller sets the pace: the server aims at a full pass in seven days, at no more than 8 MB/s.
     /// </summary>
     public ScrubStep Scrub(long byteBudget) => _scrubber.Step(byteBudget);
 
     /// <summary>
-    /// Does for all durable segments of one group at once what <see cref="Scrub"/> does for everything piece by piece. Any thread, also
-    /// beside a pass. Blocks on the disk.
+    /// Verifies all durable segments of one group in one call, with the checks of <see cref="Scrub"/>. Any thread, also during a scrub pass. Blocks on the
+    /// disk.
     /// </summary>
     public ScrubStep Verify(GroupId group) =>
         new Scrubber(_segments, () => [group], DescribeToScrub, OpenLog, static () => default).Step(long.MaxValue);
 
     /// <summary>
-    /// Reads and writes about <paramref name="byteBudget"/> bytes to give back what deleted messages take, as the channels' logs have decided it. One call at a
-    /// time; its pace is the caller's, who is told of work by <see cref="CompactionDue"/> and finds some after a start.
+    /// Carries out the channels' compaction orders, reading and writing about <paramref name="byteBudget"/> bytes. One call at a time; the caller sets the
+    /// pace. <see cref="CompactionDue"/> announces new work, and work may also be pending after a start.
     /// </summary>
     public CompactionStep Compact(long byteBudget)
     {
-        // A quarantine must not move the folder away under a step.
+        // A quarantine must not move the folder away during a step.
         using (Change())
         {
             return _compactor.Step(byteBudget);
         }
     }
 
-    /// <summary>Brings the files into the state that was read: what was decided before the silo stopped is done now.</summary>
+    /// <summary>Brings the files in line with the recovered state, finishing the removals and moves decided before the silo stopped.</summary>
     private void Settle(StoreRecovery recovery)
     {
         foreach (var key in recovery.Checkpoint.Condemned)
@@ -103,13 +101,11 @@ public sealed partial class SiloStore
             CondemnUnnamed(group, recovery.Channels.GetValueOrDefault(group));
         }
 
-        // Of a group without any record an import may have begun: that is taken up again, or not, before the next checkpoint.
+        // A group without any record may have an import in progress. Its staged files stay until the next checkpoint, in case the import resumes.
         RemoveUselessStaged(group => recovery.Replaced.Contains(group));
     }
 
-    /// <summary>
-    /// Removes staged files that no import can use any more, because their group is gone or has the segment, or had it and trimmed it.
-    /// </summary>
+    /// <summary>Removes staged files that no import can use any more: their group is gone, already has the segment, or has trimmed it.</summary>
     private void RemoveUselessStaged(Func<GroupId, bool> isUnknownGone)
     {
         foreach (var group in SegmentStaging.Groups(_disk).ToList())
@@ -129,7 +125,7 @@ public sealed partial class SiloStore
         }
     }
 
-    /// <summary>A deletion or a snapshot that was journaled may not have reached the files before the silo stopped.</summary>
+    /// <summary>Marks a group's unnamed files for removal: the silo may have stopped before a journaled deletion or snapshot reached the files.</summary>
     private void CondemnUnnamed(GroupId group, RecoveredChannel? channel)
     {
         foreach (var name in _disk.List(SegmentKey.FolderOf(group)))
@@ -146,7 +142,7 @@ public sealed partial class SiloStore
         }
     }
 
-    /// <summary>Files that were given up, and the journal, take their space until the next checkpoint.</summary>
+    /// <summary>Asks for a checkpoint, since files that were given up, and the journal, keep their space until then.</summary>
     private void AskForRoom()
     {
         if (!Interlocked.Exchange(ref _isRoomWanted, true))

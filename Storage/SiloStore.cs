@@ -11,8 +11,8 @@ using Bayou.Storage.Segments;
 namespace Bayou.Storage;
 
 /// <summary>
-/// Everything a silo keeps: one journal for all groups, a log of segments per channel, and checkpoints that bound what a restart
-/// has to read. What was acknowledged is in the journal; segments and checkpoint follow lazily.
+/// Everything a silo stores: one journal for all groups, a log of segments per channel, and checkpoints that bound what a restart has to read. Acknowledged
+/// writes are in the journal; segments and checkpoints follow lazily.
 /// </summary>
 public sealed partial class SiloStore : ISiloStore
 {
@@ -29,7 +29,7 @@ public sealed partial class SiloStore : ISiloStore
     private readonly Scrubber _scrubber;
     private readonly Compactor _compactor;
 
-    /// <summary>Held while the files that a checkpoint names, or the checkpoint itself, change hands.</summary>
+    /// <summary>Held while the checkpoint, or the files that it names, are changed.</summary>
     private readonly Lock _changing = new();
     private CheckpointImage _checkpoint;
     private JournalThread? _thread;
@@ -44,10 +44,10 @@ public sealed partial class SiloStore : ISiloStore
     private long _replacedBytes;
     private bool _mayLackGroups;
 
-    /// <summary>Old journal files hold something of which no copy is to stay.</summary>
+    /// <summary>Whether old journal files hold erased messages, of which no copy may stay.</summary>
     private bool _hasErased;
 
-    /// <summary>The checkpoint under way sees to that.</summary>
+    /// <summary>Whether the running checkpoint must delete the old journal files, because they hold erased messages.</summary>
     private bool _isErasing;
     private bool _isBlank;
     private volatile bool _isAbandoned;
@@ -75,7 +75,7 @@ public sealed partial class SiloStore : ISiloStore
         Groups = recovery.Groups;
         _isBlank = recovery.Groups.Count == 0 && !recovery.MayLackGroups;
 
-        // Only now is anything changed: all that was acknowledged has been read.
+        // Files are changed only from here on, after all acknowledged data has been read.
         _space = new DiskSpace(disk, options, log) { BecameLow = AskForRoom };
         disk.MakeRoom = _space.TryGiveUpBallast;
         _checkpointFile.Repair();
@@ -159,14 +159,14 @@ public sealed partial class SiloStore : ISiloStore
     public JournalStatistics Statistics => _writer.Statistics;
 
     /// <summary>
-    /// Called when <see cref="StorageOptions.CheckpointBytes"/> have been journaled since the last checkpoint began, and when the disk is nearly full and a
-    /// checkpoint would give space back; for either once until the next one begins. Any thread. It must be short and must not call the store.
+    /// Raised when <see cref="StorageOptions.CheckpointBytes"/> have been journaled since the last checkpoint began, and when the disk is nearly full and a
+    /// checkpoint would free space; for each reason once until the next checkpoint begins. Any thread. A handler must be short and must not call the store.
     /// </summary>
     public event Action? CheckpointDue;
 
     /// <summary>
-    /// Called on the writer's thread when checkpoints have failed to come for so long that the journal has reached half of
-    /// <see cref="StorageOptions.MaxJournalBytes"/>, once until one is completed. It must be short.
+    /// Raised on the writer's thread when the journal reaches half of <see cref="StorageOptions.MaxJournalBytes"/> for lack of checkpoints; once until a
+    /// checkpoint is completed. A handler must be short.
     /// </summary>
     public event Action? CheckpointOverdue;
 
@@ -184,7 +184,7 @@ public sealed partial class SiloStore : ISiloStore
     /// </summary>
     public event Action? FilesGivenUp;
 
-    /// <summary>Called when the files of deleted groups are gone, with their length. It must be short and must not call the store.</summary>
+    /// <summary>Raised with the bytes freed when the files of deleted groups have been removed. A handler must be short and must not call the store.</summary>
     public event Action<long>? SpaceFreed;
 
     /// <inheritdoc/>
@@ -196,19 +196,19 @@ public sealed partial class SiloStore : ISiloStore
     /// <inheritdoc/>
     public event Action<bool>? BatchCompleted;
 
-    /// <summary>Whether there is a store, in whatever state, so that <see cref="Open"/> does not begin a new one.</summary>
+    /// <summary>Whether the disk holds a store, in any state, so that <see cref="Open"/> would not create a new one.</summary>
     public static bool Exists(IDisk disk) => IdentityFile.Exists(disk);
 
     /// <summary>
-    /// Opens the store on <paramref name="disk"/>, which it owns from here on, and recovers what is there; an empty disk becomes a new
-    /// store. <see cref="StorageCorruptException"/> when acknowledged data is damaged or missing: nothing has been changed then. With
-    /// <see cref="DamagePolicy.Report"/> that happens only when both copies of the checkpoint or of the identity are damaged, or when a
-    /// newer version has written what this one does not know; the directory is then to be set aside, and the silo joins as a new one.
+    /// Opens and recovers the store on <paramref name="disk"/>, taking ownership of the disk; an empty disk becomes a new store. Throws
+    /// <see cref="StorageCorruptException"/>, without changing anything, if acknowledged data is damaged or missing. With <see cref="DamagePolicy.Report"/>
+    /// it throws only if both copies of the checkpoint or of the identity are damaged, or if a newer version has written data that this version does not
+    /// know; the directory must then be set aside, and the silo joins as a new one.
     /// </summary>
     /// <param name="disk">Where the files are.</param>
     /// <param name="options">Sizes.</param>
     /// <param name="fail">Called at most once, when a write or sync failed. It must stop the process: nothing is acknowledged any more.</param>
-    /// <param name="log">Takes sentences for the operator, such as that a spare copy had to be used.</param>
+    /// <param name="log">Receives messages for the operator, such as that a spare copy had to be used.</param>
     /// <param name="time">Measures syncs.</param>
     /// <param name="policy">What to do about damage.</param>
     public static SiloStore Open(
@@ -238,7 +238,7 @@ public sealed partial class SiloStore : ISiloStore
         }
     }
 
-    /// <summary>Starts the writer's thread. Without it <see cref="Pump"/> does the writing, as a simulation wants it.</summary>
+    /// <summary>Starts the writer's thread. A simulation does not call this and writes with <see cref="Pump"/> instead.</summary>
     public void Start()
     {
         if (_thread is not null)
@@ -250,9 +250,8 @@ public sealed partial class SiloStore : ISiloStore
     }
 
     /// <summary>
-    /// Instead of <see cref="Start"/>, as a simulation wants it: the caller sees to it that <see cref="Pump"/> is called whenever the store
-    /// <see cref="HasWork"/>. A method of the store that has to wait for that, or for another caller, calls <paramref name="waitUntil"/>, which returns
-    /// once its argument has become true.
+    /// Replaces <see cref="Start"/> in a simulation: the caller must call <see cref="Pump"/> whenever the store <see cref="HasWork"/>. A store method that
+    /// has to wait for a write, or for another caller, calls <paramref name="waitUntil"/>, which must return once its condition is true.
     /// </summary>
     public void Drive(Action<Func<bool>> waitUntil)
     {
@@ -296,8 +295,8 @@ public sealed partial class SiloStore : ISiloStore
     }
 
     /// <summary>
-    /// For idle moments (50 ms after the last write is a good time): follows the last batch by an empty one, after which no damage can
-    /// pass for an unfinished write. Does nothing where that has been done.
+    /// Writes an empty batch after the last one, so that damage to the last batch cannot be mistaken for an unfinished write. Call it when idle (50 ms
+    /// after the last write is a good time). Does nothing if the last batch is already sealed.
     /// </summary>
     public void Seal() => _writer.Add(new JournalWrite { Command = JournalCommand.Seal });
 
@@ -332,7 +331,7 @@ public sealed partial class SiloStore : ISiloStore
 
     void ISiloStore.ConfirmLosses()
     {
-        // A store of files reports no lost messages: it refuses to open, or has other replicas mend it.
+        // A file store reports no lost messages: it either refuses to open or is repaired from other replicas.
     }
 
     /// <summary>
@@ -351,7 +350,7 @@ public sealed partial class SiloStore : ISiloStore
         _isErasing = Interlocked.Exchange(ref _hasErased, false);
         if (_isErasing)
         {
-            // The next file must not be made of one of these.
+            // The next journal file must not reuse a spare, which may hold erased messages.
             _files.RemoveSpares();
         }
 
@@ -364,8 +363,8 @@ public sealed partial class SiloStore : ISiloStore
     public Guid BoundTo => _isBlank ? Guid.Empty : Identity.Cluster;
 
     /// <summary>
-    /// Records the cluster that the silo belongs to, and its level. From then on it is fixed, unless the silo ends before it has written anything of that
-    /// cluster: then it has promised nothing there, and after a restart it may belong to another.
+    /// Records the silo's cluster and its format level. The binding is permanent, unless the silo stops before it has written any data of that cluster:
+    /// then it has promised the cluster nothing, and may join another after a restart.
     /// </summary>
     public void JoinCluster(Guid cluster, int level = 1)
     {
@@ -387,7 +386,7 @@ public sealed partial class SiloStore : ISiloStore
         WriteIdentity();
     }
 
-    /// <summary>Gives up the store with all that is in it: the next start finds an empty one, with another identity. The process has to end then.</summary>
+    /// <summary>Discards the store and all its data: the next start finds an empty store with a new identity. The process must end afterwards.</summary>
     public void Abandon()
     {
         _isAbandoned = true;
@@ -513,7 +512,7 @@ public sealed partial class SiloStore : ISiloStore
 
     private StoredIdentity Format()
     {
-        // The first thing that formatting makes durable is the identity: without it there is either nothing or damage.
+        // Formatting makes the identity durable first, so data without an identity means damage.
         if (IdentityFile.Read(_disk, _log) is null
             && _disk.List("").Any(name => name is JournalLayout.FolderName or SegmentKey.RootFolder or "CHECKPOINT.a" or "CHECKPOINT.b"))
         {
@@ -534,7 +533,7 @@ public sealed partial class SiloStore : ISiloStore
         var nothing = new CheckpointImage(0, start, new Dictionary<GroupId, CheckpointSlot>(), [], MayLackGroups: false);
         new CheckpointFile(_disk, silo, _log).Write(nothing, start, [], [], [], mayLackGroups: false);
 
-        // The caller writes the identity once more, as that of a formatted store; a crash before only formats again.
+        // The caller writes the identity again, marked as formatted; a crash before that only repeats the formatting.
         return new StoredIdentity(identity, IsFormatted: false, 1, []);
     }
 
@@ -559,8 +558,8 @@ public sealed partial class SiloStore : ISiloStore
     }
 
     /// <summary>
-    /// The condemned files that a checkpoint does not name. Those of a group whose record is copied from the last one may be named
-    /// there, and wait for the next: their group is dirty by then. So do those that a snapshot behind the checkpoint may name.
+    /// Returns the condemned files that the checkpoint does not name. Two kinds wait for the next checkpoint: files of a group whose record is copied from
+    /// the last checkpoint and may name them (the group is dirty by then), and files that a snapshot journaled after the checkpoint's start may name.
     /// </summary>
     private SegmentKey[] Unnamed(Checkpoint checkpoint, IEnumerable<CheckpointGroup> changed)
     {
@@ -574,7 +573,7 @@ public sealed partial class SiloStore : ISiloStore
         ];
     }
 
-    /// <summary>Holds the files that a checkpoint names, and the checkpoint, until the result is disposed.</summary>
+    /// <summary>Locks the checkpoint and the files that it names, until the result is disposed.</summary>
     private Lock.Scope Change()
     {
         if (_waitUntil is null)

@@ -5,7 +5,7 @@ namespace Bayou.Storage;
 /// <summary>Metrics of the journal, which are read only when a collector asks, and the duration of its syncs. docs/TELEMETRY.md lists them.</summary>
 public sealed class StorageMetrics
 {
-    /// <summary>The meter that they belong to.</summary>
+    /// <summary>Name of the meter of these metrics.</summary>
     public const string MeterName = "Bayou.Storage";
 
     /// <summary>Upper bounds in seconds: from a disk with a protected cache to one that is in trouble.</summary>

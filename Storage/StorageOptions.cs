@@ -3,24 +3,24 @@ namespace Bayou.Storage;
 /// <summary>Sizes of the store. The defaults suit a server; tests use smaller ones.</summary>
 public sealed record StorageOptions
 {
-    /// <summary>The part of a disk that the journal may gather between two checkpoints. Of 2 GiB and more that is the default.</summary>
+    /// <summary>The journal may take one part in this many of the disk between two checkpoints. From 2 GiB up the default sizes apply.</summary>
     private const int JournalShare = 32;
 
     private const int SmallestJournalFileBytes = 64 << 10;
 
     /// <summary>
-    /// The newest level of formats that there is. Level 1 is what the first release writes; <c>FormatLevels</c> says what the others add.
-    /// A feature whose entries, states or files an older server cannot read takes the next one.
+    /// The newest format level. Level 1 is what the first release writes; <c>FormatLevels</c> says what the others add. A feature whose entries, states or
+    /// files an older server cannot read takes the next level.
     /// </summary>
     public const int NewestLevel = 3;
 
-    /// <summary>The newest level of formats that this server knows. Default <see cref="NewestLevel"/>; tests have levels of their own.</summary>
+    /// <summary>The newest format level that this server knows. Default <see cref="NewestLevel"/>; tests use their own levels.</summary>
     public int Level { get; init; } = NewestLevel;
 
-    /// <summary>A store of a lower level refuses damage, whatever the policy: it has no peers that could mend it. Default 1.</summary>
+    /// <summary>A store below this format level refuses to open on damage, whatever the policy: it has no peers that could repair it. Default 1.</summary>
     public int ReportsDamageFrom { get; init; } = 1;
 
-    /// <summary>A journal file is left for the next one at this size, in bytes. Default 64 MiB.</summary>
+    /// <summary>The journal moves on to a new file at this size, in bytes. Default 64 MiB.</summary>
     public long JournalFileBytes { get; init; } = 64 << 20;
 
     /// <summary>A new journal file grows by this many zeros at a time, in bytes; a multiple of 4 KiB. Default 4 MiB.</summary>
@@ -30,8 +30,8 @@ public sealed record StorageOptions
     public long CheckpointBytes { get; init; } = 64 << 20;
 
     /// <summary>
-    /// The journal's bound, in bytes: once a restart would have to read so much because no checkpoint was completed,
-    /// <see cref="SiloStore.IsNearlyFull"/> asks for publishes to be refused. Default 1 GiB.
+    /// The journal's size limit, in bytes. Once it is reached for lack of completed checkpoints, <see cref="SiloStore.IsNearlyFull"/> asks for publishes to
+    /// be refused. Default 1 GiB.
     /// </summary>
     public long MaxJournalBytes { get; init; } = 1 << 30;
 
@@ -66,18 +66,18 @@ public sealed record StorageOptions
     public long BallastBytes { get; init; } = 256 << 20;
 
     /// <summary>
-    /// <see cref="SiloStore.IsNearlyFull"/> below this much of the disk free, in percent, or below four times <see cref="MaxBatchBytes"/>, whichever is more; 0
-    /// for never. Default 5.
+    /// <see cref="SiloStore.IsNearlyFull"/> is true when less than this percentage of the disk is free, or less than four times
+    /// <see cref="MaxBatchBytes"/>, whichever is more; 0 for never. Default 5.
     /// </summary>
     public int AdmissionFreePercent { get; init; } = 5;
 
-    /// <summary>Identity given to a new data directory; null draws one.</summary>
+    /// <summary>Identity given to a new data directory; null for a random one.</summary>
     public Guid? NewSiloId { get; init; }
 
-    /// <summary>Number that tells this start from others of the same epoch; null draws it.</summary>
+    /// <summary>Number that tells this start from others of the same epoch; null for a random one.</summary>
     public ushort? StartNonce { get; init; }
 
-    /// <summary>The same with a journal that a disk of this capacity has room for; 0 is one that never gets full.</summary>
+    /// <summary>These options with the journal's sizes reduced to fit a disk of the given capacity; 0 means a disk that never gets full.</summary>
     internal StorageOptions For(long capacityBytes)
     {
         var file = capacityBytes == 0 ? JournalFileBytes : Math.Max(SmallestJournalFileBytes, capacityBytes / JournalShare / 4096 * 4096);
@@ -133,8 +133,8 @@ public enum DamagePolicy
     Refuse = 0,
 
     /// <summary>
-    /// The store opens, hands out what can be trusted, and says per group what may be missing. For a silo whose groups have replicas elsewhere to be repaired
-    /// from.
+    /// The store opens, returns the data that can be trusted, and reports per group what may be missing. For a silo whose groups can be repaired from
+    /// replicas elsewhere.
     /// </summary>
     Report = 1,
 }

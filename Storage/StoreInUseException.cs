@@ -1,4 +1,4 @@
 namespace Bayou.Storage;
 
-/// <summary>Another server works with the store. It may be taken over once that one has ended.</summary>
+/// <summary>Another server is using the store. The store can be taken over once that server has ended.</summary>
 public class StoreInUseException(string message, Exception? innerException = null) : IOException(message, innerException);

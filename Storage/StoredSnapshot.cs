@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace Bayou.Storage;
 
 /// <summary>A group as of one log index, taken over from another replica.</summary>
-/// <param name="Index">Log index that it stands at.</param>
+/// <param name="Index">Log index of the snapshot.</param>
 /// <param name="Term">Term of the entry at that index.</param>
 /// <param name="State">The owner's own encoding of its state; must not change.</param>
 /// <param name="Channel">The messages at that index; <see cref="ChannelManifest.Empty"/> for a group without messages.</param>

@@ -1,6 +1,6 @@
 namespace Bayou.Storage;
 
-/// <summary>Something that was stored cannot be read now, and may be later: once it is mended, or within reach again.</summary>
+/// <summary>Stored data cannot be read now, but may be readable later, once it is repaired or reachable again.</summary>
 public abstract class UnreadableException(string message, Exception? innerException = null) : IOException(message, innerException);
 
 /// <summary>Stored bytes are not what was written. Nothing has been deleted or cut because of it.</summary>

@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 
 namespace Bayou.Records.Encryption;
 
-/// <summary>Either cipher with one key. Not for two threads at once.</summary>
+/// <summary>AES-GCM or ChaCha20-Poly1305 with one key. Not thread-safe.</summary>
 internal sealed class AuthenticatedCipher : IDisposable
 {
     public const int NonceBytes = 12;
@@ -29,7 +29,7 @@ internal sealed class AuthenticatedCipher : IDisposable
         _chaCha?.Encrypt(nonce, plain, encrypted, tag);
     }
 
-    /// <exception cref="AuthenticationTagMismatchException">Another key, or other bytes than were encrypted.</exception>
+    /// <exception cref="AuthenticationTagMismatchException">The key is wrong, or the encrypted bytes were changed.</exception>
     public void Decrypt(ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> encrypted, ReadOnlySpan<byte> tag, Span<byte> plain)
     {
         _aes?.Decrypt(nonce, encrypted, tag, plain);

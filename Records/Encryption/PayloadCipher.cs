@@ -8,16 +8,16 @@ namespace Bayou.Records.Encryption;
 /// Encrypts the payloads of messages on their way to the store, and decrypts them on their way out.
 /// <code>
 ///   0  u8       cipher, see CipherKind
-///   1  16 bytes salt, drawn by each process that encrypts: its key is derived from the operator's and this
+///   1  16 bytes salt, random for each process that encrypts: the process's key is derived from the operator's key and this salt
 ///  17  u64      number of the payload under that key, little endian; with four zeros before it, the nonce
 ///  25           the payload, as long as it was, and a tag of 16 bytes
 /// </code>
-/// A key of its own for each process lets the nonce be a counter: numbers that are drawn repeat after so many messages as a busy server takes in an
-/// hour, and one repetition gives messages away. Any thread.
+/// Each process has its own key, so the nonce can be a counter. Random nonces would repeat within the messages that a busy server takes in an hour, and a
+/// single repeat reveals messages. Any thread.
 /// </summary>
 public sealed class PayloadCipher : IDisposable
 {
-    /// <summary>Bytes that an encrypted payload is longer.</summary>
+    /// <summary>Bytes that encryption adds to a payload.</summary>
     public const int OverheadBytes = TextOffset + AuthenticatedCipher.TagBytes;
 
     /// <summary>Bytes of a <see cref="Fingerprint"/>.</summary>
@@ -29,10 +29,10 @@ public sealed class PayloadCipher : IDisposable
     private const int TextOffset = NumberOffset + sizeof(ulong);
     private const int KeyBytes = 32;
 
-    /// <summary>An operator's key may be a word; this makes each guess at it cost a tenth of a second.</summary>
+    /// <summary>Key stretching rounds. An operator's key may be a plain word; this makes each guess cost a tenth of a second.</summary>
     private const int Stretching = 210_000;
 
-    /// <summary>Keys of other processes that a thread keeps ready. A channel holds what few of them encrypted.</summary>
+    /// <summary>Most ciphers that a thread caches, one per process that encrypted. A channel holds payloads of only a few processes.</summary>
     private const int MaxReady = 64;
 
     private readonly CipherKind _kind;
@@ -42,7 +42,7 @@ public sealed class PayloadCipher : IDisposable
     private ulong _count;
 
     /// <param name="key">The operator's key, of any length; every server of a cluster has the same one.</param>
-    /// <param name="kind">What to encrypt with. Either kind is decrypted.</param>
+    /// <param name="kind">The cipher to encrypt with. Both kinds can be decrypted.</param>
     public PayloadCipher(string key, CipherKind kind)
     {
         _kind = kind;
@@ -64,7 +64,9 @@ public sealed class PayloadCipher : IDisposable
         CipherOf(target).Encrypt(nonce, payload, target.Slice(TextOffset, payload.Length), target[(TextOffset + payload.Length)..]);
     }
 
-    /// <summary>Decrypts into a target that is <see cref="OverheadBytes"/> shorter; false where it was encrypted with another key, or is damaged.</summary>
+    /// <summary>
+    /// Decrypts into a target that is <see cref="OverheadBytes"/> shorter; false if the payload was encrypted with another key or is damaged.
+    /// </summary>
     public bool TryDecrypt(ReadOnlySpan<byte> encrypted, Span<byte> target)
     {
         if (encrypted.Length < OverheadBytes || encrypted[0] is not ((byte)CipherKind.Aes or (byte)CipherKind.ChaCha))

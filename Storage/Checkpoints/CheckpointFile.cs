@@ -15,7 +15,7 @@ namespace Bayou.Storage.Checkpoints;
 ///   8  u64 number               48  u32 CRC its first batch names     64  u64 bytes of the file
 ///  16  silo, 16 bytes           52  u32 1 = may lack groups           72  u32 files to remove that have a generation
 ///                                                                     76  u32 CRC-32C of bytes 0..76 and 80..end
-///  80  the groups' records, then per file to remove: u64 group, u64 first sequence (0: the folder); then those with a generation, as u64 behind that
+///  80  the groups' records, then per file to remove: u64 group, u64 first sequence (0: the folder); then the files with a generation, which follows as u64
 /// </code>
 /// </summary>
 internal sealed class CheckpointFile(IDisk disk, Guid silo, Action<string> log)
@@ -58,7 +58,7 @@ internal sealed class CheckpointFile(IDisk disk, Guid silo, Action<string> log)
             : Decode(newest, add);
     }
 
-    /// <summary>Makes the copies equal again, after which nothing that only the older one names is needed.</summary>
+    /// <summary>Makes both copies equal again, so that files named only by the older copy are no longer needed.</summary>
     public void Repair()
     {
         if (_needsRepair)
@@ -91,8 +91,8 @@ internal sealed class CheckpointFile(IDisk disk, Guid silo, Action<string> log)
     }
 
     /// <summary>
-    /// Writes both copies: <paramref name="changed"/> groups, and of <paramref name="previous"/> those in <paramref name="kept"/>,
-    /// whose records are copied from the last checkpoint.
+    /// Writes both copies of a new checkpoint, with the <paramref name="changed"/> groups and the <paramref name="kept"/> groups, whose records are copied
+    /// from <paramref name="previous"/>.
     /// </summary>
     public CheckpointImage Write(
         CheckpointImage previous,
@@ -127,7 +127,7 @@ internal sealed class CheckpointFile(IDisk disk, Guid silo, Action<string> log)
         var bytes = System.Runtime.InteropServices.MemoryMarshal.AsMemory(output.WrittenMemory).Span;
         WriteHeader(bytes, image);
 
-        // The copy that the kept records came from goes last: until the other is durable it is the only whole one.
+        // The copy that the kept records came from is overwritten last: until the other copy is durable, it is the only intact one.
         WriteCopy(OtherCopy, bytes);
         WriteCopy(OtherCopy, bytes);
         return image;

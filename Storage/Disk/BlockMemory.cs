@@ -3,12 +3,12 @@ using System.Runtime.InteropServices;
 
 namespace Bayou.Storage.Disk;
 
-/// <summary>Memory that the disk can read and write by itself: on a boundary of its blocks, and never moved.</summary>
+/// <summary>Memory for direct disk access: aligned to the disk's blocks and pinned.</summary>
 internal static class BlockMemory
 {
     public const int BlockBytes = 4096;
 
-    /// <summary>Zero-filled.</summary>
+    /// <summary>Allocates zero-filled, aligned memory.</summary>
     public static Memory<byte> Allocate(int bytes)
     {
         var memory = GC.AllocateArray<byte>(bytes + BlockBytes, pinned: true);

@@ -3,8 +3,8 @@ using static Bayou.Storage.Disk.BlockMemory;
 namespace Bayou.Storage.Disk;
 
 /// <summary>
-/// A file opened with O_DIRECT: its bytes come from the disk and go to the disk, past the page cache. Direct access wants memory,
-/// offsets and lengths on block boundaries. Reads go through a buffer of their own; who writes brings <see cref="BlockMemory"/>.
+/// A file opened with O_DIRECT, which bypasses the page cache. Direct access needs memory, offsets and lengths on block boundaries. Reads go through an
+/// internal buffer; writers must supply <see cref="BlockMemory"/>.
 /// </summary>
 internal sealed class DirectDiskFile(RealDiskFile file, string path) : IDiskFile
 {
@@ -59,7 +59,7 @@ internal sealed class DirectDiskFile(RealDiskFile file, string path) : IDiskFile
 
     public void Dispose() => file.Dispose();
 
-    /// <summary>Some file systems take the flag and then refuse to read.</summary>
+    /// <summary>Tries a direct read, since some file systems accept O_DIRECT and then refuse to read.</summary>
     public bool CanRead()
     {
         try

@@ -1,14 +1,14 @@
 namespace Bayou.Storage.Disk;
 
 /// <summary>
-/// Watches how full the disk is. A ballast file keeps some room in reserve: when a write finds no space, the ballast goes, so that
-/// what must be written to get out of the trouble, such as a checkpoint after a trim, still fits.
+/// Watches how full the disk is. A ballast file keeps some space in reserve. When a write finds no space, the ballast is deleted, so that the writes that
+/// free space, such as a checkpoint after a trim, still fit.
 /// </summary>
 internal sealed class DiskSpace
 {
     private const string BallastPath = "BALLAST";
 
-    /// <summary>A ballast that takes more than this part of the disk would be the problem rather than the answer.</summary>
+    /// <summary>The ballast takes at most one part in this many of the disk; more would itself cause a shortage.</summary>
     private const int BallastShare = 100;
 
     /// <summary>Batches that may still be written, to the journal and then to segments, once publishes are refused.</summary>
@@ -47,10 +47,10 @@ internal sealed class DiskSpace
         TryRestoreBallast();
     }
 
-    /// <summary>Called when publishes begin to be refused: whatever can be given back is needed.</summary>
+    /// <summary>Called when publishes begin to be refused, so that all reclaimable space gets freed.</summary>
     public Action? BecameLow { get; init; }
 
-    /// <summary>Less is free than the threshold. Cheap while it is not so; looks again while it is.</summary>
+    /// <summary>Whether free space is below the threshold. Cheap while false; queries the disk again while true.</summary>
     public bool IsLow
     {
         get
@@ -66,7 +66,8 @@ internal sealed class DiskSpace
     }
 
     /// <summary>
-    /// Less was free than the threshold, and there is not clearly more yet: for what is not to be taken back at once. Looks at the disk each time.
+    /// Whether free space fell below the threshold and is not yet clearly above it. For decisions that should not be reversed at once. Queries the disk
+    /// each time.
     /// </summary>
     public bool IsShort
     {
@@ -77,7 +78,7 @@ internal sealed class DiskSpace
         }
     }
 
-    /// <summary>Counts what the journal writes, which is when the disk gets fuller, and looks now and then. For one thread.</summary>
+    /// <summary>Counts the bytes that the journal writes, and checks the free space now and then. For one thread.</summary>
     public void Count(long bytes)
     {
         _bytes += bytes;
@@ -106,7 +107,7 @@ internal sealed class DiskSpace
         }
     }
 
-    /// <summary>Makes the ballast where it is missing and fits.</summary>
+    /// <summary>Creates the ballast file if it is missing and fits.</summary>
     public void TryRestoreBallast()
     {
         lock (_gate)
@@ -135,7 +136,7 @@ internal sealed class DiskSpace
         }
         else if (free > _threshold + (_threshold / 4))
         {
-            // Some more, or else the last message that fits and the next one that goes would each be worth a line.
+            // The margin keeps a disk that hovers at the threshold from logging a line each time it crosses.
             Volatile.Write(ref _isShort, false);
         }
     }

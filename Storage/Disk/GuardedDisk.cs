@@ -1,8 +1,7 @@
 namespace Bayou.Storage.Disk;
 
 /// <summary>
-/// The one place where a failed change of the disk becomes a stop: it tells the owner, once, before the error goes on. Failed
-/// reads stay with the reader.
+/// Turns a failed change of the disk into a stop of the store: it tells the owner, once, and then rethrows. A failed read is only thrown to the reader.
 /// </summary>
 internal sealed class GuardedDisk(IDisk disk, Action<Exception> fail) : IDisk
 {
@@ -57,7 +56,7 @@ internal sealed class GuardedDisk(IDisk disk, Action<Exception> fail) : IDisk
 
     public void Dispose() => disk.Dispose();
 
-    /// <summary>Reports the first failure of the store; later ones are its echo.</summary>
+    /// <summary>Reports the first failure of the store; later failures are only its consequences.</summary>
     public void Fail(Exception e)
     {
         if (Interlocked.Exchange(ref _failed, 1) == 0)
@@ -66,7 +65,7 @@ internal sealed class GuardedDisk(IDisk disk, Action<Exception> fail) : IDisk
         }
     }
 
-    /// <summary>Makes a change; a failure is reported, unless it was want of space and room can be made.</summary>
+    /// <summary>Runs a change of the disk and reports its failure. A change that found no space is retried once if room can be made.</summary>
     public void Guard(Action change)
     {
         try

@@ -1,6 +1,6 @@
 namespace Bayou.Storage.Disk;
 
-/// <summary>A file whose failed changes stop the store. One that found no space is tried once more if room can be made.</summary>
+/// <summary>A file whose failed changes stop the store. A change that found no space is retried once if room can be made.</summary>
 internal sealed class GuardedDiskFile(IDiskFile file, GuardedDisk disk) : IDiskFile
 {
     public long Length => file.Length;

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Bayou.Storage.Disk;
 
-/// <summary>Constants of Linux that differ between processors. Everything else that the store asks of it has one number on all little-endian ones.</summary>
+/// <summary>Linux constants that differ between processors. All other constants that the store uses are the same on all little-endian processors.</summary>
 internal static class KernelNumbers
 {
     /// <summary>O_DIRECT, for <c>open</c>.</summary>

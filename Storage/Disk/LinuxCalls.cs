@@ -2,7 +2,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Bayou.Storage.Disk;
 
-/// <summary>Linux; what it alone can do is in <see cref="NativeDisk"/>.</summary>
+/// <summary>System calls on Linux. Calls that exist only on Linux are in <see cref="NativeDisk"/>.</summary>
 internal sealed class LinuxCalls : SystemCalls
 {
     public override void SyncData(SafeFileHandle file, string path) => NativeDisk.SyncData(file, path);

@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Bayou.Storage.Disk;
 
 /// <summary>
-/// macOS, by the headers of its kernel (xnu: sys/fcntl.h, sys/errno.h), which are the same for both of its processors. <c>fcntl</c> and <c>open</c> take
-/// further arguments in a way that .NET cannot, so only calls without any are made.
+/// System calls on macOS, with constants from the kernel's headers (xnu: sys/fcntl.h, sys/errno.h), the same for both processors. .NET cannot pass the
+/// variadic arguments of <c>fcntl</c> and <c>open</c>, so only calls without them are made.
 /// </summary>
 internal sealed partial class MacCalls : SystemCalls
 {
@@ -24,8 +24,8 @@ internal sealed partial class MacCalls : SystemCalls
     private readonly ConcurrentDictionary<string, bool> _remote = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Only F_FULLFSYNC asks the drive itself to write what it has; <c>fsync</c> leaves that to the drive. On a share (SMB) it can lose data that are on their
-    /// way, and <c>fsync</c> asks the other machine.
+    /// Uses F_FULLFSYNC, because <c>fsync</c> does not make the drive write out its cache. On a network share (SMB) F_FULLFSYNC can lose data in flight, so
+    /// <c>fsync</c> is used there, which asks the other machine.
     /// </summary>
     public override void SyncData(SafeFileHandle file, string path)
     {
@@ -47,7 +47,7 @@ internal sealed partial class MacCalls : SystemCalls
                 continue;
             }
 
-            // A file system of another machine, or a foreign one, has no such call.
+            // Remote and foreign file systems do not support F_FULLFSYNC.
             if (error is not (NotSupported or InvalidArgument or NotForThisDevice))
             {
                 throw Failure("F_FULLFSYNC", path);

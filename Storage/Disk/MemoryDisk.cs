@@ -10,10 +10,10 @@ public sealed class MemoryDisk(bool tracksCrash = false) : IDisk
     private readonly SortedDictionary<string, MemoryDiskFile> _files = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, List<Action>> _undo = new(StringComparer.Ordinal);
 
-    /// <summary>Answer of <see cref="FreeBytes"/>.</summary>
+    /// <summary>The value that <see cref="FreeBytes"/> reports.</summary>
     public long FreeBytes { get; set; } = long.MaxValue;
 
-    /// <summary>Answer of <see cref="CapacityBytes"/>: 0, unless a test wants the disk to be nearly full.</summary>
+    /// <summary>The value that <see cref="CapacityBytes"/> reports: 0, unless a test wants the disk to be nearly full.</summary>
     public long CapacityBytes { get; set; }
 
     public IDiskFile Open(string path, bool create = false)
@@ -124,8 +124,8 @@ public sealed class MemoryDisk(bool tracksCrash = false) : IDisk
     }
 
     /// <summary>
-    /// Loses a random part of what was not synced: any sectors of any file, and the last names given in any directory. Handles
-    /// opened before must not be used afterwards.
+    /// Loses a random part of the unsynced changes: any sectors of any file, and the latest name changes in any directory. Handles opened before must not
+    /// be used afterwards.
     /// </summary>
     public void Crash(Random random)
     {

@@ -20,33 +20,33 @@ internal static partial class NativeDisk
 
     private static readonly int OpenDirect = OpenReadWrite | KernelNumbers.Direct(RuntimeInformation.ProcessArchitecture);
 
-    /// <summary>fdatasync: the data and what is needed to find it.</summary>
+    /// <summary>fdatasync: syncs a file's data and the metadata needed to find it.</summary>
     public static void SyncData(SafeFileHandle file, string path) => Check(DataSync(file), "fdatasync", path);
 
-    /// <summary>fsync of a directory: the names in it.</summary>
+    /// <summary>fsync of a directory: syncs the names in it.</summary>
     public static void SyncDirectory(string path)
     {
         using var directory = OpenDirectory(path);
         Check(FullSync(directory), "fsync", path);
     }
 
-    /// <summary>syncfs: all of the file system that the handle lies on, with errors since the handle was opened.</summary>
+    /// <summary>syncfs: syncs the whole file system of the handle, and reports errors since the handle was opened.</summary>
     public static void SyncFileSystem(SafeFileHandle handle, string path) => Check(FileSystemSync(handle), "syncfs", path);
 
-    /// <summary>Opens a file past the page cache; null where that cannot be done, be it only that there is no such file.</summary>
+    /// <summary>Opens a file for direct access, bypassing the page cache; null on any failure, including a missing file.</summary>
     public static SafeFileHandle? TryOpenDirect(string path)
     {
         var descriptor = OpenPath(path, OpenDirect);
         return descriptor < 0 ? null : new SafeFileHandle(descriptor, ownsHandle: true);
     }
 
-    /// <summary>posix_fadvise: forgets what is cached of a file and was written. Advice: nothing depends on its result.</summary>
+    /// <summary>posix_fadvise: drops a file's clean pages from the cache. Only advice, so the result is ignored.</summary>
     public static void DropCache(SafeFileHandle file) => _ = Advise(file, 0, 0, AdviceDontNeed);
 
-    /// <summary>fallocate: gives a file so many bytes of its own; false where the file system cannot or is full.</summary>
+    /// <summary>fallocate: reserves the given bytes for a file; false if the file system cannot do that or is full.</summary>
     public static bool TryAllocate(SafeFileHandle file, long bytes) => Allocate(file, 0, 0, bytes) == 0;
 
-    /// <summary>Whether an error is want of space.</summary>
+    /// <summary>Whether an error code means that the disk or the quota is full.</summary>
     public static bool IsFull(int error) => error is NoSpace or QuotaExceeded;
 
     public static SafeFileHandle OpenDirectory(string path)
@@ -66,9 +66,7 @@ internal static partial class NativeDisk
         }
     }
 
-    /// <summary>
-    /// Locks a file that is open against other processes; false where the file system has no locks, which the runtime's own way to lock does not tell.
-    /// </summary>
+    /// <summary>Locks an open file against other processes; false if the file system has no locks, which the runtime's own locking does not report.</summary>
     /// <exception cref="IOException">Another process has the lock.</exception>
     public static bool TryLock(SafeFileHandle file)
     {

@@ -3,9 +3,9 @@ using System.Text;
 namespace Bayou.Storage.Disk;
 
 /// <summary>
-/// Keeps a second server out of a directory where the file system has no locks, or perhaps none that other machines see: the file OWNER says whose the
-/// directory is. Who wants it writes himself there and waits. A server that has the directory looks again and again, and where another one asks for it, puts
-/// itself back, so that the other gives up. Only a server that stood still for as long as that one waits has lost the directory, and learns it here.
+/// Keeps a second server out of a directory whose file system has no locks, or perhaps none that other machines see. The file OWNER names the directory's
+/// owner. A server that wants the directory writes a request there and waits. The owner polls the file and overwrites any request with its own name, so the
+/// other server gives up. An owner loses the directory only if it stalls for the whole wait, and then learns that from the file.
 /// </summary>
 internal sealed class OwnerFile : IDisposable
 {
@@ -13,10 +13,10 @@ internal sealed class OwnerFile : IDisposable
     private const string Asks = "wanted by ";
     private const string Has = "held by ";
 
-    /// <summary>One length for every text, so that each replaces the one before as a whole. Names of machines have 64 characters at most.</summary>
+    /// <summary>Every text is padded to this length, so that it fully overwrites the previous one. Machine names have at most 64 characters.</summary>
     private const int TextBytes = 256;
 
-    /// <summary>How often in a row a server must have found itself there before the directory is its own.</summary>
+    /// <summary>Consecutive polls in which a server must find its request unchanged before it owns the directory.</summary>
     private const int QuietLooks = 8;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
@@ -34,11 +34,13 @@ internal sealed class OwnerFile : IDisposable
         _server = server;
     }
 
-    /// <summary>Gets a directory, which takes two seconds; <see cref="DirectoryInUseException"/> when another server has it, or wants it as well.</summary>
+    /// <summary>
+    /// Claims a directory, which takes two seconds. Throws <see cref="DirectoryInUseException"/> if another server owns it or is claiming it too.
+    /// </summary>
     /// <param name="root">The directory.</param>
-    /// <param name="server">Names this server to people; no two have the same name.</param>
-    /// <param name="time">Tells when this server, or the file system, stood still.</param>
-    /// <param name="pause">Waits.</param>
+    /// <param name="server">A unique, human-readable name of this server.</param>
+    /// <param name="time">Detects stalls of this server or of the file system.</param>
+    /// <param name="pause">Sleeps for the given time.</param>
     public static OwnerFile Claim(string root, string server, TimeProvider time, Action<TimeSpan> pause)
     {
         var owner = new OwnerFile(root, server);
@@ -52,7 +54,7 @@ internal sealed class OwnerFile : IDisposable
                 throw new DirectoryInUseException(root, new IOException($"{Name} says that it is {text}"));
             }
 
-            // What held this server up may have held up the one that has the directory.
+            // Whatever stalled this server may have stalled the owner too, so the wait starts over.
             if (time.GetElapsedTime(began) > QuietLooks * Interval)
             {
                 look = -1;
@@ -63,7 +65,7 @@ internal sealed class OwnerFile : IDisposable
         return owner;
     }
 
-    /// <summary>Keeps the directory from now on, on a thread of its own, and says when another server has it.</summary>
+    /// <summary>Starts a thread that keeps the claim on the directory, and calls back if another server has taken it.</summary>
     public void Watch(Action<Exception> fail)
     {
         _thread = new Thread(Run) { IsBackground = true, Name = "owner" };
@@ -83,8 +85,8 @@ internal sealed class OwnerFile : IDisposable
     }
 
     /// <summary>
-    /// Behind every sync and before anybody hears of it: throws where another server has the directory, which may have read it before the sync. One that
-    /// gets it later finds what was synced.
+    /// Throws if another server has taken the directory, since that server may have read it before the last sync. Call it after every sync, before the sync
+    /// is reported. A server that takes the directory later finds the synced data.
     /// </summary>
     public void Confirm()
     {
@@ -101,7 +103,7 @@ internal sealed class OwnerFile : IDisposable
         }
     }
 
-    /// <summary>Looks once, and keeps the directory unless another server has it by now: then the result says which.</summary>
+    /// <summary>Polls once and keeps the claim. Returns the file's text if another server has taken the directory, otherwise null.</summary>
     public string? FindSuccessor()
     {
         try
@@ -110,7 +112,7 @@ internal sealed class OwnerFile : IDisposable
         }
         catch (Exception e) when (RealDisk.IsFailure(e))
         {
-            // Nothing was learnt. If it is the disk that fails, the store's next write says so, and ends the server.
+            // The owner is unknown. If the disk is failing, the store's next write reports that and ends the server.
             return null;
         }
     }

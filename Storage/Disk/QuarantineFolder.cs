@@ -5,14 +5,14 @@ using Bayou.Storage.Segments;
 namespace Bayou.Storage.Disk;
 
 /// <summary>
-/// <c>quarantine/&lt;group&gt;-&lt;n&gt;</c> holds the segments of a replica that could not be trusted any more, <c>quarantine/</c> itself
-/// damaged journal files that are not needed any more: kept for the operator to find the cause. The store never looks into it again.
+/// <c>quarantine/&lt;group&gt;-&lt;n&gt;</c> holds the segments of a replica that could no longer be trusted; <c>quarantine/</c> itself holds damaged
+/// journal files that are no longer needed. They are kept so that the operator can find the cause. The store never reads them again.
 /// </summary>
 internal static class QuarantineFolder
 {
     private const string Root = "quarantine";
 
-    /// <summary>A number that the group has not used.</summary>
+    /// <summary>Returns a quarantine number that the group has not used.</summary>
     public static uint NextNumber(IDisk disk, GroupId group)
     {
         var prefix = $"{group.Value:x16}-";

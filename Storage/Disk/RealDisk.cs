@@ -5,7 +5,7 @@ namespace Bayou.Storage.Disk;
 /// <summary>A directory of the operating system, locked against every other server while it is open.</summary>
 public sealed class RealDisk : IDisk
 {
-    /// <summary>Set to 1 it has the disk do on Linux what it does elsewhere, which is for tests.</summary>
+    /// <summary>Environment variable for tests: set to 1, the disk behaves on Linux as it does on other systems.</summary>
     public const string PortableVariable = "BAYOU_PORTABLE_DISK";
 
     private const string LockName = "LOCK";
@@ -17,28 +17,28 @@ public sealed class RealDisk : IDisk
     private readonly OwnerFile? _owner;
     private readonly FileSystemKind _kind;
 
-    /// <summary>By which Linux syncs the whole file system; null where the disk does without what Linux alone can do.</summary>
+    /// <summary>Handle for <c>syncfs</c> on Linux; null in portable mode, which uses no Linux-only calls.</summary>
     private readonly SafeFileHandle? _rootHandle;
 
-    /// <summary>Null where the file system can be synced as a whole.</summary>
+    /// <summary>Tracks unsynced files; null if the file system can be synced as a whole.</summary>
     private readonly WrittenFiles? _written;
 
     /// <summary>
-    /// Creates the directory if needed and locks it; <see cref="DirectoryInUseException"/> when another server holds it, and <see cref="IOException"/> when it
-    /// is <paramref name="isShared"/> by several servers on a file system without locks that all of them see.
+    /// Creates the directory if needed and locks it. Throws <see cref="DirectoryInUseException"/> if another server holds it, and <see cref="IOException"/>
+    /// if it <paramref name="isShared"/> on a file system without locks that all servers see.
     /// </summary>
     /// <param name="root">The directory.</param>
-    /// <param name="isShared">Whether others wait for the directory, to take over the moment that this server ends.</param>
-    /// <param name="log">Takes sentences for the operator.</param>
+    /// <param name="isShared">Whether other servers wait for the directory, to take over as soon as this server ends.</param>
+    /// <param name="log">Receives messages for the operator.</param>
     public RealDisk(string root, bool isShared = false, Action<string>? log = null)
         : this(root, isShared, log, !OperatingSystem.IsLinux() || Environment.GetEnvironmentVariable(PortableVariable) == "1")
     {
     }
 
     /// <param name="root">The directory.</param>
-    /// <param name="isShared">Whether others wait for it.</param>
-    /// <param name="log">Takes sentences for the operator.</param>
-    /// <param name="isPortable">Whether to do without what Linux alone can do.</param>
+    /// <param name="isShared">Whether other servers wait for the directory.</param>
+    /// <param name="log">Receives messages for the operator.</param>
+    /// <param name="isPortable">Whether to avoid Linux-only calls.</param>
     internal RealDisk(string root, bool isShared, Action<string>? log, bool isPortable)
     {
         _root = Path.GetFullPath(root);
@@ -61,7 +61,7 @@ public sealed class RealDisk : IDisk
         }
     }
 
-    /// <summary>Whether no server has a directory now.</summary>
+    /// <summary>Whether no server holds the directory's lock now.</summary>
     public static bool IsFree(string root)
     {
         try
@@ -75,11 +75,8 @@ public sealed class RealDisk : IDisk
         }
     }
 
-    /// <summary>
-    /// Gives a directory another name beside or elsewhere on its file system, all at once and durably. There must be nothing under that
-    /// name.
-    /// </summary>
-    /// <exception cref="IOException">It cannot be moved: it is where it was.</exception>
+    /// <summary>Moves a directory within its file system, atomically and durably. The target must not exist.</summary>
+    /// <exception cref="IOException">The directory cannot be moved, and stays where it was.</exception>
     public static void MoveDirectory(string source, string target)
     {
         Directory.Move(source, target);
@@ -99,7 +96,7 @@ public sealed class RealDisk : IDisk
             return direct;
         }
 
-        // A file system without direct access, or no file. What was read before is dropped at least.
+        // The file system has no direct access, or the file is missing. At least drop the file's cached pages.
         var file = Open(path);
         if (_rootHandle is not null)
         {
@@ -134,7 +131,7 @@ public sealed class RealDisk : IDisk
         }
         catch (DirectoryNotFoundException)
         {
-            // A checkpoint has removed it this moment.
+            // A checkpoint has just removed the directory.
             return [];
         }
     }
@@ -289,7 +286,8 @@ public sealed class RealDisk : IDisk
     }
 
     /// <summary>
-    /// Claims the file that keeps other servers out where the lock may not; null if the lock is enough, since no other machine sees the file system.
+    /// Claims the OWNER file, which keeps other servers out where the lock may not; null if the lock is enough, since no other machine sees the file
+    /// system.
     /// </summary>
     private OwnerFile? Claim(bool hasLocks, bool isShared, Action<string>? log)
     {
@@ -340,9 +338,9 @@ public sealed class RealDisk : IDisk
 public sealed class DirectoryInUseException(string directory, Exception cause)
     : StoreInUseException($"The data directory {directory} is in use by another server, or cannot be locked: {cause.Message}", cause);
 
-/// <summary>Promises of a file system, by the names that Linux has for it.</summary>
+/// <summary>A file system's guarantees, derived from its name on Linux.</summary>
 /// <param name="Name">As in /proc/self/mountinfo.</param>
-/// <param name="Type">What the runtime makes of that.</param>
+/// <param name="Type">The runtime's classification of that name.</param>
 /// <param name="Kernel">Version of Linux.</param>
 internal readonly record struct FileSystemKind(string Name, DriveType Type, Version Kernel)
 {
@@ -350,12 +348,12 @@ internal readonly record struct FileSystemKind(string Name, DriveType Type, Vers
     public bool IsOfThisMachine => Type is DriveType.Fixed or DriveType.Ram or DriveType.Removable;
 
     /// <summary>
-    /// Whether <c>syncfs</c> brings all files to the disk and says so if it could not. Linux does since 5.8. Of an overlay it syncs the file system below
-    /// without asking for its errors, and the server behind a FUSE file system never hears of it.
+    /// Whether <c>syncfs</c> syncs all files and reports failures, as Linux does since 5.8. On an overlay it syncs the underlying file system but ignores
+    /// its errors, and on FUSE the call never reaches the file system's server.
     /// </summary>
     public bool IsSyncedAsAWhole => IsOfThisMachine && Name != "overlay" && Kernel >= new Version(5, 8);
 
-    /// <summary>That of a directory; one that is not known where the system does not tell, as of a share without a letter on Windows.</summary>
+    /// <summary>Finds a directory's file system; "unknown" if the system does not tell, as for a Windows share without a drive letter.</summary>
     public static FileSystemKind Of(string directory)
     {
         var kernel = Environment.OSVersion.Version;

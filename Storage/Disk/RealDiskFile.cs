@@ -3,9 +3,9 @@ using Microsoft.Win32.SafeHandles;
 namespace Bayou.Storage.Disk;
 
 /// <param name="handle">The open file.</param>
-/// <param name="path">Its name, for messages.</param>
-/// <param name="written">Takes note of what is written, where the file system cannot be synced as a whole.</param>
-/// <param name="owner">Asked behind each sync whether the directory is still this server's, where locks do not say so.</param>
+/// <param name="path">The file's path, for error messages.</param>
+/// <param name="written">Tracks unsynced files, where the file system cannot be synced as a whole.</param>
+/// <param name="owner">Checked after each sync that this server still owns the directory, where locks cannot guarantee that.</param>
 internal sealed class RealDiskFile(SafeFileHandle handle, string path, WrittenFiles? written = null, OwnerFile? owner = null) : IDiskFile
 {
     private static readonly Memory<byte> Zeros = BlockMemory.Allocate(1 << 20);
@@ -84,7 +84,7 @@ internal sealed class RealDiskFile(SafeFileHandle handle, string path, WrittenFi
         SetLength(Math.Max(before, length));
         try
         {
-            // A file that something else has cut ends within a block, whose rest is zero, and direct access takes whole ones alone.
+            // Start at a block boundary: a file truncated from outside may end within a block, whose rest is zero, and direct access takes only whole blocks.
             for (var offset = BlockMemory.RoundUp(before); offset < length; offset += Zeros.Length)
             {
                 Write(Zeros.Span[..(int)Math.Min(Zeros.Length, length - offset)], offset);
@@ -92,7 +92,7 @@ internal sealed class RealDiskFile(SafeFileHandle handle, string path, WrittenFi
         }
         catch (DiskFullException)
         {
-            // So that another try fills it all.
+            // Restore the length, so that a retry fills the whole range.
             SetLength(before);
             throw;
         }
@@ -113,6 +113,6 @@ internal sealed class RealDiskFile(SafeFileHandle handle, string path, WrittenFi
     /// <summary>Closes the file for good.</summary>
     internal void Release() => handle.Dispose();
 
-    /// <summary>Syncs the file without a word to the list of written files.</summary>
+    /// <summary>Syncs the file without updating the list of written files.</summary>
     internal void SyncData() => SystemCalls.Current.SyncData(handle, path);
 }

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Bayou.Storage.Disk;
 
 /// <summary>
-/// One thread sleeps until others wake it; a wake that finds it awake is remembered. It is a futex of Linux, since the runtime's own events pass
-/// several locks, which a single publish pays for with a tenth of its time.
+/// An auto-reset event for one waiting thread; a wake-up while the thread is awake is remembered. Uses a Linux futex, because the runtime's own events take
+/// several locks, which costs a single publish a tenth of its time.
 /// </summary>
 internal sealed partial class WakeEvent : IDisposable
 {
@@ -14,11 +14,11 @@ internal sealed partial class WakeEvent : IDisposable
 
     private static readonly nint Futex = KernelNumbers.Futex(RuntimeInformation.ProcessArchitecture);
 
-    /// <summary>1: was woken. Pinned, since the kernel knows it by its address.</summary>
+    /// <summary>1 if a wake-up is pending. Pinned, since the kernel identifies the futex by its address.</summary>
     private readonly int[] _state = GC.AllocateArray<int>(1, pinned: true);
     private readonly AutoResetEvent? _portable = OperatingSystem.IsLinux() && Futex != 0 ? null : new AutoResetEvent(initialState: false);
 
-    /// <summary>Any thread.</summary>
+    /// <summary>Wakes the waiting thread. Any thread.</summary>
     public void Set()
     {
         if (_portable is not null)
@@ -31,7 +31,7 @@ internal sealed partial class WakeEvent : IDisposable
         }
     }
 
-    /// <summary>Returns at once if it was woken since it returned last.</summary>
+    /// <summary>Waits for a wake-up; returns at once if one came since the last return.</summary>
     public void WaitOne()
     {
         if (_portable is not null)
@@ -48,7 +48,7 @@ internal sealed partial class WakeEvent : IDisposable
 
     public void Dispose() => _portable?.Dispose();
 
-    /// <summary>To wait: as long as the state is 0. To wake: one waiter. Whatever it returns, the state says what is so.</summary>
+    /// <summary>Waits while the state is 0, or wakes one waiter. The result is ignored, since only the state counts.</summary>
     private void Call(int operation) =>
         _ = SystemCall(Futex, Marshal.UnsafeAddrOfPinnedArrayElement(_state, 0), operation, operation == Wake ? 1 : 0, 0, 0, 0);
 

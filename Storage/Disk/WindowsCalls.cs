@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Bayou.Storage.Disk;
 
 /// <summary>
-/// Windows, by the documentation of its API. Files that are open can be renamed, replaced and deleted there only in the way of POSIX, which NTFS and ReFS
-/// have since Windows 10; elsewhere it is left to the runtime.
+/// System calls on Windows, following its API documentation. Open files can be renamed, replaced and deleted only with POSIX semantics, which NTFS and ReFS
+/// support since Windows 10; otherwise the runtime's calls are used.
 /// </summary>
 internal sealed partial class WindowsCalls : SystemCalls
 {
@@ -40,7 +40,7 @@ internal sealed partial class WindowsCalls : SystemCalls
     private const int Attempts = 200;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(25);
 
-    /// <summary>Longer names have to say that they are long, but for those that the runtime passes on.</summary>
+    /// <summary>Longer paths need the long-path prefix, which the runtime adds only for its own calls.</summary>
     private const int LongestShortName = 247;
 
     public override void SyncData(SafeFileHandle file, string path)
@@ -49,7 +49,7 @@ internal sealed partial class WindowsCalls : SystemCalls
         {
             var failure = Failure("FlushFileBuffers", path);
 
-            // What was deleted while it was open need not outlast anything.
+            // A file that was deleted while open need not be durable.
             if (!IsDeleted(file))
             {
                 throw failure;
@@ -58,8 +58,8 @@ internal sealed partial class WindowsCalls : SystemCalls
     }
 
     /// <summary>
-    /// Renames are written through already (see <see cref="Rename"/>), and a file that is synced is found afterwards. Where the file system takes no sync of a
-    /// directory, that is all there is.
+    /// Syncs a directory where the file system supports that. Elsewhere it has to suffice that renames are written through (see <see cref="Rename"/>) and
+    /// that a synced file is found afterwards.
     /// </summary>
     public override void SyncDirectory(string path)
     {
@@ -71,10 +71,10 @@ internal sealed partial class WindowsCalls : SystemCalls
         }
     }
 
-    /// <summary>A file that was opened without sharing it is locked for everybody, wherever they are.</summary>
+    /// <summary>Always true: a file opened without sharing is already locked against all processes, on any machine.</summary>
     public override bool TryLock(SafeFileHandle file) => true;
 
-    /// <summary>The runtime's exceptions have the system's error in the lower half of a number of their own.</summary>
+    /// <summary>The runtime's exceptions carry the system's error code in the lower 16 bits of their HRESULT.</summary>
     public override bool IsFull(int error) => (error & 0xFFFF) is ErrorDiskFull or ErrorHandleDiskFull or ErrorDiskQuotaExceeded;
 
     public override SafeFileHandle? TryOpenUnbuffered(string path)
@@ -107,7 +107,7 @@ internal sealed partial class WindowsCalls : SystemCalls
         }
     }
 
-    /// <summary>A folder may be another disk, so the letter does not say which one it is.</summary>
+    /// <summary>Asks about the directory itself: a folder may be a mounted disk, so the drive letter does not identify the disk.</summary>
     public override (long FreeBytes, long CapacityBytes) Measure(string directory) =>
         GetDiskFreeSpace(NameOf(directory), out var free, out var total, out _) ? (free, total) : base.Measure(directory);
 
@@ -125,7 +125,7 @@ internal sealed partial class WindowsCalls : SystemCalls
         return info;
     }
 
-    /// <summary>The name of a file by its whole path, as every call takes it.</summary>
+    /// <summary>Converts a full path to the form that all calls accept, with the long-path prefix if needed.</summary>
     internal static string NameOf(string path)
     {
         path = path.Replace('/', '\\');
@@ -134,7 +134,7 @@ internal sealed partial class WindowsCalls : SystemCalls
             : @"\\?\" + path;
     }
 
-    /// <summary>Changes what the file system knows of a file, on the disk too; false where it cannot be done so.</summary>
+    /// <summary>Changes a file's metadata (rename or delete) with write-through; false if it cannot be done this way.</summary>
     private static bool TryChange(string path, int kind, byte[] info)
     {
         for (var attempt = 1; ; attempt++)
@@ -147,7 +147,7 @@ internal sealed partial class WindowsCalls : SystemCalls
                     return true;
                 }
 
-                // Before the file is closed: that is a call with a result of its own.
+                // Read the error before the file is closed, since closing overwrites it.
                 error = Marshal.GetLastPInvokeError();
             }
 

@@ -1,8 +1,8 @@
 namespace Bayou.Storage.Disk;
 
 /// <summary>
-/// Files that were written and not synced since, where files have to be synced one by one. A closed file stays open here until its sync: once its last handle
-/// is closed, the kernel may forget a failed write. Also, the caller that closes it, maybe on the journal's thread, need not wait.
+/// Tracks unsynced files where files have to be synced one by one. A closed file stays open here until its sync, because the kernel may forget a failed
+/// write once the last handle is closed. This also spares the closing caller, possibly the journal's thread, the wait.
 /// </summary>
 internal sealed class WrittenFiles
 {
@@ -18,7 +18,7 @@ internal sealed class WrittenFiles
     private readonly Lock _syncing = new();
     private DiskFailureException? _failure;
 
-    /// <summary>A file has been written.</summary>
+    /// <summary>Marks a file as written and not yet synced.</summary>
     public void Add(RealDiskFile file)
     {
         lock (_gate)
@@ -27,7 +27,7 @@ internal sealed class WrittenFiles
         }
     }
 
-    /// <summary>Something in a folder has a new name.</summary>
+    /// <summary>Marks a folder as having a new name to sync.</summary>
     public void AddName(string folder)
     {
         lock (_gate)
@@ -54,7 +54,7 @@ internal sealed class WrittenFiles
         }
         catch (DiskFailureException)
         {
-            // The next sync of everything says so.
+            // The next sync of all files reports the failure.
         }
 
         file.Release();
@@ -84,7 +84,7 @@ internal sealed class WrittenFiles
     }
 
     /// <summary>Returns when everything written so far is durable.</summary>
-    /// <exception cref="DiskFailureException">Something is not, or was not when it was closed.</exception>
+    /// <exception cref="DiskFailureException">A sync has failed, now or earlier, such as when a file was closed.</exception>
     public void Sync()
     {
         RealDiskFile[] files;

@@ -4,17 +4,17 @@ using Bayou.Records;
 namespace Bayou.Storage.Identity;
 
 /// <summary>
-/// IDENT.a and IDENT.b, two copies of who the directory belongs to, written one after the other so that one is always whole.
+/// IDENT.a and IDENT.b: two copies of the directory's identity, written one after the other so that one is always intact.
 /// <code>
 ///   0  u32 magic 'BYID'     8  u64 epoch          32  cluster, 16 bytes
 ///   4  u16 version         16  silo, 16 bytes     48  u64 newest journal file that exists for sure
 ///   6  u16 1 = formatted                          56  u32 number of starts, 60 u32 CRC-32C of all other bytes
 ///  64  starts, u64 each, the latest first
 /// </code>
-/// Both are durable before the store is open, and so before anybody can hear of the start that they tell of: epochs only grow.
+/// Both copies are durable before the store opens, and so before any other server can learn of the new start: epochs only grow.
 /// <para>
-/// The version says which servers may open the store: 2 is level 1 (<see cref="StorageOptions.Level"/>), 3 is level 2, and so on. The layout stays the same for
-/// all of them. The first release knows version 2 alone. It takes two copies of another one for damaged, so it ends, and changes nothing.
+/// The version says which servers may open the store: 2 is level 1 (<see cref="StorageOptions.Level"/>), 3 is level 2, and so on. The layout is the same
+/// for all versions. The first release knows only version 2; it treats two copies of another version as damaged, and exits without changing anything.
 /// </para>
 /// </summary>
 internal static class IdentityFile
@@ -26,12 +26,14 @@ internal static class IdentityFile
     private const int CrcOffset = 60;
     private const int StartsOffset = 64;
 
-    /// <summary>Starts that are remembered: more than a server has that does not live long enough to hear which of them the others know.</summary>
+    /// <summary>
+    /// Most starts that are remembered. Enough even for a server that keeps ending before it learns which of its starts the other servers know.
+    /// </summary>
     public const int MaxStarts = (Bytes - StartsOffset) / sizeof(ulong);
 
     private static readonly string[] Copies = ["IDENT.a", "IDENT.b"];
 
-    /// <summary>Whether there is one, readable or not.</summary>
+    /// <summary>Whether a copy exists, readable or not.</summary>
     public static bool Exists(IDisk disk) => Copies.Any(disk.Exists);
 
     /// <summary>Reads the newer of the readable copies; null where there is none.</summary>
@@ -122,14 +124,14 @@ internal static class IdentityFile
     }
 }
 
-/// <param name="Identity">Who it is.</param>
+/// <param name="Identity">The silo, its cluster and its epoch.</param>
 /// <param name="IsFormatted">False while a new directory is being laid out: then nothing in it was ever acknowledged.</param>
 /// <param name="JournalFile">A journal file that exists for sure, so that its loss is noticed.</param>
-/// <param name="Starts">The starts that the directory has been through, the latest first, as far as it remembers them.</param>
+/// <param name="Starts">The directory's remembered starts, the latest first.</param>
 /// <param name="Level">The level that a server has to know to open the store.</param>
 internal readonly record struct StoredIdentity(SiloIdentity Identity, bool IsFormatted, ulong JournalFile, IReadOnlyList<SiloStart> Starts, int Level = 1)
 {
-    /// <summary>The same with one start more.</summary>
+    /// <summary>This identity with one more start recorded.</summary>
     public StoredIdentity Started(ushort nonce, ulong journalFile)
     {
         var epoch = Identity.Epoch + 1;

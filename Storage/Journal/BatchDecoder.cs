@@ -7,8 +7,8 @@ namespace Bayou.Storage.Journal;
 internal static class BatchDecoder
 {
     /// <summary>
-    /// Hands every record to <paramref name="replay"/>; entries keep slices of one array per batch. False, with nothing handed over,
-    /// when the parts do not fit together although the sectors are whole.
+    /// Hands every record to <paramref name="replay"/>; entries keep slices of one array per batch. False, with nothing replayed, if the directory or the
+    /// records are invalid although the sectors are intact.
     /// </summary>
     public static bool TryDecode(in BatchHeader header, ReadOnlySpan<byte> sectors, string path, long offset, JournalReplay replay)
     {
@@ -38,7 +38,7 @@ internal static class BatchDecoder
         return true;
     }
 
-    /// <summary>Fills <paramref name="target"/> with what follows the header in the contents of the sectors.</summary>
+    /// <summary>Copies the batch's payload, which follows the header, into <paramref name="target"/>, skipping the sectors' stamps.</summary>
     public static void CopyPayload(ReadOnlySpan<byte> sectors, Span<byte> target)
     {
         var start = StampBytes + HeaderBytes;

@@ -6,13 +6,13 @@ using static Bayou.Storage.Journal.JournalLayout;
 
 namespace Bayou.Storage.Journal;
 
-/// <summary>Gathers writes into one batch. Its buffer is used again for every batch, and grows only for a batch larger than ever.</summary>
+/// <summary>Encodes writes as one batch. The buffer is reused, and grows only for a batch larger than any before.</summary>
 internal sealed class BatchEncoder(ulong siloSeed)
 {
     private Memory<byte> _buffer = BlockMemory.Allocate(16 * SectorBytes);
     private byte[] _directory = new byte[64 * DirectoryEntryBytes];
 
-    /// <summary>Header checksum of the batch encoded last, which the next one names.</summary>
+    /// <summary>Header checksum of the last encoded batch, which the next batch refers to.</summary>
     public uint HeaderCrc { get; private set; }
 
     /// <summary>Encodes <paramref name="writes"/> for <paramref name="position"/> and <paramref name="offset"/>; valid until the next call.</summary>
@@ -57,7 +57,7 @@ internal sealed class BatchEncoder(ulong siloSeed)
         return batch;
     }
 
-    /// <summary>Header checksum that a batch without writes has at this place.</summary>
+    /// <summary>Header checksum that an empty batch would have at this position.</summary>
     public static uint EmptyHeaderCrc(ulong siloSeed, JournalPosition position, long offset, BatchFlags flags)
     {
         var header = new BatchHeader(
@@ -76,7 +76,7 @@ internal sealed class BatchEncoder(ulong siloSeed)
         return header.Write(stackalloc byte[HeaderBytes], Seed(siloSeed, position.File, offset));
     }
 
-    /// <summary>Puts the records of a write and its entry of the directory; returns how many records these are.</summary>
+    /// <summary>Encodes a write's records and its directory entry; returns the number of records.</summary>
     private static int Put(ref SectorCursor records, JournalWrite write, Span<byte> directoryEntry)
     {
         if (write.GroupCreated)

@@ -4,7 +4,7 @@ using static Bayou.Storage.Journal.JournalLayout;
 
 namespace Bayou.Storage.Journal;
 
-/// <summary>The header of a batch, checked if it was read.</summary>
+/// <summary>The header of a journal batch. A header that was read has passed its checks.</summary>
 internal readonly record struct BatchHeader(
     BatchFlags Flags,
     ulong File,
@@ -19,7 +19,7 @@ internal readonly record struct BatchHeader(
     uint DirectoryCrc,
     uint HeaderCrc)
 {
-    /// <summary>Reads the header in the first sector of a batch; false when these are not the bytes of one.</summary>
+    /// <summary>Reads the header in the first sector of a batch; false if the bytes are not a valid header.</summary>
     public static bool TryRead(ReadOnlySpan<byte> sector, ulong seed, out BatchHeader header)
     {
         var bytes = sector.Slice(StampBytes, HeaderBytes);

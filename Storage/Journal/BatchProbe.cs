@@ -4,7 +4,8 @@ using static Bayou.Storage.Journal.JournalLayout;
 namespace Bayou.Storage.Journal;
 
 /// <summary>
-/// Findings where a batch should begin. A header and a directory have checksums of their own and may be readable in a batch that is not whole.
+/// The result of inspecting a place where a batch should begin. The header and the directory have their own checksums, so they may be readable in an
+/// incomplete batch.
 /// </summary>
 internal readonly record struct BatchProbe
 {
@@ -14,13 +15,13 @@ internal readonly record struct BatchProbe
     /// <summary>Header and sectors are as they were written.</summary>
     public bool IsWhole { get; private init; }
 
-    /// <summary>Why it is not whole; null for a torn batch, some sector of which never reached the disk, and where nothing was written.</summary>
+    /// <summary>Why the batch is not whole; null if it is torn (a sector never reached the disk) or nothing was written here.</summary>
     public StorageCorruptException? Damage { get; private init; }
 
-    /// <summary>No unfinished write looks like this: it is damage even at the end of the journal.</summary>
+    /// <summary>Whether this is damage even at the end of the journal, because no unfinished write looks like it.</summary>
     public bool IsDefinite { get; private init; }
 
-    /// <summary>Looks at <paramref name="offset"/>; <paramref name="expected"/> is the number of the batch that should be there.</summary>
+    /// <summary>Inspects <paramref name="offset"/>; <paramref name="expected"/> is the number of the batch that should be there.</summary>
     public static BatchProbe Read(JournalWindow window, ulong siloSeed, ulong file, long offset, ulong expected)
     {
         var path = PathOf(file);
@@ -97,7 +98,10 @@ internal readonly record struct BatchProbe
         return entries;
     }
 
-    /// <summary>False with no damage for a torn batch; false with damage when a sector is neither of this batch nor of a former life.</summary>
+    /// <summary>
+    /// Whether all sectors belong to this batch. A torn batch gives false without damage; a sector that is neither of this batch nor left from the file's
+    /// earlier use gives false with damage.
+    /// </summary>
     private static bool AllCurrent(
         SectorReader reader, ReadOnlySpan<byte> sectors, ulong expected, long offset, string path, out StorageCorruptException? damage)
     {

@@ -1,13 +1,13 @@
 namespace Bayou.Storage.Journal;
 
-/// <summary>Where recovery goes with what it finds: with one policy it ends there, with the other the operator is told.</summary>
+/// <summary>Receives the damage that recovery finds. Depending on the policy, it throws or logs the damage for the operator.</summary>
 internal sealed class DamageLog(DamagePolicy policy, Action<string> log)
 {
     private readonly SortedSet<string> _files = new(StringComparer.Ordinal);
 
     public DamagePolicy Policy => policy;
 
-    /// <summary>Files in which something was found.</summary>
+    /// <summary>Files in which damage was found.</summary>
     public IReadOnlyCollection<string> Files => _files;
 
     public void Found(StorageCorruptException damage)

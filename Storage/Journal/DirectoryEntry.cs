@@ -5,8 +5,8 @@ using Bayou.Records;
 namespace Bayou.Storage.Journal;
 
 /// <summary>
-/// Entry of a batch's directory for one write. It has a checksum of its own, so that a damaged batch still tells what it held. Without entries, the last index
-/// and term are those of the snapshot, or the index is the number of the quarantine.
+/// Describes one write in a batch's directory. The directory has its own checksum, so a damaged batch still tells what it held. For a write without
+/// entries, the last index and term are the snapshot's, or the index is the quarantine number.
 /// </summary>
 internal readonly record struct DirectoryEntry(GroupId Group, ulong FirstIndex, ulong LastIndex, ulong LastTerm, uint Records, uint Kinds)
 {

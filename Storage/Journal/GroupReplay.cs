@@ -3,11 +3,11 @@ using Bayou.Records;
 namespace Bayou.Storage.Journal;
 
 /// <summary>
-/// One group while the journal is read: what the checkpoint knew, then record by record. It keeps a log without gaps that was the
-/// replica's at some moment, and what is known of the log beyond it.
+/// Rebuilds one group during recovery, from the checkpoint and then record by record. It keeps a gapless log that the replica had at some moment, and what
+/// is known of entries beyond that log.
 /// <para>
-/// Where a loss does not say what it took, a suffix of the log may have been replaced unseen. An entry proves that it was not by
-/// having the term of its predecessor here: the leader of that term wrote both, so the logs agree up to them.
+/// After a loss of unknown content, a suffix of the log may have been replaced unseen. A later entry rules that out if it has the same term as its
+/// predecessor here: the leader of that term wrote both, so the logs agree up to them.
 /// </para>
 /// </summary>
 internal sealed class GroupReplay(GroupId group)
@@ -41,7 +41,7 @@ internal sealed class GroupReplay(GroupId group)
     /// <summary>Range of entries that a checkpoint must have journaled again.</summary>
     public DirtyGroup Dirty => _entries.Count == 0 ? default : new DirtyGroup(_entries[0].Index, _entries[^1].Index, Deleted: false);
 
-    /// <summary>The journal has told of a loss that its records do not make good.</summary>
+    /// <summary>Whether the journal showed a loss that its later records do not make up for.</summary>
     public bool HasNewFault => IsLogUnsound || _mayLackEntries || _mayLackHardState;
 
     private bool IsLogUnsound => _isUnproven || _beyond != default;
@@ -84,7 +84,7 @@ internal sealed class GroupReplay(GroupId group)
         }
     }
 
-    /// <summary>Takes the place of everything, unless the checkpoint is newer.</summary>
+    /// <summary>Replaces the group's state and log with a snapshot, unless the checkpoint is at least as new.</summary>
     public void Install(StoredSnapshot snapshot)
     {
         if (snapshot.Index > AppliedIndex)
@@ -95,7 +95,7 @@ internal sealed class GroupReplay(GroupId group)
         }
     }
 
-    /// <summary>Carries a fault over, since the records behind it were written by a replica that knew of it: no record makes it good, only its owner.</summary>
+    /// <summary>Keeps a journaled fault. Later records were written by a replica that knew of the fault, so no record clears it; only the owner does.</summary>
     public void Carry(GroupFault fault)
     {
         _carried = fault;
@@ -103,7 +103,7 @@ internal sealed class GroupReplay(GroupId group)
         (_beyond, _isUnproven, _mayLackEntries, _mayLackHardState) = (default, false, false, false);
     }
 
-    /// <summary>A write is lost and the directory of its batch names it.</summary>
+    /// <summary>Accounts for a lost write that is known from its batch's directory.</summary>
     public void Lose(in DirectoryEntry write)
     {
         if (write.LastIndex > AppliedIndex)
@@ -144,7 +144,7 @@ internal sealed class GroupReplay(GroupId group)
         var last = LastIndex == AppliedIndex ? (AppliedTerm, AppliedIndex) : (_entries[^1].Term, _entries[^1].Index);
         var carried = (Term: _carried?.KnownTerm ?? 0, Index: _carried?.KnownIndex ?? 0);
 
-        // A log that has grown past what was lost lacks nothing of it any more.
+        // Once the log has grown past the lost entries, they are no longer missing.
         var isCarried = _carried is not null && (_carried.MayLackEntries || _carried.MayLackHardState || carried.CompareTo(last) > 0);
         if (!HasNewFault && !isCarried)
         {
@@ -190,7 +190,7 @@ internal record struct DirtyGroup(ulong LowestIndex, ulong LastIndex, bool Delet
         Deleted = (Deleted && !write.GroupCreated) || write.GroupDeleted || write.Quarantine != 0;
         if (write.Snapshot is { } snapshot)
         {
-            // It takes the place of the whole log.
+            // A snapshot replaces the whole log.
             (LowestIndex, LastIndex) = (1, snapshot.Index);
             HasSnapshot |= !write.GroupCreated;
         }

@@ -4,16 +4,15 @@ using static Bayou.Storage.Journal.JournalLayout;
 namespace Bayou.Storage.Journal;
 
 /// <summary>
-/// The files of the journal: makes the next one, from a spare if there is one, and takes back those that a checkpoint has made
-/// superfluous. A file has its name only once it is filled and synced, so a journal file is never shorter than what was
-/// acknowledged in it.
+/// Manages the journal's files: creates the next one, from a spare if there is one, and recycles those that a checkpoint has made obsolete. A file gets its
+/// name only once it is filled and synced, so a journal file is never shorter than the data acknowledged in it.
 /// </summary>
 internal sealed class JournalFiles(IDisk disk, StorageOptions options)
 {
     private const string SparePrefix = "spare-";
     private const string Unfinished = FolderName + "/new.tmp";
 
-    /// <summary>A batch that closes the file, and the sector that stays free behind it.</summary>
+    /// <summary>Room for the batch that closes the file, plus the sector that stays free after it.</summary>
     private const long SmallestFileBytes = 2 * SectorBytes;
 
     private readonly Lock _gate = new();
@@ -36,7 +35,7 @@ internal sealed class JournalFiles(IDisk disk, StorageOptions options)
         }
     }
 
-    /// <summary>Makes a file durable under its name and opens it.</summary>
+    /// <summary>Creates the journal file of this number durably, and opens it.</summary>
     public IDiskFile Create(ulong file)
     {
         var path = PathOf(file);
@@ -60,7 +59,7 @@ internal sealed class JournalFiles(IDisk disk, StorageOptions options)
         return disk.OpenUnbuffered(path);
     }
 
-    /// <summary>Takes all files before <paramref name="first"/> out of the journal: as spares, or for good.</summary>
+    /// <summary>Takes all files before <paramref name="first"/> out of the journal, keeping some as spares.</summary>
     public void Recycle(ulong first)
     {
         foreach (var name in disk.List(FolderName))
@@ -92,7 +91,7 @@ internal sealed class JournalFiles(IDisk disk, StorageOptions options)
         }
     }
 
-    /// <summary>Removes the files that wait to be used again, with all that they still hold.</summary>
+    /// <summary>Deletes the spare files, and with them the old data that they still hold.</summary>
     public void RemoveSpares()
     {
         while (TakeSpare() is { } spare)

@@ -29,11 +29,11 @@ namespace Bayou.Storage.Journal;
 ///          32  u32 records                  8  u64 group
 ///          36  u32 kinds of its records,   16  u64 index
 ///                  a bit for each          24  u64 term
-///                                          32  u32 CRC-32C of header (this field 0) and data
+///                                          32  u32 CRC-32C of bytes 0..32 and data
 ///                                          36  u32 zero, then the data
 /// </code>
-/// The CRCs of sectors and headers are seeded with silo, file and offset, so that bytes of a file's former life or of another
-/// place never pass. A file keeps its number in every stamp: a sector of its former life is recognised as whole but old.
+/// The CRCs of sectors and headers are seeded with silo, file and offset, so that bytes from a file's earlier use or from another place never pass. Every
+/// stamp holds the file's number, so a sector from the earlier use of a recycled file is recognised as whole but old.
 /// </summary>
 internal static class JournalLayout
 {
@@ -89,7 +89,7 @@ internal static class JournalLayout
     public static ulong Seed(ulong silo, ulong file, long offset) =>
         silo ^ (file * 0x9E3779B97F4A7C15) ^ ((ulong)offset * 0xC2B2AE3D27D4EB4F);
 
-    /// <summary>Share of a silo's identity in <see cref="Seed"/>.</summary>
+    /// <summary>The part of <see cref="Seed"/> that is derived from the silo's identity.</summary>
     public static ulong SiloSeed(Guid silo)
     {
         Span<byte> bytes = stackalloc byte[16];

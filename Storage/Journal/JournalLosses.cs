@@ -1,9 +1,8 @@
 namespace Bayou.Storage.Journal;
 
 /// <summary>
-/// Bad places of the journal until it is clear what they were. The next batch that can be read tells: if it has the number of a
-/// bad one, that one was left out at an earlier start because it was never finished; if its number is higher, the batches
-/// between were durable and are lost.
+/// Holds the journal's bad batches until the next readable batch shows what they were. If that batch has a bad batch's number, the bad batch was never
+/// finished and was dropped at an earlier start. If its number is higher, the batches in between were durable and are lost.
 /// </summary>
 internal sealed class JournalLosses(ulong siloSeed, JournalReplay replay, DamageLog damage, JournalPosition start)
 {
@@ -14,7 +13,7 @@ internal sealed class JournalLosses(ulong siloSeed, JournalReplay replay, Damage
 
     public void Add(BadBatch bad) => _bad.Add(bad);
 
-    /// <summary>A whole batch was found: settles what lies between it and the one before.</summary>
+    /// <summary>Takes the next whole batch, and decides on the bad batches between it and the previous whole one.</summary>
     public void Follow(in BatchHeader header, string path, long offset)
     {
         if (header.Batch != Next.Batch || header.PreviousCrc != Next.PreviousCrc)
@@ -33,8 +32,8 @@ internal sealed class JournalLosses(ulong siloSeed, JournalReplay replay, Damage
     }
 
     /// <summary>
-    /// The journal ends: what was never finished is left out, and what may have been durable counts as lost. The batch after it gets
-    /// a higher number, so that the next start sees the loss too.
+    /// Handles the end of the journal: unfinished batches are dropped, and batches that may have been durable count as lost. The next batch gets a higher
+    /// number, so that the next start sees the loss too.
     /// </summary>
     public void End()
     {
@@ -56,7 +55,7 @@ internal sealed class JournalLosses(ulong siloSeed, JournalReplay replay, Damage
         _bad.Clear();
     }
 
-    /// <summary>A batch has its place and its number, and its records cannot be read.</summary>
+    /// <summary>Accounts for a batch that is in its place and in sequence, but whose records cannot be read.</summary>
     public void Lose(DirectoryEntry[]? directory)
     {
         if (directory is null)
@@ -69,7 +68,7 @@ internal sealed class JournalLosses(ulong siloSeed, JournalReplay replay, Damage
         }
     }
 
-    /// <summary>Tells the groups: those named by a directory that can be read, or all of them.</summary>
+    /// <summary>Reports lost batches to the groups that their directories name, or to all groups if a directory cannot be read.</summary>
     private void Lose(List<BadBatch> bad, ulong count, uint? successor)
     {
         var named = new HashSet<ulong>();
@@ -90,8 +89,8 @@ internal sealed class JournalLosses(ulong siloSeed, JournalReplay replay, Damage
     }
 
     /// <summary>
-    /// Batches that seal or close a file hold nothing, so that their header follows from their place. If the next batch names the
-    /// checksum of such a header, nothing is lost.
+    /// Whether the bad batch was an empty seal or roll batch, so that nothing is lost. The header of such a batch follows from its position, so its
+    /// checksum can be compared with the one that the next batch names.
     /// </summary>
     private bool WasEmpty(BadBatch bad, uint? successor)
     {

@@ -3,8 +3,8 @@ using Bayou.Storage.Disk;
 namespace Bayou.Storage.Journal;
 
 /// <summary>
-/// Queue for the writer: many threads add, one takes all. A stack that is turned round when taken; the writer is woken only by the write that finds the queue
-/// empty.
+/// The writer's queue: many threads add, one thread takes all. Implemented as a stack that is reversed when taken; only the write that finds the queue
+/// empty wakes the writer.
 /// </summary>
 internal sealed class JournalQueue : IDisposable
 {
@@ -51,7 +51,7 @@ internal sealed class JournalQueue : IDisposable
 
     public void Wait() => _filled.WaitOne();
 
-    /// <summary>Lets a waiting writer look again.</summary>
+    /// <summary>Wakes the writer if it is waiting.</summary>
     public void Wake() => _filled.Set();
 
     public void Dispose() => _filled.Dispose();

@@ -2,7 +2,7 @@ using static Bayou.Storage.Journal.JournalLayout;
 
 namespace Bayou.Storage.Journal;
 
-/// <summary>Reads the journal from a checkpoint on, file by file, and says where to go on.</summary>
+/// <summary>Replays the journal from a checkpoint on, file by file, and finds the position at which writing continues.</summary>
 internal sealed class JournalRecovery(IDisk disk, ulong siloSeed, JournalReplay replay, DamageLog damage)
 {
     /// <summary>Bytes of batches that were replayed.</summary>
@@ -18,7 +18,7 @@ internal sealed class JournalRecovery(IDisk disk, ulong siloSeed, JournalReplay 
     /// </summary>
     public JournalPosition Run(JournalPosition start, ulong lastKnown)
     {
-        // A process that was killed had no time to sync what it wrote last, nor the name of a file it made. Both are about to be relied on.
+        // A killed process may not have synced its last writes, nor the name of a file that it created. Recovery is about to rely on both.
         disk.SyncDirectory(FolderName);
         var last = Math.Max(lastKnown, Math.Max(start.File, Newest()));
         var losses = new JournalLosses(siloSeed, replay, damage, start);

@@ -18,19 +18,19 @@ internal sealed class JournalReplay
     public Dictionary<GroupId, DirtyGroup> Dirty => _touched.ToDictionary(
         group => group, group => _groups.TryGetValue(group, out var replay) ? replay.Dirty : default(DirtyGroup) with { Deleted = true });
 
-    /// <summary>Groups whose messages are not those of the checkpoint any more: of its files some may have to go.</summary>
+    /// <summary>Groups whose messages are no longer those of the checkpoint, so some of their files may have to be removed.</summary>
     public IReadOnlyCollection<GroupId> Replaced => _replaced;
 
-    /// <summary>Groups whose files belong into the quarantine of this number.</summary>
+    /// <summary>Groups whose files belong in quarantine, each with its quarantine number.</summary>
     public IReadOnlyDictionary<GroupId, uint> Quarantined => _quarantined;
 
     /// <summary>Whether writes are lost whose groups are unknown.</summary>
     public bool HasLostUnknown { get; private set; }
 
-    /// <summary>Whether the journal told of a loss in a group of <see cref="Groups"/> that was not known when it was written.</summary>
+    /// <summary>Whether a group of <see cref="Groups"/> has a loss that was not yet known when the journal was written.</summary>
     public bool HasNewFault(GroupId group) => _groups[group].HasNewFault;
 
-    /// <summary>A group as the checkpoint has it.</summary>
+    /// <summary>Adds a group from the checkpoint.</summary>
     public void Restore(CheckpointGroup stored) => _groups.Add(stored.Group.Group, new GroupReplay(stored));
 
     /// <summary>Applies a record; false when its kind is not known.</summary>
@@ -68,7 +68,7 @@ internal sealed class JournalReplay
         }
     }
 
-    /// <summary>A write is lost, and the directory of its batch names it.</summary>
+    /// <summary>Accounts for a lost write that is known from its batch's directory.</summary>
     public void Lose(in DirectoryEntry write)
     {
         _touched.Add(write.Group);
@@ -87,7 +87,7 @@ internal sealed class JournalReplay
         }
     }
 
-    /// <summary>Writes of unknown groups are lost: every group may have had more, and there may have been more groups.</summary>
+    /// <summary>Accounts for lost writes of unknown groups: any group may have lost data, and whole groups may be missing.</summary>
     public void LoseUnknown()
     {
         HasLostUnknown = true;
@@ -106,7 +106,7 @@ internal sealed class JournalReplay
             _quarantined.Remove(group);
             if (HasLostUnknown && !isCreated)
             {
-                // Its beginning was in what is lost.
+                // The group's first records were among the lost writes.
                 replay.LoseUnknown();
             }
         }

@@ -35,7 +35,7 @@ internal sealed class JournalScanner(ulong siloSeed, JournalReplay replay, Damag
         return scan with { IsEmpty = scan.IsEmpty && cut is null };
     }
 
-    /// <summary>A whole file is missing, with everything that was in it.</summary>
+    /// <summary>Reports a missing journal file, all of whose content is lost.</summary>
     public void Miss(ulong number)
     {
         var missing = new StorageCorruptException(PathOf(number), 0, "the file is missing, and the journal goes through it");
@@ -86,8 +86,8 @@ internal sealed class JournalScanner(ulong siloSeed, JournalReplay replay, Damag
     }
 
     /// <summary>
-    /// Takes note of a batch that is not whole, and returns where the next one begins; null when none can be found in the file. A
-    /// later batch was written only once this one was durable: then it is no unfinished write but damage.
+    /// Records a batch that is not whole, and returns the offset of the next batch; null if the file has none. A batch is written only after the previous
+    /// one is durable, so a later batch proves that this one is damaged and not just unfinished.
     /// </summary>
     private long? PassOver(JournalWindow window, in BatchProbe probe, ulong file, long offset, ulong expected)
     {
@@ -124,8 +124,8 @@ internal sealed class JournalScanner(ulong siloSeed, JournalReplay replay, Damag
     }
 
     /// <summary>
-    /// Offset of a sector that is neither old nor whole, behind the end of an incomplete last batch; null if there is none. Unfinished writes leave no such
-    /// sectors: later batches were there, and their content is unknown.
+    /// Offset of a damaged sector after the end of an incomplete last batch; null if there is none. An unfinished write leaves no such sector, so later
+    /// batches existed, and their content is unknown.
     /// </summary>
     private long? FindDamagedBeyond(JournalWindow window, in BatchProbe probe, ulong file, long offset)
     {
@@ -141,7 +141,7 @@ internal sealed class JournalScanner(ulong siloSeed, JournalReplay replay, Damag
         return null;
     }
 
-    /// <summary>Where a sector or at least a header of a batch after <paramref name="batch"/> lies, from <paramref name="offset"/> on.</summary>
+    /// <summary>Finds a sector, or at least a header, of a batch after <paramref name="batch"/>, searching from <paramref name="offset"/>.</summary>
     private long? FindLater(JournalWindow window, ulong file, long offset, ulong batch)
     {
         var reader = new SectorReader(siloSeed, file);
@@ -192,10 +192,10 @@ internal sealed class JournalScanner(ulong siloSeed, JournalReplay replay, Damag
 /// <summary>A place in the journal where a batch should be and no whole one is.</summary>
 /// <param name="File">Number of the file.</param>
 /// <param name="Offset">Where the batch begins.</param>
-/// <param name="Header">Its header, if that can still be read.</param>
-/// <param name="Directory">What it held, if its directory can still be read.</param>
-/// <param name="Damage">Why it may have been durable once; null for a write that was never finished, or a place never written.</param>
-/// <param name="IsCertain">It was durable, and has been reported.</param>
+/// <param name="Header">The batch's header, if still readable.</param>
+/// <param name="Directory">The batch's directory, if still readable.</param>
+/// <param name="Damage">The damage, if the batch may once have been durable; null for an unfinished write or a place never written.</param>
+/// <param name="IsCertain">The batch was certainly durable, and its damage has been reported.</param>
 internal sealed record BadBatch(
     ulong File, long Offset, BatchHeader? Header, DirectoryEntry[]? Directory, StorageCorruptException? Damage, bool IsCertain)
 {
@@ -207,23 +207,23 @@ internal sealed record BadBatch(
 /// <param name="Bytes">Bytes of the part with batches.</param>
 internal readonly record struct JournalScan(long Bytes)
 {
-    /// <summary>The file says that it has a successor.</summary>
+    /// <summary>The file ends with a roll batch, so a next file exists.</summary>
     public bool Rolled { get; init; }
 
-    /// <summary>A batch reaches to the end of the file, which the writer leaves to the batch that rolls.</summary>
+    /// <summary>The file ends with a batch, which is valid only for a roll batch.</summary>
     public bool EndsWithBatch { get; init; }
 
-    /// <summary>Nothing was ever written to the file in this life.</summary>
+    /// <summary>Nothing was written to the file since it was created or recycled.</summary>
     public bool IsEmpty { get; init; }
 }
 
 /// <summary>States of a sector in a journal file.</summary>
 internal enum SectorState
 {
-    /// <summary>Whole, and of this life of the file.</summary>
+    /// <summary>Intact, and written since the file was created or recycled.</summary>
     Current,
 
-    /// <summary>Never written in this life of the file: zeros, or whole but of a former life.</summary>
+    /// <summary>Not written since the file was created or recycled: zeros, or an intact sector from its earlier use.</summary>
     Old,
 
     /// <summary>Anything else: its checksum fails.</summary>

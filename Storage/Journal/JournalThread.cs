@@ -17,7 +17,7 @@ internal sealed class JournalThread : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Waits for an event of the writer; throws when the writer ends instead, and where the writer would wait for itself.</summary>
+    /// <summary>Waits for an event that the writer sets. Throws if the writer ends first, or if called on the writer's own thread.</summary>
     public void WaitFor(ManualResetEventSlim done)
     {
         if (Thread.CurrentThread == _thread)

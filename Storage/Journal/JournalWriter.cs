@@ -5,14 +5,14 @@ using static Bayou.Storage.Journal.JournalLayout;
 namespace Bayou.Storage.Journal;
 
 /// <summary>
-/// The one writer of the journal. Each round takes everything that waits, writes it as one batch, syncs, and only then tells
-/// the owners. What comes meanwhile is the next round, so batches grow with the load and no timer is needed.
+/// The only writer of the journal. Each round takes all waiting writes, writes them as one batch, syncs, and only then tells their owners. Writes that
+/// arrive meanwhile form the next round, so batches grow with the load and no timer is needed.
 /// </summary>
 internal sealed class JournalWriter : IDisposable
 {
     /// <summary>
-    /// Completing a batch of this size takes a fraction of a sync, so the next one had better wait for what is sent in answer to it. Larger ones
-    /// come from owners who do not wait for answers, and the disk should not wait for those.
+    /// Completing a batch up to this size takes a fraction of a sync, so the next batch should wait for the writes sent in response. Larger batches come
+    /// from owners that do not wait for answers, and the disk should not wait for them.
     /// </summary>
     private const int SmallBatchBytes = 16 * 1024;
 
@@ -90,10 +90,10 @@ internal sealed class JournalWriter : IDisposable
     /// <summary>The journal has reached its bound.</summary>
     public bool IsOverBound => Volatile.Read(ref _isOverBound);
 
-    /// <summary>How long the batch that is being written has been at it; zero if none is. Any thread.</summary>
+    /// <summary>How long the current batch's write has taken so far; zero if none is being written. Any thread.</summary>
     public TimeSpan WritingFor => Volatile.Read(ref _writingSince) is var since and not 0 ? _time.GetElapsedTime(since) : TimeSpan.Zero;
 
-    /// <summary>Whether <see cref="WriteBatch"/> would find something to do. Asked by its caller only.</summary>
+    /// <summary>Whether <see cref="WriteBatch"/> has work. Only for the thread that writes the batches.</summary>
     public bool HasWork => _waiting is not null || !_queue.IsEmpty;
 
     public void Add(JournalWrite write) => _queue.Add(write);
@@ -102,7 +102,7 @@ internal sealed class JournalWriter : IDisposable
 
     public void Wake() => _queue.Wake();
 
-    /// <summary>Writes one batch of what waits; false when nothing waits. Only ever called by one thread at a time.</summary>
+    /// <summary>Writes one batch of the waiting writes; false if none are waiting. One thread at a time.</summary>
     public bool WriteBatch()
     {
         Fetch();
@@ -125,7 +125,7 @@ internal sealed class JournalWriter : IDisposable
         return true;
     }
 
-    /// <summary>Start of a checkpoint, set by <see cref="JournalCommand.Roll"/>: what was written before, and where the journal goes on.</summary>
+    /// <summary>Start of a checkpoint, set by <see cref="JournalCommand.Roll"/>: the groups written before it, and the journal's new position.</summary>
     public (Dictionary<GroupId, DirtyGroup> Dirty, JournalPosition Start) LastRoll { get; private set; }
 
     /// <summary>Whether a group has journaled its log again from <paramref name="firstIndex"/> or before, since the last roll.</summary>
@@ -137,7 +137,7 @@ internal sealed class JournalWriter : IDisposable
         }
     }
 
-    /// <summary>The checkpoint that began with the last roll is complete: nothing before it is read again.</summary>
+    /// <summary>Stops counting the journal before the last roll: the checkpoint that began there is complete, so that part is never read again.</summary>
     public void GiveUpBeforeRoll()
     {
         lock (_gate)
@@ -149,7 +149,7 @@ internal sealed class JournalWriter : IDisposable
         }
     }
 
-    /// <summary>Whether the journal since the last roll has a snapshot of the group, which the next start may go by.</summary>
+    /// <summary>Whether a snapshot of the group was journaled since the last roll, which the next start may rely on.</summary>
     public bool HasSnapshot(GroupId group)
     {
         lock (_gate)
@@ -365,12 +365,12 @@ internal sealed class JournalWriter : IDisposable
     }
 }
 
-/// <summary>Commands to the writer beside data.</summary>
+/// <summary>Kinds of requests to the writer: a data write or a command.</summary>
 internal enum JournalCommand
 {
     Write,
 
-    /// <summary>Nothing; its completion tells that all before it is durable.</summary>
+    /// <summary>Writes nothing; its completion means that all earlier writes are durable.</summary>
     Barrier,
 
     /// <summary>Go on in a new file; everything before belongs to the checkpoint that asked.</summary>

@@ -26,7 +26,7 @@ internal ref struct SectorCursor
         }
     }
 
-    /// <summary>Zeros to the end.</summary>
+    /// <summary>Fills the rest of the sectors with zeros.</summary>
     public void Fill()
     {
         while (_at < _sectors.Length)

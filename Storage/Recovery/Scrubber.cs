@@ -4,14 +4,13 @@ using Bayou.Storage.Segments;
 namespace Bayou.Storage.Recovery;
 
 /// <summary>
-/// Reads everything that is durable once more, a piece per call, so that damage is found while another replica still has the data.
-/// A pass goes through the copies of the checkpoint and then all segments, by group and sequence; it reads from the disk itself
-/// and leaves what is cached alone.
+/// Rereads all durable data, a piece per call, so that damage is found while another replica still has the data. A pass checks the checkpoint copies and
+/// then all segments, by group and sequence. Reads bypass the cache and leave it unchanged.
 /// </summary>
 /// <param name="services">The disk and the sizes.</param>
 /// <param name="groups">The groups to look at, in order; asked once per pass.</param>
-/// <param name="describe">The segments of a group, all written.</param>
-/// <param name="open">The log that is told of damage.</param>
+/// <param name="describe">Returns a group's segments, all written to their files.</param>
+/// <param name="open">Opens a group's log, to report damage to it.</param>
 /// <param name="verifyCheckpoint">Looks at the copies of the checkpoint; returns bytes read and damaged copies.</param>
 internal sealed class Scrubber(
     SegmentServices services,
@@ -64,7 +63,7 @@ internal sealed class Scrubber(
         }
         finally
         {
-            // Not kept from call to call: the file may be trimmed or replaced.
+            // The file is not kept open between calls: it may be trimmed or replaced.
             Close();
         }
     }

@@ -58,12 +58,12 @@ internal sealed class StoreRecovery
     /// <summary>Groups whose segments are not those of the checkpoint any more.</summary>
     public IReadOnlyCollection<GroupId> Replaced => _replay.Replaced;
 
-    /// <summary>Groups whose files belong into the quarantine of this number.</summary>
+    /// <summary>Groups whose files belong in quarantine, each with its quarantine number.</summary>
     public IReadOnlyDictionary<GroupId, uint> Quarantined => _replay.Quarantined;
 
     /// <summary>
-    /// Notes to be written before anything else: what is written from now on comes from owners who know of these faults, and must not
-    /// pass for what makes them good.
+    /// Fault records to be journaled before any other write. Later writes come from owners that know of these faults, and the next recovery must not
+    /// mistake them for a repair.
     /// </summary>
     public IEnumerable<JournalWrite> FaultNotes =>
         from recovered in Groups

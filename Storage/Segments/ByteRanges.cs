@@ -1,6 +1,6 @@
 namespace Bayou.Storage.Segments;
 
-/// <summary>Which bytes of a file are there: ranges in order that do not touch.</summary>
+/// <summary>The byte ranges of a file that are present: sorted, and not touching each other.</summary>
 internal sealed class ByteRanges
 {
     private readonly List<(long Start, long End)> _ranges = [];

@@ -27,7 +27,7 @@ internal sealed class ChannelSegment(SegmentKey key)
     /// <summary>Index of the frames of a segment that is not sealed; null until needed.</summary>
     public SparseIndex? Index { get; set; }
 
-    /// <summary>Size of the deleted messages, as <see cref="Records.Accounting"/> reckons, as far as it is known.</summary>
+    /// <summary>Accounted size (see <see cref="Records.Accounting"/>) of the deleted messages, as far as it is known.</summary>
     public double DeadBytes { get; set; }
 
     /// <summary>Damage that was seen and not repaired.</summary>

@@ -3,7 +3,7 @@ using Bayou.Storage.Subjects;
 
 namespace Bayou.Storage.Segments;
 
-/// <summary>Carries out one order: reads some segments and writes what is left of them into one.</summary>
+/// <summary>Carries out one compaction order: reads the source segments and writes their live records into one new segment.</summary>
 internal sealed class Compaction : IDisposable
 {
     private readonly SegmentInfo[] _sources;
@@ -33,7 +33,7 @@ internal sealed class Compaction : IDisposable
     /// <summary>The new segment, once it is written.</summary>
     public SegmentInfo Written { get; private set; }
 
-    /// <summary>Reads and writes about so many bytes; true once the new segment is complete and durable.</summary>
+    /// <summary>Reads and writes about the given number of bytes; true once the new segment is complete and durable.</summary>
     public bool Advance(long byteBudget, out long bytes)
     {
         bytes = 0;
@@ -78,7 +78,7 @@ internal sealed class Compaction : IDisposable
         return written;
     }
 
-    /// <summary>Goes to the next segment that has something left.</summary>
+    /// <summary>Opens the next source segment that has a live message.</summary>
     private void Open()
     {
         while (_at < _sources.Length && Math.Max(_dead.NextOutside(_sources[_at].First), Order.Floor) > _sources[_at].Last)

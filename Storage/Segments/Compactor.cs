@@ -3,14 +3,14 @@ using Bayou.Records;
 namespace Bayou.Storage.Segments;
 
 /// <summary>
-/// Carries out the <see cref="CompactionOrder"/>s of all channels, one after the other and a piece per call, so that the caller decides how much the disk
-/// has to do. Nothing that a checkpoint names is touched: what is written has a name of its own, and is durable before the channel takes it.
+/// Carries out the <see cref="CompactionOrder"/>s of all channels, one at a time and a piece per call, so that the caller controls the load on the disk.
+/// Files that a checkpoint names are not touched: the new segment has its own name, and is durable before the channel switches to it.
 /// </summary>
 /// <param name="services">The disk and the sizes.</param>
 /// <param name="open">The log of a group.</param>
 internal sealed class Compactor(SegmentServices services, Func<GroupId, ChannelLog> open)
 {
-    /// <summary>Below so many segments' worth of free space nothing is written that does not have to be.</summary>
+    /// <summary>Compaction pauses while the disk has room for fewer than this many segments.</summary>
     private const int SpareSegments = 4;
 
     private readonly Lock _gate = new();
@@ -18,7 +18,7 @@ internal sealed class Compactor(SegmentServices services, Func<GroupId, ChannelL
     private ChannelLog? _log;
     private Compaction? _current;
 
-    /// <summary>A channel has an order. Any thread.</summary>
+    /// <summary>Queues a channel that has a compaction order. Any thread.</summary>
     public void Add(GroupId group)
     {
         lock (_gate)
@@ -30,7 +30,7 @@ internal sealed class Compactor(SegmentServices services, Func<GroupId, ChannelL
         }
     }
 
-    /// <summary>Reads and writes about so many bytes; one call at a time.</summary>
+    /// <summary>Reads and writes about the given number of bytes; one call at a time.</summary>
     public CompactionStep Step(long byteBudget)
     {
         if (services.Disk.FreeBytes < SpareSegments * services.Options.SegmentBytes)
@@ -76,7 +76,7 @@ internal sealed class Compactor(SegmentServices services, Func<GroupId, ChannelL
         }
         catch (StorageCorruptException e)
         {
-            // It is taken up again once the segment was mended.
+            // The order is retried once the segment is repaired.
             log.NoteFault(current.Source, e);
             End();
             log.AbandonCompaction(current.Key);
@@ -90,7 +90,7 @@ internal sealed class Compactor(SegmentServices services, Func<GroupId, ChannelL
         (_current, _log) = (null, null);
     }
 
-    /// <summary>Each channel gets one turn after the other; those that have to wait stay.</summary>
+    /// <summary>Starts the next compaction. Channels take turns; a channel whose order has to wait stays in the queue.</summary>
     private bool TryBegin()
     {
         int waiting;

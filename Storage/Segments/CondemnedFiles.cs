@@ -24,7 +24,7 @@ internal sealed class CondemnedFiles(IDisk disk)
         Added?.Invoke();
     }
 
-    /// <summary>A new file takes the name of a condemned one and must not go in its stead.</summary>
+    /// <summary>Cancels a file's removal, because a new file takes its name and must not be deleted in its place.</summary>
     public void Pardon(SegmentKey key)
     {
         lock (_gate)
@@ -34,7 +34,7 @@ internal sealed class CondemnedFiles(IDisk disk)
         }
     }
 
-    /// <summary>The files of a group have been moved away.</summary>
+    /// <summary>Cancels all removals for a group whose files have been moved away.</summary>
     public void Pardon(GroupId group)
     {
         lock (_gate)
@@ -43,7 +43,7 @@ internal sealed class CondemnedFiles(IDisk disk)
         }
     }
 
-    /// <summary>All so far, by group, each group's folder last.</summary>
+    /// <summary>All condemned files, sorted by group, with each group's folder last.</summary>
     public SegmentKey[] ToArray()
     {
         lock (_gate)
@@ -52,7 +52,7 @@ internal sealed class CondemnedFiles(IDisk disk)
         }
     }
 
-    /// <summary>Removes files, but for those pardoned meanwhile. Returns the length of those whose channel goes with them.</summary>
+    /// <summary>Deletes the files, except those pardoned meanwhile. Returns the bytes freed by channels that are deleted entirely.</summary>
     public long Remove(IReadOnlyList<SegmentKey> keys, OpenFiles files)
     {
         var ended = keys.Where(static key => key.IsFolder).Select(static key => key.Group).ToHashSet();

@@ -5,7 +5,7 @@ namespace Bayou.Storage.Segments;
 /// <summary>Fetches the sparse index of a sealed segment.</summary>
 internal static class FooterReader
 {
-    /// <summary>The same as <see cref="Read"/>, which is done once while the file stays open.</summary>
+    /// <summary>Like <see cref="Read"/>, but caches the index while the file stays open.</summary>
     public static SparseIndex Find(OpenFiles files, SegmentKey key, long footerOffset)
     {
         try

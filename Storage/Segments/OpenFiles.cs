@@ -72,7 +72,7 @@ internal sealed class OpenFiles(IDisk disk, int capacity) : IDisposable
         }
     }
 
-    /// <summary>The same for all files of a group.</summary>
+    /// <summary>Closes all files of a group, each at once or when its last renter is done.</summary>
     public void Forget(GroupId group)
     {
         lock (_gate)

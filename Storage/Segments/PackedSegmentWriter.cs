@@ -4,8 +4,8 @@ using Bayou.Records;
 namespace Bayou.Storage.Segments;
 
 /// <summary>
-/// Writes a segment of packed batches. Each piece is synced as it is written, so that the next checkpoint finds little to do. The bytes depend on the records
-/// and the segment's name alone.
+/// Writes a segment of packed batches. Each piece is synced as it is written, so that the next checkpoint has little to sync. The bytes depend only on the
+/// records and the segment's name.
 /// </summary>
 internal sealed class PackedSegmentWriter : IDisposable
 {
@@ -28,9 +28,9 @@ internal sealed class PackedSegmentWriter : IDisposable
     private (long First, long Last) _frameTime;
     private (long First, long Last) _time;
 
-    /// <param name="disk">Where to.</param>
+    /// <param name="disk">The disk to write to.</param>
     /// <param name="key">Names the file, which is created or truncated.</param>
-    /// <param name="logIndex">Of the last batch that the segment stands for.</param>
+    /// <param name="logIndex">Log index of the last batch that the segment covers.</param>
     public PackedSegmentWriter(IDisk disk, SegmentKey key, ulong logIndex)
     {
         (_disk, _key, _logIndex, _next) = (disk, key, logIndex, key.First);
@@ -39,7 +39,7 @@ internal sealed class PackedSegmentWriter : IDisposable
         SegmentLayout.WriteHeader(_piece, key);
     }
 
-    /// <summary>Adds a record behind the ones before; returns how many bytes that makes.</summary>
+    /// <summary>Appends a record; returns the number of bytes that it adds.</summary>
     public int Add(in Record record, bool isCounted)
     {
         var before = _builder.Length;
@@ -54,7 +54,7 @@ internal sealed class PackedSegmentWriter : IDisposable
         return _builder.Length - before;
     }
 
-    /// <summary>Closes the segment, which stands for everything up to <paramref name="last"/>, and makes it durable.</summary>
+    /// <summary>Seals the segment, which covers all sequences up to <paramref name="last"/>, and makes it durable.</summary>
     public SegmentInfo Complete(ulong last)
     {
         EndFrame(last);

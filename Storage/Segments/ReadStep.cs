@@ -1,8 +1,8 @@
 namespace Bayou.Storage.Segments;
 
-/// <summary>Where a reader finds what it wants next: nowhere yet, in memory (a run of batches), or in a file.</summary>
+/// <summary>Where a reader finds its next batch: nowhere yet, in memory (a run of batches), or in a segment file.</summary>
 internal readonly record struct ReadStep(int RunCount, ChannelSegment? Segment, long Offset, long Limit)
 {
-    /// <summary>The offset is not known yet: the segment is sealed and its footer tells.</summary>
+    /// <summary>Marks an offset that has to be looked up in the footer of the sealed segment.</summary>
     public const long AskFooter = -1;
 }

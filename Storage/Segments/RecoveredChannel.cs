@@ -7,7 +7,7 @@ internal sealed record RecoveredChannel(ChannelManifest Manifest, IReadOnlyList<
 
     public bool Names(SegmentKey key) => Manifest.Segments.Any(segment => segment.KeyIn(key.Group) == key);
 
-    /// <summary>Whether the segment is not here whole, and would be of use.</summary>
+    /// <summary>Whether the channel lacks an intact copy of the segment and could use one.</summary>
     public bool Lacks(SegmentKey key) =>
         key.First > Manifest.LastSequence
         || Manifest.Segments.Any(segment => segment.First == key.First && !segment.IsSealed)

@@ -20,7 +20,7 @@ internal sealed class SegmentCursor(SegmentReader read, int chunkBytes, bool reu
     /// <summary>Offset of the frame that comes next.</summary>
     public long Offset { get; private set; }
 
-    /// <summary>The frame that came last, header included.</summary>
+    /// <summary>The last frame read, header included.</summary>
     public ReadOnlyMemory<byte> Frame { get; private set; }
 
     /// <summary>Goes to a frame of a segment of which <paramref name="limit"/> bytes may be read.</summary>
@@ -83,7 +83,7 @@ internal sealed class SegmentCursor(SegmentReader read, int chunkBytes, bool reu
 
     private void Load(int atLeast)
     {
-        // From the beginning the header is read along, which tells that this is the right file.
+        // At the start of the segment the header is read too, to check that this is the right file.
         var from = Offset == HeaderBytes ? 0 : Offset;
         var length = (int)Math.Min(_limit - from, Math.Max(chunkBytes, Offset - from + atLeast));
         if (Offset - from + atLeast > length)
@@ -115,7 +115,7 @@ internal sealed class SegmentCursor(SegmentReader read, int chunkBytes, bool reu
         (_chunk, _chunkOffset, _chunkLength) = (chunk, from, length);
     }
 
-    /// <summary>Reports damage, and forgets what is in memory: once the segment is mended, the next look must see that.</summary>
+    /// <summary>Creates the exception for damage and drops the cached chunk, so that the next read sees a repaired segment.</summary>
     private StorageCorruptException Corrupt(string reason)
     {
         (_chunkOffset, _chunkLength) = (Offset, 0);
@@ -123,7 +123,5 @@ internal sealed class SegmentCursor(SegmentReader read, int chunkBytes, bool reu
     }
 }
 
-/// <summary>
-/// Reads bytes of a segment, fewer than asked for at its end; <see cref="FileNotFoundException"/> when there is no such file.
-/// </summary>
+/// <summary>Reads bytes of a segment, fewer than requested at its end. Throws <see cref="FileNotFoundException"/> if the file does not exist.</summary>
 internal delegate int SegmentReader(SegmentKey key, Span<byte> buffer, long offset);

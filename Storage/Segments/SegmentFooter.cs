@@ -35,7 +35,7 @@ internal static class SegmentFooter
         return footer;
     }
 
-    /// <summary>Reads the index of a segment whose frames end at <paramref name="offset"/>; null when these are not the bytes of its footer.</summary>
+    /// <summary>Reads the index of a segment whose frames end at <paramref name="offset"/>; null if the bytes are not that segment's valid footer.</summary>
     public static SparseIndex? TryRead(ReadOnlySpan<byte> footer, SegmentKey key, long offset)
     {
         if (footer.Length < TrailerBytes)

@@ -12,7 +12,7 @@ internal readonly struct SegmentFrame
 
     private SegmentFrame(PackedBatch packed) => _packed = packed;
 
-    /// <summary>The first sequence that it stands for. Frames follow each other without a gap.</summary>
+    /// <summary>First sequence that the frame covers. Frames follow each other without gaps.</summary>
     public ulong First => _packed?.First ?? _batch.BaseSequence;
 
     public ulong Last => _packed?.Last ?? _batch.LastSequence;
@@ -21,7 +21,7 @@ internal readonly struct SegmentFrame
 
     public long LastTimestamp => _packed?.LastTimestamp ?? _batch.Timestamp;
 
-    /// <summary>Whether the frame stands for one batch, which is <see cref="Batch"/>.</summary>
+    /// <summary>Whether the frame holds a single unpacked batch, <see cref="Batch"/>.</summary>
     public bool IsBatch => _packed is null;
 
     public RecordBatch Batch => _batch;
@@ -29,7 +29,7 @@ internal readonly struct SegmentFrame
     /// <summary>All batches; none where everything was deleted.</summary>
     public RecordBatch[] Unpack() => _packed?.Unpack() ?? [_batch];
 
-    /// <summary>Reads what a frame of a segment holds; says what is wrong with it if it cannot.</summary>
+    /// <summary>Parses a frame's content. Returns null on success, otherwise a description of the error.</summary>
     public static string? TryRead(ReadOnlyMemory<byte> bytes, SegmentKey key, out SegmentFrame frame)
     {
         if (key.Generation != 0)

@@ -3,7 +3,7 @@ using Bayou.Records;
 
 namespace Bayou.Storage.Segments;
 
-/// <summary>Names a segment file; with a first sequence of 0, which no message has, the folder of a channel.</summary>
+/// <summary>Identifies a segment file. A first sequence of 0, which no message has, identifies the channel's folder.</summary>
 internal readonly record struct SegmentKey(GroupId Group, ulong First, ulong Generation = 0)
 {
     public const string RootFolder = "seg";
@@ -11,7 +11,7 @@ internal readonly record struct SegmentKey(GroupId Group, ulong First, ulong Gen
 
     public string Path => $"{FolderOf(Group)}/{Name}";
 
-    /// <summary>Where the bytes of a segment are gathered before they take its place.</summary>
+    /// <summary>Path of the file in which an import gathers the segment before moving it into place.</summary>
     public string StagedPath => $"{StagedFolderOf(Group)}/{Name}";
 
     public string Name => Generation == 0 ? $"{First:x16}{Suffix}" : $"{First:x16}-{Generation:x16}{Suffix}";
@@ -27,7 +27,7 @@ internal readonly record struct SegmentKey(GroupId Group, ulong First, ulong Gen
 
     public const string StagedRoot = "import";
 
-    /// <summary>The segment in a file of this name; false for files that are no segments.</summary>
+    /// <summary>Parses a segment's file name; false for other files.</summary>
     public static bool TryParse(GroupId group, string name, out SegmentKey key)
     {
         var numbers = name.EndsWith(Suffix, StringComparison.Ordinal) ? name[..^Suffix.Length].Split('-') : [];

@@ -25,8 +25,8 @@ namespace Bayou.Storage.Segments;
 ///                                                                       80  u64 generation, 88 u32 zero
 ///                                                                       92  u32 CRC-32C of the footer up to here
 /// </code>
-/// Version 1 is a segment as it was appended, with batches as their leader stamped them. Version 2 is one that a compaction wrote: it has a generation, and
-/// each batch is a <see cref="PackedBatch"/>, whose log index is that of the last batch that the segment stands for.
+/// Version 1 is a segment as it was appended, with batches as their leader stamped them. Version 2 is written by compaction: it has a generation, and each
+/// batch is a <see cref="PackedBatch"/>, whose log index is that of the last batch that the segment covers.
 /// </summary>
 internal static class SegmentLayout
 {
@@ -71,7 +71,7 @@ internal static class SegmentLayout
         SealFrame(frame, key, offset, logIndex);
     }
 
-    /// <summary>Completes a frame that is there but for its header.</summary>
+    /// <summary>Writes the header of a frame whose content is already in place.</summary>
     public static void SealFrame(Span<byte> frame, SegmentKey key, long offset, ulong logIndex)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(frame, (uint)(frame.Length - FrameHeaderBytes));

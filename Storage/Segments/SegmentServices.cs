@@ -13,8 +13,8 @@ internal sealed record SegmentServices(IDisk Disk, StorageOptions Options, Damag
     public Action<GroupId> Ordered { get; set; } = static _ => { };
 
     /// <summary>
-    /// Told when a channel has other files than the last checkpoint names, although nothing was journaled for it, whether no copy of what they lack is to
-    /// stay, and how long the files are that are not needed any more.
+    /// Called when a channel's files differ from those that the last checkpoint names, although nothing was journaled for it. The arguments are the group,
+    /// whether this was an erasure, and the bytes of the replaced files.
     /// </summary>
     public Action<GroupId, bool, long> Compacted { get; set; } = static (_, _, _) => { };
 

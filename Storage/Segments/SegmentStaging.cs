@@ -3,12 +3,12 @@ using Bayou.Records;
 
 namespace Bayou.Storage.Segments;
 
-/// <summary>Decides what of a channel has to come from another replica, and looks after the files in which it is gathered.</summary>
+/// <summary>Decides which parts of a channel must be fetched from another replica, and manages the staged files that receive them.</summary>
 internal sealed class SegmentStaging(GroupId group, SegmentServices services)
 {
     /// <summary>
-    /// The segments that <paramref name="manifest"/> names and that are not here as they should be; each with what of it is here
-    /// already. <see cref="InvalidDataException"/> when one here cannot become the one named.
+    /// Stages the segments of <paramref name="manifest"/> that are missing, different or damaged here, each with the bytes already present. Throws
+    /// <see cref="InvalidDataException"/> if a local segment cannot grow into the manifest's segment.
     /// </summary>
     public List<StagedSegment> PlanImport(ChannelManifest manifest, ChannelManifest own, IReadOnlyList<SegmentFault> faults)
     {
@@ -24,7 +24,7 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
                 throw new InvalidDataException($"Segment {segment.First} of group {group} is damaged where the manifest comes from.");
             }
 
-            // A file that an earlier import left here may be what is wanted, and was about to be removed.
+            // An earlier import may have left the wanted file here, marked for removal.
             services.Condemned.Pardon(KeyOf(segment));
             if (mine.TryGetValue(segment.First, out var version) && version.Generation == segment.Generation)
             {
@@ -41,8 +41,8 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
     }
 
     /// <summary>
-    /// Those of the <paramref name="damaged"/> segments that the other replica has whole, as they are or compacted with others; <paramref name="hasRunOf"/>
-    /// says whether some segments here make up exactly such a new one.
+    /// Stages those <paramref name="damaged"/> segments that the other replica has intact, either unchanged or compacted with others.
+    /// <paramref name="hasRunOf"/> says whether local segments cover exactly the sequences of such a compacted segment.
     /// </summary>
     public List<StagedSegment> PlanRepair(ChannelManifest manifest, List<SegmentInfo> damaged, Func<ulong, ulong, bool> hasRunOf)
     {
@@ -64,7 +64,7 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
 
             if (!mine.IsSealed && segment.Last >= mine.Last)
             {
-                // Appends go on: only what is damaged is written, in its place. A first frame comes with the header, which tells its file.
+                // Appends continue, so only the damaged part is rewritten, in place. The first frame is fetched with the header, which identifies its file.
                 var whole = WalkFile(mine).WholeBytes;
                 staged.Add(new StagedSegment(services, KeyOf(mine), mine, whole > SegmentLayout.HeaderBytes ? whole : 0));
             }
@@ -104,13 +104,13 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
         }
     }
 
-    /// <summary>Plans the missing part of one segment; null when the file here is what is wanted.</summary>
+    /// <summary>Plans the missing part of one segment; null if the local file already matches.</summary>
     private StagedSegment? Plan(in SegmentInfo wanted, bool isToReplace)
     {
         var file = WalkFile(wanted);
         if (!isToReplace && file.WholeBytes == wanted.Length && file.ToInfo(wanted.IsSealed) == wanted && HasFooter(wanted))
         {
-            // A process that was killed may have written it, so nothing says yet that it is durable.
+            // A killed process may have written the file, so it is not known to be durable.
             using var kept = services.Files.Rent(KeyOf(wanted));
             kept.File.Sync();
             return null;

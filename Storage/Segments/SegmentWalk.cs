@@ -3,8 +3,8 @@ using System.IO.Hashing;
 namespace Bayou.Storage.Segments;
 
 /// <summary>
-/// Walks the frames of one segment, a piece at a time: checks each and that it follows the one before, and gathers what a footer
-/// and a manifest say about them.
+/// Walks the frames of one segment, a piece at a time. Checks that each frame is intact and follows the previous one, and gathers the data for the footer
+/// and the manifest.
 /// </summary>
 internal sealed class SegmentWalk
 {
@@ -13,7 +13,7 @@ internal sealed class SegmentWalk
     private readonly XxHash128 _hash = new();
     private ulong? _next;
 
-    /// <summary>Begins at <paramref name="from"/>, a frame or the beginning; only from the beginning the hash means something.</summary>
+    /// <summary>Starts at <paramref name="from"/>, a frame's offset or 0. The hash is only meaningful for a walk from 0.</summary>
     public SegmentWalk(SegmentKey key, SegmentReader read, int chunkBytes, long from = 0)
     {
         _key = key;
@@ -48,8 +48,8 @@ internal sealed class SegmentWalk
     public UInt128 Hash => _hash.GetCurrentHashAsUInt128();
 
     /// <summary>
-    /// Goes on towards <paramref name="limit"/>, where a frame must end, and stops when some <paramref name="budget"/> of bytes was read.
-    /// True at the limit.
+    /// Advances towards <paramref name="limit"/>, where a frame must end, and stops after about <paramref name="budget"/> bytes. True once the limit is
+    /// reached.
     /// </summary>
     public bool Advance(long limit, long budget = long.MaxValue)
     {

@@ -5,8 +5,8 @@ using static Bayou.Storage.Segments.SegmentLayout;
 namespace Bayou.Storage.Segments;
 
 /// <summary>
-/// Writes frames to the active segment of one channel and seals it. Nothing is synced here: until the next checkpoint the
-/// journal has it all. Guarded by the channel's lock.
+/// Writes frames to the active segment of one channel and seals it. Nothing is synced here, since the journal holds the data until the next checkpoint.
+/// Guarded by the channel's lock.
 /// </summary>
 internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
 {
@@ -49,8 +49,8 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
     }
 
     /// <summary>
-    /// Closes a segment whose frames are all written by its footer. What was not hashed as it was written is read again and checked;
-    /// if it is damaged, that is returned and the segment stays without a footer: nothing may certify it.
+    /// Seals a fully written segment by adding its footer. A segment that was not hashed while it was written is read again and checked. If it is damaged,
+    /// the damage is returned and no footer is written, so that nothing vouches for the damaged bytes.
     /// </summary>
     public StorageCorruptException? Seal(ChannelSegment segment)
     {
@@ -78,7 +78,7 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
         return null;
     }
 
-    /// <summary>Drops what it knows of the active segment, which is not the one it was.</summary>
+    /// <summary>Drops the running hash, because the active segment has changed.</summary>
     public void Forget()
     {
         _hash = null;
@@ -90,7 +90,7 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
         using var rental = files.Rent(segment.Key, create: segment.Written == 0 || segment.Fault is not null);
         if (rental.File.Length > segment.Written)
         {
-            // Left over from before a restart: not in the checkpoint, so it is in the journal and comes again.
+            // Cut off bytes from before a restart. The checkpoint does not cover them, so the journal has them and they are appended again.
             rental.File.SetLength(segment.Written);
         }
 

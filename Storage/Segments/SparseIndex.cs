@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Bayou.Storage.Segments;
 
-/// <summary>Every 16 KiB of a segment: sequence, time and offset of a batch. It knows the segment from <see cref="From"/> on.</summary>
+/// <summary>Sequence, time and offset of one batch per 16 KiB of a segment. Covers the segment from <see cref="From"/> on.</summary>
 internal sealed class SparseIndex(long from)
 {
     private readonly List<SparseIndexEntry> _entries = [];
@@ -12,10 +12,7 @@ internal sealed class SparseIndex(long from)
 
     public ReadOnlySpan<SparseIndexEntry> Entries => CollectionsMarshal.AsSpan(_entries);
 
-    /// <summary>
-    /// Notes a frame if it is the first that begins in its 16 KiB of the file: a rule that gives the same index wherever the
-    /// looking began.
-    /// </summary>
+    /// <summary>Indexes a frame if it is the first to begin in its 16 KiB of the file. This rule gives the same index wherever indexing began.</summary>
     public void Add(ulong sequence, long timestamp, long offset)
     {
         if (_entries.Count == 0 || offset / SegmentLayout.IndexSpacingBytes > _entries[^1].Offset / SegmentLayout.IndexSpacingBytes)
@@ -24,10 +21,10 @@ internal sealed class SparseIndex(long from)
         }
     }
 
-    /// <summary>Adopts an entry as it stands.</summary>
+    /// <summary>Adds an entry unchanged.</summary>
     public void Restore(SparseIndexEntry entry) => _entries.Add(entry);
 
-    /// <summary>Puts what an index of the beginning knows before this one's entries.</summary>
+    /// <summary>Inserts the entries of an index of the segment's beginning before this index's entries.</summary>
     public void Prepend(SparseIndex beginning)
     {
         var later = _entries.ToArray();
@@ -54,7 +51,9 @@ internal sealed class SparseIndex(long from)
         return _entries.Count == 0 ? From : _entries[low].Offset;
     }
 
-    /// <summary>Sequence of the last noted frame that is older than <paramref name="timestamp"/>, or of the first noted; 0 where none is.</summary>
+    /// <summary>
+    /// Sequence of the last indexed frame older than <paramref name="timestamp"/>, or else of the first indexed frame; 0 if the index is empty.
+    /// </summary>
     public ulong SequenceBefore(long timestamp)
     {
         var (low, high) = (0, _entries.Count - 1);

@@ -1,8 +1,8 @@
 namespace Bayou.Storage.Segments;
 
 /// <summary>
-/// Bytes of one segment on their way into it, gathered in a file of their own at their final offsets. The file says by itself how
-/// far it is whole, so an import can be taken up again after a restart without any record of it.
+/// A segment being imported, gathered in its own file with all bytes at their final offsets. The file itself shows how far it is intact, so an import can
+/// resume after a restart without any other record.
 /// </summary>
 internal sealed class StagedSegment
 {
@@ -13,24 +13,24 @@ internal sealed class StagedSegment
     private bool _isInherited;
     private SparseIndex? _index;
 
-    /// <summary>Stages all of a segment, or of an unsealed one the part from <paramref name="from"/> on, where a frame begins.</summary>
+    /// <summary>Stages a whole segment, or the part of an unsealed segment from <paramref name="from"/> on, where a frame begins.</summary>
     public StagedSegment(SegmentServices services, SegmentKey key, SegmentInfo info, long from = 0) =>
         (_services, Key, Info, From) = (services, key, info, from);
 
     public SegmentKey Key { get; }
 
-    /// <summary>Segment once everything is there.</summary>
+    /// <summary>Describes the segment as it will be when complete.</summary>
     public SegmentInfo Info { get; }
 
     public long From { get; }
 
-    /// <summary>Damage that was seen is not on the disk: a read went wrong, once. There is nothing to fetch, and no file.</summary>
+    /// <summary>True if the reported damage was a passing read error and is not on the disk. Nothing is fetched then, and no file is staged.</summary>
     private bool IsEmpty => From == Info.Length;
 
     public IEnumerable<SegmentRange> Missing =>
         _received.Gaps(From, Info.Length).Select(gap => new SegmentRange(Key.First, gap.Start, gap.End - gap.Start, Key.Generation));
 
-    /// <summary>Takes over the whole frames at the beginning of what an earlier import left; returns how far they go.</summary>
+    /// <summary>Reuses the intact frames at the start of an earlier import's staged file; returns the offset where they end.</summary>
     public long Resume()
     {
         var wholeBytes = _services.Disk.Exists(Key.StagedPath) ? Walk().WholeBytes : From;
@@ -39,7 +39,7 @@ internal sealed class StagedSegment
         return wholeBytes;
     }
 
-    /// <summary>Takes over the beginning of a shorter version of the segment, which must have been found whole so far.</summary>
+    /// <summary>Copies the beginning of a shorter version of the segment. The copied bytes must have been found intact.</summary>
     public void Adopt(SegmentReader source, long wholeBytes)
     {
         using var target = OpenToWrite();
@@ -61,8 +61,8 @@ internal sealed class StagedSegment
     }
 
     /// <summary>
-    /// Checks everything that was gathered. <see cref="StorageCorruptException"/> when it is not what the manifest names: from the bad
-    /// place on it is missing again, or all of it when a part was not fetched but found here.
+    /// Checks the staged bytes. Throws <see cref="StorageCorruptException"/> if they do not match the manifest. The bytes from the bad offset on are then
+    /// missing again, or all bytes if a part was found locally and not fetched.
     /// </summary>
     public void Verify()
     {
@@ -85,7 +85,7 @@ internal sealed class StagedSegment
         _index = walk.Index;
     }
 
-    /// <summary>Completes a verified segment by its footer.</summary>
+    /// <summary>Finishes a verified segment, adding the footer if it is sealed.</summary>
     public void Finish()
     {
         if (IsEmpty)
@@ -113,7 +113,7 @@ internal sealed class StagedSegment
         Copy((_, buffer, offset) => file.Read(buffer, offset), target, From, Info.Length);
     }
 
-    /// <summary>The folder is made with the file: a checkpoint removes empty ones.</summary>
+    /// <summary>Opens the staged file. Its folder is created together with it, because a checkpoint removes empty folders.</summary>
     private IDiskFile OpenToWrite()
     {
         if (!_services.Disk.Exists(Key.StagedPath))

@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace Bayou.Storage.Segments;
 
 /// <summary>
-/// Bounds what all channels together keep in memory: the oldest batch of the silo goes first, whichever channel it belongs to. Channels that are deleted
-/// are not kept by the batches that they had.
+/// Limits the memory of recent batches over all channels: the silo's oldest batch is evicted first, whichever channel it belongs to. Channels are
+/// referenced weakly, so their queued batches do not keep deleted channels alive.
 /// </summary>
 internal sealed class TailCache(long capacity)
 {
@@ -18,7 +18,7 @@ internal sealed class TailCache(long capacity)
 
     public long Bytes => Interlocked.Read(ref _bytes);
 
-    /// <summary>Counts a batch in and lets the oldest ones go. Must be called without a channel's lock: it takes those of others.</summary>
+    /// <summary>Counts a new batch and evicts the oldest ones. Must be called without a channel's lock: it takes the locks of other channels.</summary>
     public void Add(WeakReference<ITail> tail, ulong last, int bytes)
     {
         _byAge.Enqueue((tail, last));
@@ -27,16 +27,16 @@ internal sealed class TailCache(long capacity)
         ShrinkTo(capacity);
     }
 
-    /// <summary>Lets the oldest batches go until no more than so many bytes are left. Must be called without a channel's lock.</summary>
+    /// <summary>Evicts the oldest batches until at most the given bytes are left. Must be called without a channel's lock.</summary>
     public void ShrinkTo(long bytes)
     {
-        // Where trims keep the channels small, what is in the queue is mostly gone.
+        // The queue's length is limited too: when trims keep the channels small, most of its entries are for batches that are already gone.
         while ((Bytes > bytes || Volatile.Read(ref _added) - Volatile.Read(ref _evicted) > bytes / TailBatch.Overhead) && TryEvictOldest())
         {
         }
     }
 
-    /// <summary>Lets the batches go that were here at the last call already. One thread at a time, without a channel's lock.</summary>
+    /// <summary>Evicts the batches that were already cached at the previous call. One thread at a time, without a channel's lock.</summary>
     public void Age()
     {
         while (Volatile.Read(ref _evicted) < _aged && TryEvictOldest())
@@ -46,7 +46,7 @@ internal sealed class TailCache(long capacity)
         _aged = Volatile.Read(ref _added);
     }
 
-    /// <summary>Counts out what a channel has let go.</summary>
+    /// <summary>Subtracts the bytes of batches that a channel has dropped.</summary>
     public void Remove(long bytes) => Interlocked.Add(ref _bytes, -bytes);
 
     private bool TryEvictOldest()
@@ -69,6 +69,6 @@ internal sealed class TailCache(long capacity)
 /// <summary>The newest batches of a channel, as far as they are in memory.</summary>
 internal interface ITail
 {
-    /// <summary>Lets batches up to <paramref name="last"/> go from memory, and counts them out of the cache.</summary>
+    /// <summary>Evicts the batches up to <paramref name="last"/> from memory, and subtracts their bytes from the cache.</summary>
     void EvictThrough(ulong last);
 }

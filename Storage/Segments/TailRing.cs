@@ -40,7 +40,7 @@ internal sealed class TailRing
         _head = (_head + 1) & (_ring.Length - 1);
         if (--Count == 0)
         {
-            // Thousands of idle channels must not keep the rings of their busy days.
+            // Free the array, so that thousands of idle channels do not keep the large rings of their busy times.
             _ring = [];
             _head = 0;
         }
@@ -65,10 +65,10 @@ internal sealed class TailRing
 /// <summary>A recent batch in memory, and where its frame lies in the active segment or its predecessor.</summary>
 internal readonly record struct TailBatch(RecordBatch Batch, ulong LogIndex, long Offset)
 {
-    /// <summary>An estimate of what the bytes of a batch hang on.</summary>
+    /// <summary>Estimated bytes of bookkeeping per cached batch.</summary>
     public const int Overhead = 96;
 
-    /// <summary>Bytes of the batch against the cache. One that was built for itself keeps its whole array, which may be much longer.</summary>
+    /// <summary>Bytes that the batch counts in the cache. A batch with its own array keeps the whole array alive, which may be much longer.</summary>
     public int CachedBytes =>
         Overhead + (MemoryMarshal.TryGetArray(Batch.Bytes, out var part) && part.Offset == 0 ? part.Array!.Length : Batch.Bytes.Length);
 }

@@ -3,8 +3,7 @@ using System.Text;
 namespace Bayou.Storage.Subjects;
 
 /// <summary>
-/// Finds whose filters match a subject. It is a tree of the patterns' tokens, so that a subject costs nothing for all the filters that it does not match.
-/// One thread at a time.
+/// Finds the items whose filters match a subject. It is a tree of the patterns' tokens, so filters that do not match cost nothing. One thread at a time.
 /// </summary>
 public sealed class FilterTree<T>
     where T : notnull
@@ -41,7 +40,7 @@ public sealed class FilterTree<T>
         }
     }
 
-    /// <summary>Adds to a list all whose filters match; once for each of their patterns that does.</summary>
+    /// <summary>Adds the items whose filters match the subject to a list, once per matching pattern.</summary>
     public void Find(ReadOnlySpan<byte> subject, List<T> found)
     {
         if (_root.Children is null)
@@ -54,7 +53,7 @@ public sealed class FilterTree<T>
         Find(_root, text[..Encoding.UTF8.GetChars(subject, text)], found);
     }
 
-    /// <summary>All whose filters match a subject that this filter matches, too; once for each pair of patterns that do.</summary>
+    /// <summary>The items whose filters have a subject in common with this filter, once per pair of overlapping patterns.</summary>
     public IEnumerable<T> FindOverlapping(SubjectFilter filter) =>
         filter.Patterns.SelectMany(pattern => FindOverlapping(_root, Encoding.UTF8.GetString(pattern).Split(Separator), place: 0));
 
@@ -128,7 +127,7 @@ public sealed class FilterTree<T>
     {
         public Dictionary<string, Node>? Children { get; set; }
 
-        /// <summary>Those whose pattern ends here.</summary>
+        /// <summary>Items with a pattern that ends at this node.</summary>
         public HashSet<T> Items { get; } = [];
     }
 }

@@ -1,16 +1,15 @@
 namespace Bayou.Storage.Subjects;
 
 /// <summary>
-/// The messages of a subject that has too many for a page: lists of about half a KiB, the oldest first. All but the newest, which has room to grow, are
-/// as long as what is in them. A message is found by the newest of each list, so everything but counting takes the same time for ten messages and for
-/// ten million.
+/// The messages of a subject that has too many for a page, as lists of about half a KiB, oldest first. Only the newest list has spare room. A message is
+/// located by the newest sequence of each list, so everything but counting takes the same time for ten messages and for ten million.
 /// </summary>
 internal sealed class MessageBlocks
 {
     private readonly int _blockBytes;
     private readonly byte[] _newest;
 
-    // Those before the first are gone; they leave the list when they are the half of it, or each trim would move all that follow.
+    // Lists before _first are trimmed. They are removed only once they make up half, or each trim would move all later lists.
     private readonly List<byte[]> _older = [];
     private int _first;
     private int _newestLength;
@@ -28,7 +27,7 @@ internal sealed class MessageBlocks
     /// <summary>How many messages there are.</summary>
     public long Count { get; private set; }
 
-    /// <summary>At least one; none is empty unless all messages are gone.</summary>
+    /// <summary>Number of lists, at least one. No list is empty unless all messages are gone.</summary>
     public int BlockCount => _older.Count - _first + 1;
 
     public ReadOnlySpan<byte> this[int block] =>
@@ -63,7 +62,7 @@ internal sealed class MessageBlocks
         return true;
     }
 
-    /// <summary>Takes out all messages before this one. Returns how many there were.</summary>
+    /// <summary>Removes all messages before the given sequence, and returns their number.</summary>
     public long TrimBelow(ulong first)
     {
         var before = Count;
@@ -91,7 +90,7 @@ internal sealed class MessageBlocks
         return before - Count;
     }
 
-    /// <summary>The first list with a message that is not older than this one; the newest list if there is none.</summary>
+    /// <summary>Index of the first list with a message at or after the given sequence; the newest list if there is none.</summary>
     public int Find(ulong sequence)
     {
         var low = _first;
@@ -140,7 +139,7 @@ internal sealed class MessageBlocks
         }
         else if (at + 1 < _older.Count && list.Length + _older[at + 1].Length < _blockBytes / 2)
         {
-            // What is left of two lists after many deletions.
+            // Merge two lists that deletions have made small.
             Span<byte> both = stackalloc byte[_blockBytes];
             _older[at] = both[..MessageList.Join(_older[at + 1], list, both)].ToArray();
             _older.RemoveAt(at + 1);

@@ -4,9 +4,9 @@ using System.Numerics;
 namespace Bayou.Storage.Subjects;
 
 /// <summary>
-/// Sequences and sizes of some messages of one subject as bytes, the newest first: its sequence and size, then for each older one how far it is from the
-/// one before, and its size. That is about five bytes for a message, the newest one is found at once, and what retention takes is cut off the end.
-/// An empty list has no bytes. Changes are written to another place, since the owner of the bytes has to make room for them.
+/// Encodes sequences and sizes of messages of one subject, newest first: the newest message's sequence and size, then for each older message its distance
+/// from the previous one and its size. A message takes about five bytes, the newest is found at once, and retention cuts from the end. An empty list has no
+/// bytes. Changes are written to a separate buffer, since the owner of the bytes has to make room for them.
 /// </summary>
 internal static class MessageList
 {
@@ -31,7 +31,7 @@ internal static class MessageList
         return ends / 2;
     }
 
-    /// <summary>Writes the list with a message that is newer than all of it. Returns its length.</summary>
+    /// <summary>Writes the list with a new newest message added. Returns the new length.</summary>
     public static int Add(ReadOnlySpan<byte> list, ulong sequence, uint size, Span<byte> target)
     {
         var length = Varint.Write(target, sequence);
@@ -47,7 +47,7 @@ internal static class MessageList
         return length + list.Length - rest;
     }
 
-    /// <summary>Writes the list without a message. Returns its length, or -1 if the message is not there.</summary>
+    /// <summary>Writes the list with one message removed. Returns the new length, or -1 if the message is not in the list.</summary>
     public static int Remove(ReadOnlySpan<byte> list, ulong sequence, Span<byte> target, out uint size)
     {
         var newer = 0UL;
@@ -76,7 +76,7 @@ internal static class MessageList
         return length;
     }
 
-    /// <summary>Returns how much of a list remains without the messages before this one.</summary>
+    /// <summary>Returns the list's length without the messages before the given sequence.</summary>
     public static int Trim(ReadOnlySpan<byte> list, ulong first)
     {
         var messages = new Reader(list);
@@ -112,7 +112,7 @@ internal static class MessageList
 
         public uint Size { get; private set; }
 
-        /// <summary>Where the message begins in the list; its end behind the last one.</summary>
+        /// <summary>Offset of the current message in the list; the list's length after the last message.</summary>
         public int Start { get; private set; }
 
         public int SizeStart { get; private set; }

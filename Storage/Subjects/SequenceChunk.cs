@@ -6,11 +6,10 @@ using System.Runtime.InteropServices;
 namespace Bayou.Storage.Subjects;
 
 /// <summary>
-/// Numbers out of 65,536 that follow each other, as two bytes for each number, as four for each run of them, or as one bit for each that there might
-/// be; or a row of whole chunks, which is one run. It changes its form when another one is much smaller, not at once, or it might go to and fro.
-/// Numbers that are alone are runs whose last one is not written down, so lists of both kinds are read by the same code.
-/// Other threads may be reading while the one writer changes it: bits are set and runs grow in place, which is one write each; everything else gives a new
-/// chunk.
+/// A set of numbers within a range of 65,536, stored as two bytes per number, four bytes per run, or a bitmap; or a row of full chunks, stored as one run.
+/// A chunk changes its form only when another form is much smaller, so that it does not switch back and forth. A single number counts as a run whose end is
+/// not stored, so the same code reads both kinds of list. Other threads may read while the only writer changes the chunk: setting bits and growing runs
+/// happen in place, with one write each; every other change creates a new chunk.
 /// </summary>
 internal sealed class SequenceChunk
 {
@@ -31,21 +30,21 @@ internal sealed class SequenceChunk
         (_form, _data, _count, _runs) = (form, data, count, runs);
     }
 
-    /// <summary>The value of a list is how many words each of its runs takes.</summary>
+    /// <summary>For the two list forms, the value is the number of words per run.</summary>
     private enum Form
     {
         Bitmap = 0,
         Numbers = 1,
         Runs = 2,
 
-        /// <summary>In writing only: whole chunks, by their last number.</summary>
+        /// <summary>Only in the serialised form: a row of full chunks, stored as its last number.</summary>
         Whole = 3,
     }
 
-    /// <summary>The first number that it speaks of.</summary>
+    /// <summary>First number of the chunk's range.</summary>
     public ulong First { get; }
 
-    /// <summary>The last number that it speaks of.</summary>
+    /// <summary>Last number of the chunk's range.</summary>
     public ulong Last { get; }
 
     public bool IsFull => _count == Size;
@@ -56,14 +55,14 @@ internal sealed class SequenceChunk
 
     public static ulong FirstOf(ulong sequence) => sequence & ~(ulong)Mask;
 
-    /// <summary>Numbers of one chunk, or any number of whole ones.</summary>
+    /// <summary>Creates a chunk for a run that lies within one chunk's range, or spans any number of full chunks.</summary>
     public static SequenceChunk Of(ulong first, ulong last)
     {
         var (from, to) = ((int)(first & Mask), (int)(last & Mask));
         return new SequenceChunk(FirstOf(first), last | Mask, Form.Runs, [(ushort)from, (ushort)to], to - from + 1, runs: 1);
     }
 
-    /// <summary>Reads what <see cref="WriteTo"/> wrote; null if it did not. Whatever the bytes are, the chunk is sound.</summary>
+    /// <summary>Reads a chunk written by <see cref="WriteTo"/>; null for invalid bytes. A returned chunk is consistent, whatever the input.</summary>
     public static SequenceChunk? Read(ulong header, ReadOnlySpan<byte> source, out ReadOnlySpan<byte> rest)
     {
         var first = FirstOf(header);
@@ -99,7 +98,7 @@ internal sealed class SequenceChunk
         return chunk._count is 0 or Size ? null : chunk;
     }
 
-    /// <summary>Whether the other one is behind it and not a part of the same run of whole chunks.</summary>
+    /// <summary>Whether the other chunk lies after this one, and the two are not adjacent full chunks that should have been merged.</summary>
     public bool MayStandBefore(SequenceChunk next) => Last < next.First && !(IsFull && next.IsFull && Last + 1 == next.First);
 
     public void WriteTo(IBufferWriter<byte> target)
@@ -139,7 +138,7 @@ internal sealed class SequenceChunk
         return run >= 0 && value <= LastOf(run);
     }
 
-    /// <summary>How many of the numbers from the first to the last, which may lie outside of it, it holds.</summary>
+    /// <summary>Counts the chunk's numbers from first to last; the bounds may lie outside the chunk.</summary>
     public ulong CountIn(ulong first, ulong last)
     {
         (first, last) = (Math.Max(first, First), Math.Min(last, Last));
@@ -168,7 +167,7 @@ internal sealed class SequenceChunk
         return (ulong)count;
     }
 
-    /// <summary>The first number from this one on that it does not hold; the one behind it if there is none.</summary>
+    /// <summary>The first number from the given one on that the chunk does not hold; one past its range if there is none.</summary>
     public ulong NextOutside(ulong sequence)
     {
         if (IsFull)
@@ -190,7 +189,7 @@ internal sealed class SequenceChunk
         return First + (ulong)value;
     }
 
-    /// <summary>The first number from this one on that it holds; one behind it if there is none.</summary>
+    /// <summary>The first number from the given one on that the chunk holds; one past its range if there is none.</summary>
     public ulong NextInside(ulong sequence)
     {
         if (IsFull)
@@ -208,7 +207,7 @@ internal sealed class SequenceChunk
         return run >= 0 && value <= LastOf(run) ? sequence : First + (ulong)(run + 1 < RunsOf(_data) ? FirstOf(run + 1) : Size);
     }
 
-    /// <summary>The chunk with these numbers: itself or another one.</summary>
+    /// <summary>Adds a run of numbers; returns this chunk or its replacement.</summary>
     public SequenceChunk Add(ulong first, ulong last)
     {
         var (from, to) = ((int)(first & Mask), (int)(last & Mask));
@@ -219,7 +218,7 @@ internal sealed class SequenceChunk
             : AddBits(from, to);
     }
 
-    /// <summary>Rest of the chunk from a number on that it speaks of: nothing, itself or others.</summary>
+    /// <summary>Removes the numbers below one that lies in the chunk's range. Returns what remains: nothing, this chunk or its replacements.</summary>
     public SequenceChunk[] From(ulong first)
     {
         if (IsFull)
@@ -399,7 +398,7 @@ internal sealed class SequenceChunk
 
     private SequenceChunk AddRun(int from, int to)
     {
-        // Runs that overlap or touch become one with it.
+        // Runs that overlap or touch the new run are merged with it.
         var begin = FindRun(from);
         begin = begin >= 0 && LastOf(begin) >= from - 1 ? begin : begin + 1;
         var end = FindRun(to + 1) + 1;

@@ -4,12 +4,11 @@ using System.Buffers.Binary;
 namespace Bayou.Storage.Subjects;
 
 /// <summary>
-/// Numbers of messages, such as those of a channel that are gone, in the manner of Roaring bitmaps: a sorted row of chunks of 65,536 numbers,
-/// each in the form that is smallest for it, so that no number ever costs more than a bit. Chunks that are full and touch are one, of any length:
-/// a bucket that keeps one old message below billions of dead ones costs nothing for them.
-/// One thread writes. Others may read at the same time and need no lock: a number that was in the set before they asked is in it, one that is being
-/// added may be. That works because a chunk either changes word by word, or is replaced as a whole, as the row of chunks is. Only the lowest numbers are ever
-/// removed, which readers no longer ask for. Counts are exact for the writer.
+/// A set of sequences, such as a channel's deleted messages, in the manner of Roaring bitmaps: a sorted array of chunks of 65,536 numbers, each in its
+/// smallest form, so that no number ever costs more than a bit. Adjacent full chunks merge into one of any length, so a bucket that keeps one old message
+/// below billions of dead ones pays nothing for them. One thread writes. Other threads may read concurrently without a lock: they see every number added
+/// before their call, and may see one that is being added. That works because a chunk either changes word by word or is replaced as a whole, as the array
+/// of chunks is. Only the lowest numbers are ever removed, and readers no longer ask for those. Counts are exact for the writer.
 /// </summary>
 public sealed class SequenceSet
 {
@@ -18,13 +17,13 @@ public sealed class SequenceSet
     private volatile SequenceChunk[] _chunks = [];
     private ulong _count;
 
-    /// <summary>How many numbers are in it.</summary>
+    /// <summary>How many numbers the set holds.</summary>
     public ulong Count => Volatile.Read(ref _count);
 
     public bool IsEmpty => Count == 0;
 
     /// <summary>A set that was written by <see cref="WriteTo(IBufferWriter{byte})"/>.</summary>
-    /// <exception cref="InvalidDataException">It was not.</exception>
+    /// <exception cref="InvalidDataException">The bytes are not a valid set.</exception>
     public static SequenceSet Read(ReadOnlySpan<byte> source)
     {
         var set = new SequenceSet();
@@ -47,7 +46,7 @@ public sealed class SequenceSet
         return set;
     }
 
-    /// <summary>Puts in all from the first to the last. The largest number of all, <see cref="ulong.MaxValue"/>, is never in a set.</summary>
+    /// <summary>Adds all numbers from first to last. <see cref="ulong.MaxValue"/> is never in a set.</summary>
     public void Add(ulong first, ulong last)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(last, first);
@@ -107,7 +106,7 @@ public sealed class SequenceSet
         return sequence;
     }
 
-    /// <summary>The first number from this one on that is in the set, or the largest number of all.</summary>
+    /// <summary>The first number from the given one on that is in the set; <c>ulong.MaxValue</c> if there is none.</summary>
     public ulong NextInside(ulong sequence)
     {
         var chunks = _chunks;
@@ -124,7 +123,7 @@ public sealed class SequenceSet
         return ulong.MaxValue;
     }
 
-    /// <summary>Takes out everything below a number. Numbers may be put in there again.</summary>
+    /// <summary>Removes all numbers below the given one. They may be added again later.</summary>
     public void RemoveBelow(ulong first)
     {
         var removed = first == 0 ? 0 : CountIn(0, first - 1);
@@ -162,7 +161,7 @@ public sealed class SequenceSet
         for (var first = NextInside(0); first < ulong.MaxValue;)
         {
             var end = NextOutside(first);
-            // Else it was taken out in the meantime.
+            // The range is empty if the writer has removed it meanwhile.
             if (end > first)
             {
                 yield return (first, end - 1);
@@ -173,8 +172,8 @@ public sealed class SequenceSet
     }
 
     /// <summary>
-    /// Writes the set in a form that depends on nothing but the numbers in it, however they came there: replicas compare hashes of it. For the
-    /// thread that writes.
+    /// Serialises the set. The bytes depend only on its numbers, not on how they were added, because replicas compare their hashes. For the writing thread
+    /// only.
     /// </summary>
     public void WriteTo(IBufferWriter<byte> target)
     {
@@ -184,7 +183,7 @@ public sealed class SequenceSet
         }
     }
 
-    /// <summary>The same for a part of the set that has all from the first to the last, and maybe some beside them.</summary>
+    /// <summary>Serialises the part of the set from first to last, possibly with some neighbouring numbers.</summary>
     public void WriteTo(IBufferWriter<byte> target, ulong first, ulong last)
     {
         foreach (var chunk in _chunks)
@@ -250,7 +249,7 @@ public sealed class SequenceSet
         }
     }
 
-    /// <summary>Puts in whole chunks, as one with those beside them that are full.</summary>
+    /// <summary>Adds full chunks, merging them with adjacent full chunks.</summary>
     private void AddWhole(ulong first, ulong last)
     {
         var chunks = _chunks;

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Bayou.Storage.Subjects;
 
 /// <summary>
-/// Parts of an index in the order of their subjects, with the borders between them, and for each between which sequences its messages lie. These may be
-/// too wide, where messages were deleted, and never too narrow: a search for messages of some age skips the other parts.
+/// The parts of an index in subject order, with the borders between them and each part's range of sequences. After deletions a range may be too wide, but
+/// it is never too narrow, so a search by sequence can skip the other parts.
 /// </summary>
 internal sealed class SubjectDirectory<T>
 {
@@ -18,33 +18,33 @@ internal sealed class SubjectDirectory<T>
 
     private SubjectDirectory(List<Part> parts, SubjectPage borders) => (_parts, _borders) = (parts, borders);
 
-    /// <summary>At least one.</summary>
+    /// <summary>Number of parts, at least one.</summary>
     public int Count => _parts.Count;
 
     public ref Part this[int index] => ref CollectionsMarshal.AsSpan(_parts)[index];
 
-    /// <summary>The part where a subject is, if it is anywhere.</summary>
+    /// <summary>Index of the part that a subject belongs in.</summary>
     public int Find(ReadOnlySpan<byte> subject)
     {
         var border = _borders.Find(subject);
         return border >= 0 ? border + 1 : ~border;
     }
 
-    /// <summary>Puts in a part behind another one: what is not before the border is in it.</summary>
+    /// <summary>Inserts a part after another one; subjects from the border on belong to the new part.</summary>
     public void InsertAfter(int index, ReadOnlySpan<byte> border, Part part)
     {
         _borders.Insert(index, border, default);
         _parts.Insert(index + 1, part);
     }
 
-    /// <summary>Takes out a part, not the only one; its subjects would now be in the one before.</summary>
+    /// <summary>Removes a part, which must not be the only one; its subjects then belong to the previous part.</summary>
     public void RemoveAt(int index)
     {
         _borders.RemoveAt(Math.Max(0, index - 1));
         _parts.RemoveAt(index);
     }
 
-    /// <summary>Gives away the second half, and the border before it.</summary>
+    /// <summary>Splits off the second half, and returns it with the border before it.</summary>
     public SubjectDirectory<T> Split(out byte[] border)
     {
         var half = Count / 2;
@@ -60,7 +60,7 @@ internal sealed class SubjectDirectory<T>
         return other;
     }
 
-    /// <summary>Between which sequences the messages of all parts lie.</summary>
+    /// <summary>The range of sequences over all parts.</summary>
     public (ulong Oldest, ulong Newest) Measure()
     {
         var (oldest, newest) = (ulong.MaxValue, 0UL);

@@ -3,9 +3,9 @@ using System.Text;
 namespace Bayou.Storage.Subjects;
 
 /// <summary>
-/// Subjects that one of several NATS patterns describes: <c>*</c> stands for a token, <c>&gt;</c> at the end for one or more. It is made once and asked
-/// often. Up to its first wildcard a pattern is a range of subjects in their order; only within it, and only if something follows the wildcard, has each
-/// subject to be looked at.
+/// Matches subjects against one or more NATS patterns: <c>*</c> stands for a token, <c>&gt;</c> at the end for one or more. Built once and used often. A
+/// pattern's literal prefix selects a range of the sorted subjects. Subjects have to be matched one by one only within that range, and only if the rest of
+/// the pattern is more than a final <c>&gt;</c>.
 /// </summary>
 public sealed class SubjectFilter
 {
@@ -18,7 +18,7 @@ public sealed class SubjectFilter
         var ranges = new List<Range>();
         foreach (var range in _patterns.Select(RangeOf).Order(Comparer<Range>.Create(static (left, right) => left.From.AsSpan().SequenceCompareTo(right.From))))
         {
-            // Two ranges are apart, or one is in the other.
+            // Two ranges are either disjoint or nested.
             if (ranges.Count == 0 || !ranges[^1].Contains(range.From))
             {
                 ranges.Add(range);
@@ -35,16 +35,16 @@ public sealed class SubjectFilter
     /// <summary>Every subject.</summary>
     public static SubjectFilter All { get; } = new(">"u8.ToArray());
 
-    /// <summary>Filter for the subjects that patterns describe; null if there is none, which stands for every subject.</summary>
+    /// <summary>Creates a filter from patterns; null, which means every subject, if there are no patterns.</summary>
     public static SubjectFilter? Of(IReadOnlyCollection<string> patterns) =>
         patterns.Count == 0 ? null : new SubjectFilter([.. patterns.Select(Encoding.UTF8.GetBytes)]);
 
     internal IReadOnlyList<byte[]> Patterns => _patterns;
 
-    /// <summary>Where the subjects are, in order and apart from each other.</summary>
+    /// <summary>The ranges that contain the matching subjects, sorted and disjoint.</summary>
     internal Range[] Ranges { get; }
 
-    /// <summary>Whether it describes a subject, which has no empty token.</summary>
+    /// <summary>Whether a subject matches. The subject must have no empty token.</summary>
     public bool Matches(ReadOnlySpan<byte> subject)
     {
         foreach (var pattern in _patterns)
@@ -94,7 +94,7 @@ public sealed class SubjectFilter
             var isRest = dot < 0 && token is [(byte)'>'];
             if (isRest || token is [(byte)'*'])
             {
-                // What begins with these tokens is before what has the next byte in place of the last separator.
+                // The range ends at the same prefix with its last separator replaced by the next higher byte.
                 return new Range(pattern[..at], at == 0 ? [] : [.. pattern.AsSpan(0, at - 1), Separator + 1], isRest);
             }
 
@@ -107,7 +107,7 @@ public sealed class SubjectFilter
         }
     }
 
-    /// <summary>Subjects from one on and before another, or to the end if that is empty; all of them, or some.</summary>
+    /// <summary>Subjects from <c>From</c> up to but excluding <c>To</c>, or to the end if that is empty. <c>IsWhole</c> means that all of them match.</summary>
     internal readonly record struct Range(byte[] From, byte[] To, bool IsWhole)
     {
         public bool Contains(ReadOnlySpan<byte> subject) =>

@@ -5,13 +5,13 @@ namespace Bayou.Storage.Subjects;
 /// <summary>
 /// Which messages a channel holds under each subject: sequence and size of each, in order.
 ///
-///   branches ── up to 256 pages each ── about 2 KiB: shared beginning │ rest of subject, messages │ rest of subject, messages │ ...
+///   branches ── up to 256 pages each ── about 2 KiB: shared prefix    │ rest of subject, messages │ rest of subject, messages │ ...
 ///                                                                                      └── too many for a page: blocks of their own
 ///
-/// Subjects are sorted, so what a wildcard describes lies together behind its literal beginning, and neighbours share most of their bytes. That and
-/// messages as differences make 35 bytes of a subject of 20 with one message, where a dictionary takes more than 100. Two levels above the pages are
-/// enough for more subjects than fit into memory. Each level knows between which sequences its messages lie: retention finds the oldest messages that
-/// way without being told their subjects, and a count of new messages skips the pages that have none.
+/// Subjects are sorted, so the matches of a wildcard lie together after its literal prefix, and neighbours share most of their bytes. With that and
+/// delta-encoded sequences, a 20-byte subject with one message takes 35 bytes, where a dictionary takes more than 100. Two levels above the pages are
+/// enough for more subjects than fit into memory. Each level knows the range of its sequences: retention finds the oldest messages that way without
+/// being told their subjects, and a count of new messages skips the pages that have none.
 /// One thread at a time. Look-ups allocate nothing.
 /// </summary>
 public sealed class SubjectIndex
@@ -27,7 +27,7 @@ public sealed class SubjectIndex
     {
     }
 
-    /// <summary>With other sizes, for tests that want many pages of few subjects.</summary>
+    /// <summary>Creates an index with custom sizes, for tests that want many pages from few subjects.</summary>
     internal SubjectIndex(int pageBytes, int pagesOfBranch)
     {
         (_pageBytes, _pagesOfBranch) = (pageBytes, pagesOfBranch);
@@ -41,10 +41,10 @@ public sealed class SubjectIndex
 
     internal SubjectDirectory<SubjectDirectory<SubjectPage>> Branches { get; }
 
-    /// <summary>A list that is longer than this leaves its page. The first byte of a list is never 0, which stands for blocks.</summary>
+    /// <summary>A longer list moves from its page to blocks. A list never begins with byte 0, which marks a reference to blocks.</summary>
     private int ListBytes => _pageBytes / 4;
 
-    /// <summary>Puts in a message that is newer than all others of its subject.</summary>
+    /// <summary>Adds a message, which must be newer than all others of its subject.</summary>
     public void Add(ReadOnlySpan<byte> subject, ulong sequence, uint size)
     {
         ArgumentOutOfRangeException.ThrowIfZero(sequence);
@@ -72,13 +72,13 @@ public sealed class SubjectIndex
         }
     }
 
-    /// <summary>The same for several messages of one subject, oldest first.</summary>
+    /// <summary>Adds several messages of one subject, oldest first.</summary>
     internal void Add(ReadOnlySpan<byte> subject, ReadOnlySpan<(ulong Sequence, uint Size)> messages)
     {
         MessageBlocks? blocks = null;
         for (var i = 0; i < messages.Length; i++)
         {
-            // The last one goes the long way, which tells the pages their newest message.
+            // The last message takes the normal path, which updates the newest sequence of its page and branch.
             if (blocks is not null && i < messages.Length - 1)
             {
                 blocks.Add(messages[i].Sequence, messages[i].Size);
@@ -120,7 +120,7 @@ public sealed class SubjectIndex
         return true;
     }
 
-    /// <summary>Takes out one message; the subject goes with its last one. False if it was not there.</summary>
+    /// <summary>Removes one message, and its subject if that has no other. False if the message was not in the index.</summary>
     public bool Remove(ReadOnlySpan<byte> subject, ulong sequence, out uint size)
     {
         size = 0;
@@ -163,10 +163,10 @@ public sealed class SubjectIndex
         return true;
     }
 
-    /// <summary>Takes out all messages before this one.</summary>
+    /// <summary>Removes all messages before the given sequence.</summary>
     public void TrimBelow(ulong first) => TrimBelow(SubjectFilter.All, first);
 
-    /// <summary>Takes out all messages before this one whose subject matches.</summary>
+    /// <summary>Removes all messages before the given sequence whose subject matches.</summary>
     public void TrimBelow(SubjectFilter filter, ulong first)
     {
         foreach (var range in filter.Ranges)
@@ -175,7 +175,7 @@ public sealed class SubjectIndex
             begin.Entry = begin.Entry < 0 ? ~begin.Entry : begin.Entry;
             var end = EndOf(range);
 
-            // Backwards, so that what goes does not move what is still to come.
+            // Backwards, so that removals do not shift the parts still to be visited.
             for (var b = end.Branch; b >= begin.Branch; b--)
             {
                 if (Branches[b].Oldest >= first)
@@ -202,12 +202,10 @@ public sealed class SubjectIndex
         }
     }
 
-    /// <summary>
-    /// The subjects that match, each with its count and its newest message; those behind a given one only, for a reader that comes back for more.
-    /// </summary>
+    /// <summary>Walks the matching subjects, each with its count and its newest message. For paging, the walk can start after a given subject.</summary>
     public SubjectWalk Subjects(SubjectFilter filter, ReadOnlyMemory<byte> behind = default) => new(this, filter, behind);
 
-    /// <summary>How many messages after this one match.</summary>
+    /// <summary>Counts the matching messages after the given sequence.</summary>
     public long CountAfter(SubjectFilter filter, ulong sequence)
     {
         var count = 0L;
@@ -221,8 +219,8 @@ public sealed class SubjectIndex
     }
 
     /// <summary>
-    /// The first message after this one that matches. Where most subjects match and have messages on both sides, as for a reader in the middle of a
-    /// channel, it takes less time to look at the messages that follow.
+    /// Finds the first matching message after the given sequence. If most subjects match and have messages on both sides of it, as for a reader in the
+    /// middle of a channel, scanning the following messages is faster than this method.
     /// </summary>
     public bool TryFindNext(SubjectFilter filter, ulong after, out ulong sequence)
     {
@@ -258,8 +256,8 @@ public sealed class SubjectIndex
     }
 
     /// <summary>
-    /// The messages before this one that match, subject by subject: what <see cref="TrimBelow(SubjectFilter, ulong)"/> would take out. The index must not
-    /// change meanwhile.
+    /// The matching messages before the given sequence, subject by subject: those that <see cref="TrimBelow(SubjectFilter, ulong)"/> would remove. The
+    /// index must not change meanwhile.
     /// </summary>
     public IEnumerable<(ulong Sequence, uint Size)> MatchingMessages(SubjectFilter filter, ulong before)
     {
@@ -279,7 +277,7 @@ public sealed class SubjectIndex
         }
     }
 
-    /// <summary>Where a subject is; its entry is the complement of where it would be if it is not there.</summary>
+    /// <summary>Finds a subject's place. If the subject is missing, the entry is the complement of its insertion point.</summary>
     internal Place Find(ReadOnlySpan<byte> subject)
     {
         var branch = Branches.Find(subject);
@@ -288,7 +286,7 @@ public sealed class SubjectIndex
         return new Place(branch, page, pages[page].Content.Find(subject));
     }
 
-    /// <summary>Right behind the last subject of a range.</summary>
+    /// <summary>The place just after the last subject of a range.</summary>
     internal Place EndOf(SubjectFilter.Range range)
     {
         if (range.To.Length == 0)
@@ -391,7 +389,7 @@ public sealed class SubjectIndex
         }
     }
 
-    /// <summary>Trims some of the subjects of a page, and says between which sequences the messages of all of them are then.</summary>
+    /// <summary>Trims some subjects of a page, and returns the range of sequences that remains over the whole page.</summary>
     private SubjectDirectory<SubjectPage>.Part TrimPage(SubjectPage page, int from, int to, ulong first, SubjectFilter? filter)
     {
         var part = new SubjectDirectory<SubjectPage>.Part(page, ulong.MaxValue, 0);
@@ -435,7 +433,7 @@ public sealed class SubjectIndex
         var pages = Branches[at.Branch].Content;
         var page = pages[at.Page].Content;
 
-        // What comes in order fills its pages; and a subject that shares nothing with the others does not stay among them.
+        // Split at the edge when the entry is there: subjects that arrive in order fill their pages, and one with a different prefix gets its own page.
         var half = at.Entry == 0 ? 1 : at.Entry == page.Count - 1 ? at.Entry : page.Count / 2;
         pages[at.Page] = Measure(page.Copy(0, half));
         pages.InsertAfter(at.Page, page.BorderBefore(half), Measure(page.Copy(half, page.Count)));

@@ -5,11 +5,11 @@ using System.Runtime.InteropServices;
 namespace Bayou.Storage.Subjects;
 
 /// <summary>
-/// Puts the messages of a whole log into an index. Many at a time are grouped by subject and sorted by where that belongs, so that one page after the other
-/// gets its own: in the order in which they were published, nearly each would look for a page that the processor has long forgotten.
+/// Loads the messages of a whole log into an index. Many messages at a time are grouped by subject and sorted, so that the pages are filled one after the
+/// other. In publish order, nearly every message would need a page that is no longer in the processor's cache.
 /// </summary>
 /// <param name="index">The index.</param>
-/// <param name="capacity">So many messages are sorted at a time.</param>
+/// <param name="capacity">Number of messages sorted at a time.</param>
 public sealed class SubjectLoader(SubjectIndex index, int capacity = 1 << 17)
 {
     private readonly List<Subject> _subjects = [];
@@ -21,7 +21,7 @@ public sealed class SubjectLoader(SubjectIndex index, int capacity = 1 << 17)
     /// <summary>A hash table of places in <see cref="_subjects"/>, plus one; at most half full.</summary>
     private int[] _slots = new int[16];
 
-    /// <summary>Takes a message that is newer than all before it. It may not be in the index before <see cref="Flush"/>.</summary>
+    /// <summary>Adds a message, which must be newer than all before it. It is sure to be in the index only after <see cref="Flush"/>.</summary>
     public void Add(ReadOnlySpan<byte> subject, ulong sequence, uint size)
     {
         ref var slot = ref SlotOf(subject);
@@ -54,7 +54,7 @@ public sealed class SubjectLoader(SubjectIndex index, int capacity = 1 << 17)
         }
     }
 
-    /// <summary>Has everything in the index.</summary>
+    /// <summary>Adds all buffered messages to the index.</summary>
     public void Flush()
     {
         var places = new ulong[_subjects.Count];
@@ -87,7 +87,7 @@ public sealed class SubjectLoader(SubjectIndex index, int capacity = 1 << 17)
         _nameBytes = 0;
     }
 
-    /// <summary>The beginning of a subject as a number, which is smaller for one that is sorted before another.</summary>
+    /// <summary>The first bytes of a subject as a number that sorts like the subjects.</summary>
     private static ulong PlaceOf(ReadOnlySpan<byte> rest)
     {
         if (rest.Length >= sizeof(ulong))
@@ -101,7 +101,7 @@ public sealed class SubjectLoader(SubjectIndex index, int capacity = 1 << 17)
         return BinaryPrimitives.ReadUInt64BigEndian(padded);
     }
 
-    /// <summary>Returns how many bytes all subjects begin with alike.</summary>
+    /// <summary>Length of the prefix that all buffered subjects share.</summary>
     private int SharedLength()
     {
         var shared = int.MaxValue;
@@ -127,9 +127,9 @@ public sealed class SubjectLoader(SubjectIndex index, int capacity = 1 << 17)
 
     private ReadOnlySpan<byte> NameOf(in Subject subject) => _names.AsSpan(subject.Start, subject.Length);
 
-    /// <summary>Where its name stands, and the place of its newest message in <see cref="_messages"/>.</summary>
+    /// <summary>A buffered subject: the position of its name, and the index of its newest message in <see cref="_messages"/>.</summary>
     private record struct Subject(int Start, int Length, int Newest);
 
-    /// <summary><paramref name="Before"/> is the place of the message of the same subject before it; -1 for none.</summary>
+    /// <summary>A buffered message. <paramref name="Before"/> is the index of the previous message of the same subject; -1 for none.</summary>
     private readonly record struct Message(ulong Sequence, uint Size, int Before);
 }

@@ -11,7 +11,7 @@ internal readonly ref struct SubjectMessages(ReadOnlySpan<byte> list, MessageBlo
 
     public ulong Newest => GetNewest(out _);
 
-    /// <summary>Messages that follow each other, the newest first; the blocks come in order, the oldest first.</summary>
+    /// <summary>One block of the subject's messages, newest message first. The blocks are ordered oldest first.</summary>
     public ReadOnlySpan<byte> this[int block] => blocks is null ? _list : blocks[block];
 
     public ulong GetNewest(out uint size)
@@ -33,7 +33,7 @@ internal readonly ref struct SubjectMessages(ReadOnlySpan<byte> list, MessageBlo
         return messages.Sequence;
     }
 
-    /// <summary>Between which sequences the messages lie.</summary>
+    /// <summary>The oldest and the newest sequence.</summary>
     public (ulong Oldest, ulong Newest) Measure()
     {
         return (GetOldest(out _), GetNewest(out _));

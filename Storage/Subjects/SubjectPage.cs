@@ -3,9 +3,9 @@ using System.Runtime.InteropServices;
 namespace Bayou.Storage.Subjects;
 
 /// <summary>
-/// Subjects in order, each with a few bytes, in one array: the beginning that all of them share, then for each the length of its rest, the rest and the
-/// bytes, then room, and at the end where each one begins. A search halves these. An object or a string for each subject would take more than what it
-/// holds; here a subject takes what its rest takes and six bytes. The caller splits a page before moving its bytes becomes slow.
+/// Sorted subjects, each with a small value, in one array: the shared prefix; then for each subject the length of its suffix, the suffix and the value;
+/// then free space; and at the end each subject's offset, for binary search. An object or a string per subject would cost more than its content; here a
+/// subject takes its suffix plus six bytes. The caller splits a page before moving its bytes becomes slow.
 /// </summary>
 internal sealed class SubjectPage
 {
@@ -22,17 +22,17 @@ internal sealed class SubjectPage
 
     public int Count { get; private set; }
 
-    /// <summary>How long it is without the room in it.</summary>
+    /// <summary>Bytes in use, without the free space.</summary>
     public int Bytes => _used + (Count * sizeof(int));
 
     private ReadOnlySpan<byte> Prefix => _bytes.AsSpan(0, _prefixLength);
 
     private Span<int> Starts => MemoryMarshal.Cast<byte, int>(_bytes.AsSpan(_bytes.Length - (Count * sizeof(int))));
 
-    /// <summary>Value that was stored with a subject. It is there until the page changes.</summary>
+    /// <summary>The value stored with a subject. Valid until the page changes.</summary>
     public ReadOnlySpan<byte> ValueOf(int index) => _bytes.AsSpan(ValueStart(index)..EndOf(index));
 
-    /// <summary>Where a subject is; the complement of where it would be if it is not there.</summary>
+    /// <summary>Index of a subject; the complement of its insertion point if it is missing.</summary>
     public int Find(ReadOnlySpan<byte> subject)
     {
         if (!subject.StartsWith(Prefix))
@@ -81,7 +81,7 @@ internal sealed class SubjectPage
         return buffer.AsSpan(0, length);
     }
 
-    /// <summary>The shortest text that is behind the subject before this one, and not behind this one.</summary>
+    /// <summary>The shortest text that sorts after the previous subject and not after this one.</summary>
     public byte[] BorderBefore(int index)
     {
         var rest = RestAt(Starts[index]);
@@ -99,7 +99,7 @@ internal sealed class SubjectPage
         Insert(index, default, subject[_prefixLength..], value);
     }
 
-    /// <summary>Stores something else with a subject: bytes from elsewhere, or the beginning of what is there.</summary>
+    /// <summary>Replaces a subject's value. The new value must come from outside the page, or be a prefix of the old value.</summary>
     public void SetValue(int index, ReadOnlySpan<byte> value)
     {
         var start = ValueStart(index);
@@ -120,7 +120,7 @@ internal sealed class SubjectPage
         }
     }
 
-    /// <summary>A page of some of the subjects, with all that they share in front.</summary>
+    /// <summary>Copies a range of the subjects to a new page, with their longest shared prefix.</summary>
     public SubjectPage Copy(int from, int to) => from == to
         ? new SubjectPage()
         : Copy(from, to, _prefixLength + RestAt(Starts[from]).CommonPrefixLength(RestAt(Starts[to - 1])));
@@ -174,7 +174,7 @@ internal sealed class SubjectPage
         value.CopyTo(target[restTail.Length..]);
     }
 
-    /// <summary>Makes room within the bytes of a subject, or takes it away, and moves what follows.</summary>
+    /// <summary>Grows or shrinks a part of a subject's bytes, and moves the bytes that follow.</summary>
     private void Resize(int index, int start, int length, int newLength)
     {
         var change = newLength - length;

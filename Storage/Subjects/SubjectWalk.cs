@@ -1,8 +1,8 @@
 namespace Bayou.Storage.Subjects;
 
 /// <summary>
-/// Goes through the subjects of an index that match a filter, in order, and allocates nothing. It stands before the first one until it is moved, and is
-/// of no use any more once the index has changed.
+/// Enumerates the subjects of an index that match a filter, in order, without allocating. It starts before the first subject, and is invalid once the index
+/// has changed.
 /// </summary>
 public struct SubjectWalk
 {
@@ -17,7 +17,7 @@ public struct SubjectWalk
     internal SubjectWalk(SubjectIndex index, SubjectFilter filter, ReadOnlyMemory<byte> behind = default) =>
         (_index, _filter, _behind) = (index, filter, behind);
 
-    /// <summary>Subject, which is there until the next one of any walk is read.</summary>
+    /// <summary>The current subject. Valid until any walk of the index reads another subject.</summary>
     public readonly ReadOnlySpan<byte> Subject => _index.CopySubject(_page!, _at.Entry);
 
     /// <summary>How many messages the subject has.</summary>
@@ -31,10 +31,10 @@ public struct SubjectWalk
 
     internal readonly SubjectMessages Messages => _index.MessagesOf(_page!, _at.Entry);
 
-    /// <summary>Pages that have nothing newer than this are passed over. It may grow on the way.</summary>
+    /// <summary>Pages with no message after this sequence are skipped. May be raised during the walk.</summary>
     internal ulong After { get; set; }
 
-    /// <summary>Pages that have nothing older than this are passed over. It may shrink on the way.</summary>
+    /// <summary>Pages with no message before this sequence are skipped. May be lowered during the walk.</summary>
     internal ulong Before { get; set; } = ulong.MaxValue;
 
     public bool MoveNext()
@@ -81,7 +81,7 @@ public struct SubjectWalk
         FindPage();
     }
 
-    /// <summary>Moves to the first page from here on that is of interest.</summary>
+    /// <summary>Moves to the first page from here on that may hold messages in the wanted range.</summary>
     private void FindPage()
     {
         for (; _at.Branch <= _end.Branch; _at = new SubjectIndex.Place(_at.Branch + 1, 0, -1))

@@ -19,7 +19,7 @@ internal static class Varint
         return ReadRest(source, value & 0x7F, ref at);
     }
 
-    /// <summary>Returns how many bytes it took.</summary>
+    /// <summary>Writes a number, and returns the bytes written.</summary>
     public static int Write(Span<byte> target, ulong value)
     {
         var length = 0;
