@@ -3,7 +3,7 @@ using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Interfaces;
 
-/// <summary>The way of acks to one subscription, or to all that a subscription by wildcard has on one channel.</summary>
+/// <summary>Routes acks to one subscription, or to the part of a wildcard subscription that is on one channel.</summary>
 public sealed class AckRoute
 {
     private readonly SubscriptionId _subscription;
@@ -11,7 +11,7 @@ public sealed class AckRoute
     private readonly IChannelPorts? _locals;
     private readonly TimeProvider _time;
 
-    /// <summary>With <paramref name="locals"/> they go by the replica in this process, if there is one, and else to a grain.</summary>
+    /// <summary>With <paramref name="locals"/>, acks go through the replica in this process, if there is one; otherwise they go to a grain.</summary>
     internal AckRoute(SubscriptionId subscription, Func<AckBatch, Task> askGrain, IChannelPorts? locals, TimeProvider time)
     {
         _subscription = subscription;
@@ -20,7 +20,7 @@ public sealed class AckRoute
         _time = time;
     }
 
-    /// <summary>Completed when the acks are taken. They may come twice, so they are sent again while the channel's leader moves.</summary>
+    /// <summary>Sends acks, and completes when they are accepted. Duplicate acks are harmless, so it retries while the channel's leader changes.</summary>
     public async Task SendAsync(AckBatch acks)
     {
         try

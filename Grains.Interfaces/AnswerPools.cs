@@ -4,12 +4,12 @@ using Orleans.Serialization.Invocation;
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>
-/// Limits what Orleans keeps of calls that were answered. The object that waits for an answer stays with the thread that takes the answer, for the next call
-/// that begins there. Requests of clients begin on the threads of sockets, and their answers are taken on others, so each of them would leave one for good.
+/// Limits Orleans' pools of completion objects for answered calls. The thread that receives an answer keeps the object for its own next call. Client requests
+/// begin on socket threads but are answered on other threads, so without a limit each request would leave one object behind for good.
 /// </summary>
 public static class AnswerPools
 {
-    /// <summary>Objects of one kind that a thread keeps: as many as are in use at once where all calls begin and end there.</summary>
+    /// <summary>Objects of one type that a thread keeps: as many as are in use at once if all calls begin and end on that thread.</summary>
     private const int MaxKept = 128;
 
     private const BindingFlags Hidden = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
@@ -37,7 +37,7 @@ public static class AnswerPools
         }
     }
 
-    /// <summary>Types of what the methods of grains and observers return.</summary>
+    /// <summary>The result types of all grain and observer methods.</summary>
     private static IEnumerable<Type> FindAnswers() => typeof(AnswerPools).Assembly.GetTypes()
         .Where(static type => type.IsInterface && type.IsAssignableTo(typeof(IAddressable)))
         .SelectMany(static type => type.GetMethods())

@@ -6,21 +6,23 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>
-/// The one way to channels for gateways, and for what publishes like one. A request goes to the replica in this process, which knows a new leader
-/// before Orleans does and passes the request on over a link; where there is no replica, it goes to a grain.
+/// The only access to channels for gateways and other publishers. A request goes to the replica in this process, which learns of a new leader before Orleans
+/// does and forwards the request over a link. Without a local replica, the request goes to a grain.
 /// </summary>
 public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts locals, TimeProvider time, ILogger<ChannelClient> logger)
 {
-    /// <summary>Whether this process keeps channels. A gateway of its own passes everything on.</summary>
+    /// <summary>Whether this process holds replicas of channels. A standalone gateway forwards everything.</summary>
     public bool HasReplicas => locals.HasReplicas;
 
-    /// <summary>By which calls are timed.</summary>
+    /// <summary>The clock that times calls.</summary>
     public TimeProvider Time => time;
 
     /// <summary>The route to one channel, for a caller that sends it many batches.</summary>
     public ChannelRoute RouteTo(ChannelName channel) => new(channel, grains, locals);
 
-    /// <summary>The way to a subscription; to all that one by wildcard has on <paramref name="channel"/>, where that is named.</summary>
+    /// <summary>
+    /// The route for acks to a subscription or, if <paramref name="channel"/> is given, to the part of a wildcard subscription on that channel.
+    /// </summary>
     public AckRoute RouteTo(SubscriptionId subscription, ChannelName? channel) => channel is { } name
         ? new(subscription, acks => grains.GetChannel(name.Value).AckAsync(acks), locals: null, time)
         : new(subscription, acks => grains.GetGrain<ISubscriptionGrain>(subscription.ToGrainKey()).AckAsync(acks), locals, time);
@@ -41,7 +43,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
         }
     }
 
-    /// <summary>Sends a batch again under its number, until it is stored or refused for good, or time is up.</summary>
+    /// <summary>Resends a batch under the same number until it is stored, is refused for good, or time is up.</summary>
     public async Task<PublishResult> AppendAgainAsync(ChannelName channel, PublishResult result, Func<ValueTask<PublishResult>> again)
     {
         var search = new LeaderSearch(time);
@@ -66,7 +68,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
     {
         if (exception is OrleansException or TimeoutException)
         {
-            // The silo that was called is gone or mute: its successor recognises what has arrived.
+            // The called silo is gone or silent. A retry is safe: the next leader recognises a batch that has already arrived.
             LogSiloLost(exception, channel);
             return PublishResult.Lost;
         }
@@ -75,18 +77,18 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
         return new PublishResult(0, Refusals.LeadershipLost);
     }
 
-    /// <summary>Finds a message as of now, <see cref="StoredMessage.None"/> if there is none like this; null without such a channel.</summary>
+    /// <summary>Reads a message from the current state; <see cref="StoredMessage.None"/> if none matches, null if the channel does not exist.</summary>
     public async ValueTask<StoredMessage?> ReadAsync(ChannelName channel, MessageQuery query) =>
         locals.Find(channel) is { } local && await local.TryReadAsync(query) is { } found
             ? found
             : await LeaderCalls.RetryAsync(time, () => grains.GetStream(channel.Value).ReadAsync(query));
 
-    /// <summary>Gives acks to a consumer; false if there is none that takes acks.</summary>
+    /// <summary>Passes acks to a consumer; false if the consumer does not exist or takes no acks.</summary>
     public Task<bool> AcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) => AskConsumerAsync(
         () => grains.GetStream(channel.Value).AcknowledgeAsync(consumer, acks, isConfirmed),
         () => locals.TryAcknowledgeAsync(channel, consumer, acks, isConfirmed));
 
-    /// <summary>Gives a client's request for messages to a consumer; false if there is no such consumer.</summary>
+    /// <summary>Passes a client's pull request to a consumer; false if the consumer does not exist.</summary>
     public Task<bool> PullAsync(ChannelName channel, string consumer, PullOrder order) =>
         AskConsumerAsync(() => grains.GetStream(channel.Value).PullAsync(consumer, order), () => locals.TryPullAsync(channel, consumer, order));
 
@@ -94,7 +96,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
     public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next) => locals.TryFollow(subscription, sequence, next);
 
     /// <summary>
-    /// Pulls and acks go by the grain, so that they stay in order with the client's other requests: it may ask for the consumer's figures next. While a silo
+    /// Pulls and acks go through the grain, so that they stay in order with the client's other requests, such as one for the consumer's figures. While a silo
     /// is being replaced they go over a link.
     /// </summary>
     private Task<bool> AskConsumerAsync(Func<Task<bool?>> byGrain, Func<Task<bool>> byLink) => LeaderCalls.RetryAsync(time, async () =>

@@ -3,18 +3,18 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Grains.Interfaces;
 
-/// <summary>The grain of a channel has the channel's name for its key.</summary>
+/// <summary>Finds the grain of a channel. Its key is the channel's name.</summary>
 public static class ChannelGrains
 {
     /// <summary>
-    /// Stands before names of nothing but blanks, which Orleans takes for no key at all. The same mark ends the name of an account in a key,
-    /// but never begins one, so no key is mistaken for another.
+    /// Prefix for names that consist only of blanks, which Orleans rejects as keys. The same character ends an account name in a key, but never begins a key,
+    /// so keys cannot clash.
     /// </summary>
     private const char BlankMark = '/';
 
     public static IChannelGrain GetChannel(this IGrainFactory grains, string name) => grains.GetGrain<IChannelGrain>(KeyOf(name));
 
-    /// <summary>The same grain, for those who know the channel as a stream.</summary>
+    /// <summary>The channel's grain, through its stream interface.</summary>
     public static IStreamGrain GetStream(this IGrainFactory grains, string channel) => grains.GetGrain<IStreamGrain>(KeyOf(channel));
 
     /// <summary>The channel whose grain has this key.</summary>

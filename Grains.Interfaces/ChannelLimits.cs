@@ -16,7 +16,7 @@ public sealed record ChannelLimits
     /// <summary>Subscriptions, each queue member and each offline durable counted (<c>max_subs</c>). Default 1,000.</summary>
     [Id(3)] public int MaxSubscriptions { get; init; } = 1_000;
 
-    /// <summary>Time without a message and anybody who reads after which the channel goes (<c>max_inactivity</c>). Default: never.</summary>
+    /// <summary>Time without new messages and without readers after which the channel is deleted (<c>max_inactivity</c>). Default: never.</summary>
     [Id(4)] public TimeSpan MaxInactivity { get; init; }
 
     /// <summary>Whether a channel of this size has to drop messages.</summary>

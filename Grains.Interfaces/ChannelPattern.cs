@@ -3,10 +3,10 @@ namespace Bayou.Grains.Interfaces;
 /// <summary>Names and patterns of channels, as NATS matches subjects: <c>*</c> stands for one token, <c>&gt;</c> for one or more at the end.</summary>
 public static class ChannelPattern
 {
-    /// <summary>Takes in every channel.</summary>
+    /// <summary>The pattern that matches every channel.</summary>
     public const string All = ">";
 
-    /// <summary>Whether it is a name or a pattern: wildcards are whole tokens, <c>&gt;</c> only the last one, and no token is empty.</summary>
+    /// <summary>Whether the text is a valid name or pattern: wildcards are whole tokens, <c>&gt;</c> comes only last, and no token is empty.</summary>
     public static bool IsValid(string pattern)
     {
         var tokens = pattern.Split('.');
@@ -14,7 +14,7 @@ public static class ChannelPattern
             && !tokens.AsSpan(0, tokens.Length - 1).Contains(">");
     }
 
-    /// <summary>Whether a pattern takes in a channel, or a pattern that is no wider.</summary>
+    /// <summary>Whether a pattern matches a channel name, or covers another pattern.</summary>
     public static bool Matches(string pattern, string channel)
     {
         var tokens = pattern.Split('.');
@@ -35,7 +35,7 @@ public static class ChannelPattern
         return tokens.Length == subject.Length;
     }
 
-    /// <summary>Whether there can be a channel that both take in.</summary>
+    /// <summary>Whether some channel name could match both patterns.</summary>
     public static bool Overlap(string one, string other)
     {
         var left = one.AsSpan().Split('.');

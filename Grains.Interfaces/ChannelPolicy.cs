@@ -21,8 +21,8 @@ public sealed record ChannelPolicy
     public Retention Retention { get; init; }
 
     /// <summary>
-    /// For how long a message is remembered by its publisher's id, so that one that is published again is acknowledged and not stored again
-    /// (<c>deduplication_window</c>). Whole seconds, at most <see cref="LongestDeduplicationWindow"/>. Default zero: not at all, as in NATS Streaming.
+    /// How long the id that a publisher gave a message is remembered, so that a repeated publish is acknowledged but not stored again
+    /// (<c>deduplication_window</c>). Whole seconds, at most <see cref="LongestDeduplicationWindow"/>. Default zero: no deduplication, as in NATS Streaming.
     /// </summary>
     public TimeSpan DeduplicationWindow { get; init; }
 
@@ -32,34 +32,34 @@ public sealed record ChannelPolicy
     public TimeSpan DeliveryDelay { get; init; }
 
     /// <summary>
-    /// How long the ack of a message is waited for before its first redelivery, its second and so on; the last value holds for all further ones
-    /// (<c>redelivery_waits</c>). A subscriber's own ack wait is kept where it is longer. Default none: always the ack wait.
+    /// How long to wait for a message's ack before its first redelivery, its second and so on; the last value applies to all further ones
+    /// (<c>redelivery_waits</c>). A subscriber's own ack wait applies if it is longer. Default none: always the ack wait.
     /// </summary>
     public IReadOnlyList<TimeSpan> RedeliveryWaits { get; init; } = [];
 
     /// <summary>
-    /// Whether one member of a queue group gets everything, the one that has been there longest, and the next one when it leaves or ceases to answer
-    /// heartbeats (<c>single_active</c>). So messages are worked on in order, with others standing by. Default no.
+    /// Whether the longest-standing member of a queue group gets all messages (<c>single_active</c>). The next member takes over when it leaves or stops
+    /// answering heartbeats. Messages are thus processed in order, with the other members on standby. Default false.
     /// </summary>
     public bool IsSingleActive { get; init; }
 
     /// <summary>
-    /// How often a subscription is given a message that it does not acknowledge, before it counts as acknowledged (<c>max_deliveries</c>). Default 0: for ever.
+    /// How often an unacknowledged message is delivered to a subscription before it counts as acknowledged (<c>max_deliveries</c>). Default 0: for ever.
     /// </summary>
     public int MaxDeliveries { get; init; }
 
     /// <summary>
-    /// The channel that gets a copy of what a subscription was given <see cref="MaxDeliveries"/> times in vain (<c>dead_letters</c>). Default none.
+    /// The channel that gets a copy of each message that was delivered <see cref="MaxDeliveries"/> times without an ack (<c>dead_letters</c>). Default none.
     /// </summary>
     public ChannelName? DeadLetters { get; init; }
 
     /// <summary>
-    /// Whether it matters how often a message was delivered in vain, so that the channel's log has to know. It does where something follows from it, and where
-    /// clients are told.
+    /// Whether the channel's log has to record how often a message was delivered without an ack: true if a setting depends on that count, or clients are told
+    /// it.
     /// </summary>
     public bool CountsDeliveries { get => field || MaxDeliveries > 0 || RedeliveryWaits.Count > 1; init; }
 
-    /// <summary>How long to wait for the ack of a message that was redelivered so many times.</summary>
+    /// <summary>How long to wait for the ack of a message after the given number of redeliveries.</summary>
     public TimeSpan WaitAfter(uint redeliveries, TimeSpan ackWait)
     {
         if (RedeliveryWaits.Count == 0)
@@ -75,7 +75,7 @@ public sealed record ChannelPolicy
 /// <summary>How long the messages of a channel stay, within its limits.</summary>
 public enum Retention
 {
-    /// <summary>Until a limit takes them, as in NATS Streaming.</summary>
+    /// <summary>Until a limit removes them, as in NATS Streaming.</summary>
     Limits,
 
     /// <summary>Until every subscription has acknowledged them.</summary>

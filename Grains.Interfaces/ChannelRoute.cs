@@ -4,8 +4,8 @@ using Bayou.Grains.Interfaces.Messages;
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>
-/// The way to one channel. It remembers where the channel was found; calls that follow each other take the same way, and so keep their order. One caller at a
-/// time, except for <see cref="Run"/>.
+/// The route to one channel. It remembers where the channel was found, so consecutive calls take the same path and keep their order. One caller at a time,
+/// except for <see cref="Run"/>.
 /// </summary>
 public sealed class ChannelRoute
 {
@@ -23,8 +23,8 @@ public sealed class ChannelRoute
     }
 
     /// <summary>
-    /// Sends a batch, which is answered when a quorum has it on disk. Nothing may happen before <see cref="Run"/>, so this may be called with a lock held. A
-    /// call that fails does so when it is awaited.
+    /// Sends a batch, which is answered when a quorum has it on disk. Processing may wait for <see cref="Run"/>, so this may be called under a lock. A failure
+    /// is thrown when the result is awaited.
     /// </summary>
     public ValueTask<PublishResult> Append(BatchBytes batch)
     {
@@ -53,13 +53,13 @@ public sealed class ChannelRoute
     }
 
     /// <summary>
-    /// Creates a channel that is not known here. Whether it may come into being is asked before anything is awaited, so that the channels of a client are
-    /// decided on in the order in which it published to them.
+    /// Creates a channel that is unknown here, then appends the batch. Creation is requested before the first await, so that a client's new channels are
+    /// decided in the order in which it published to them.
     /// </summary>
     private async Task<PublishResult> CreateAndAppendAsync(BatchBytes batch) =>
         await (_creation ??= _locals.CreateAsync(_channel)) ?? await AskGrainAsync(batch);
 
-    /// <summary>While this silo or the leader's is being replaced, the batch goes over a link.</summary>
+    /// <summary>Publishes through the channel's grain. While this silo or the leader's is being replaced, the batch goes over a link instead.</summary>
     private async Task<PublishResult> AskGrainAsync(BatchBytes batch)
     {
         try

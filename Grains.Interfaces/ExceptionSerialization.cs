@@ -7,8 +7,8 @@ namespace Bayou.Grains.Interfaces;
 public static class ExceptionSerialization
 {
     /// <summary>
-    /// Has Orleans serialize this system's own exceptions, too. It refuses those of a namespace that it was not told of, even as the inner
-    /// exception of another, and the caller gets neither.
+    /// Lets Orleans serialize Bayou's own exceptions. Orleans refuses exceptions from unregistered namespaces, even as inner exceptions, and the caller then
+    /// gets neither exception.
     /// </summary>
     public static IServiceCollection AddExceptionSerialization(this IServiceCollection services) =>
         services.Configure<ExceptionSerializationOptions>(static options => options.SupportedNamespacePrefixes.Add("Bayou"));

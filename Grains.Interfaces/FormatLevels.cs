@@ -12,9 +12,9 @@ public static class FormatLevels
     /// <summary>Headers of messages that are encrypted like their payloads.</summary>
     public const int EncryptedHeaders = 3;
 
-    /// <summary>A store that began alone takes in other servers; servers change their names.</summary>
+    /// <summary>A store that began standalone admits other servers; servers change their names.</summary>
     public const int Growth = 3;
 
-    /// <summary>Acks and pulls of consumers over the links. No store has them, so it is enough that the receiver knows the level.</summary>
+    /// <summary>Consumer acks and pulls sent over links. They are never stored, so it is enough that the receiver knows the level.</summary>
     public const int LinkedAcks = 3;
 }

@@ -1,11 +1,11 @@
 namespace Bayou.Grains.Interfaces;
 
-/// <summary>Copies of what the channels hold, taken while they are used. Any server of the cluster gives them.</summary>
+/// <summary>Takes backups of channels while they are in use. Any server of the cluster can do this.</summary>
 public interface IBackupAdministration
 {
     /// <summary>
-    /// Writes the channels that a pattern takes in, one after the other, each as it is when its turn comes. Where it throws, what was written is no backup, and
-    /// can be told from one.
+    /// Writes the channels that match a pattern, one after the other, each in its state at that moment. If it throws, the output is not a valid backup, and a
+    /// reader can detect that.
     /// </summary>
     Task WriteAsync(string pattern, Stream target, CancellationToken cancellation);
 }

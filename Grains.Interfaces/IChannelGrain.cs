@@ -6,16 +6,15 @@ using Orleans.Concurrency;
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>
-/// A channel: the façade in front of the leader of its replicated log. The key is the channel's name. It comes into being with
-/// the first publish or subscribe.
+/// A channel: the façade in front of the leader of its replicated log. The key is the channel's name. The first publish or subscribe creates the channel.
 /// </summary>
 [Alias("Bayou.IChannelGrain")]
 public interface IChannelGrain : IGrainWithStringKey
 {
     /// <summary>
-    /// Appends a record batch; answered when a quorum has it on disk. Calls of one gateway carry increasing batch numbers and are
-    /// taken in that order. The sender gives the memory away: the leader stamps the batch in place. Who hears nothing for two seconds sends
-    /// it again, under the same number.
+    /// Appends a record batch; answered when a quorum has it on disk. Calls of one gateway carry increasing batch numbers and are processed in that order. The
+    /// sender hands over the memory: the leader stamps the batch in place. A sender that gets no answer for two seconds resends the batch under the same
+    /// number.
     /// </summary>
     [AlwaysInterleave, Alias("Publish"), ResponseTimeout("00:00:02")]
     ValueTask<PublishResult> PublishAsync(BatchBytes batch);
@@ -27,11 +26,11 @@ public interface IChannelGrain : IGrainWithStringKey
     [Alias("Unsubscribe")]
     Task<string?> UnsubscribeAsync(UnsubscribeRequest request);
 
-    /// <summary>Takes acks of a subscription by wildcard: what it has on this channel bears the same secret. Answered when they are queued.</summary>
+    /// <summary>Takes acks of a wildcard subscription, whose members on this channel share its ack secret. Answered when the acks are queued.</summary>
     [AlwaysInterleave, Alias("Ack")]
     Task AckAsync(AckBatch acks);
 
-    /// <summary>Ends every subscription that this session, or an earlier one of the client, has here; durables stay.</summary>
+    /// <summary>Ends all subscriptions on this channel of this session and of the client's earlier sessions; durables stay.</summary>
     [Alias("EndSession")]
     Task EndSessionAsync(ClientId client, SessionEpoch session);
 
@@ -40,37 +39,37 @@ public interface IChannelGrain : IGrainWithStringKey
     Task SetClientHealthAsync(ClientId client, bool answers);
 
     /// <summary>
-    /// Removes messages below a sequence, oldest first: as many as one entry of the log takes, so that the channel is not held up. Call it
-    /// again until the first sequence is as wanted, or stays where it is.
+    /// Removes messages below a sequence, oldest first, but only as many as one log entry covers, so that the channel is not held up. Call it again until the
+    /// first sequence reaches the target or stops advancing.
     /// </summary>
     [Alias("Purge")]
     Task<ChannelChange> PurgeAsync(ulong group, ulong before);
 
     /// <summary>
-    /// Takes one message out: no subscriber is sent it from then on. <see cref="ChannelChangeOutcome.Gone"/> if it is not there,
-    /// <see cref="ChannelChangeOutcome.TooMany"/> if so many were taken out that the channel remembers no more of them.
+    /// Deletes one message, so that it is no longer delivered. <see cref="ChannelChangeOutcome.Gone"/> if it does not exist,
+    /// <see cref="ChannelChangeOutcome.TooMany"/> if the channel cannot remember any more deleted messages.
     /// </summary>
     [Alias("DeleteMessage")]
     Task<ChannelChange> DeleteMessageAsync(ulong group, ulong sequence, bool dryRun);
 
-    /// <summary>Ends the channel, and before it, where that is wanted, the subscriptions of clients that receive.</summary>
+    /// <summary>Deletes the channel. With <c>withReceivers</c> it first ends the active subscriptions.</summary>
     [Alias("Delete")]
     Task<ChannelChange> DeleteAsync(ulong group, bool withReceivers, bool dryRun);
 
-    /// <summary>Forgets a durable, or a durable queue group, with its position; with its receivers only where that is wanted.</summary>
+    /// <summary>Deletes a durable, or a durable queue group, with its position. One that has active members needs <c>withReceivers</c>.</summary>
     [Alias("DeleteDurable")]
     Task<ChannelChange> DeleteDurableAsync(ulong group, DurableKey durable, bool withReceivers, bool dryRun);
 
     /// <summary>
-    /// Has a durable, or a durable queue group, go on with the message of a sequence, for its receivers, too. The answer says how many messages come again, and
-    /// how many it is never sent.
+    /// Moves a durable, or a durable queue group, to a sequence, for its active members too. The answer says how many messages are delivered again, and how
+    /// many are skipped.
     /// </summary>
     [Alias("MoveDurable")]
     Task<ChannelChange> MoveDurableAsync(ulong group, DurableKey durable, ulong next, bool dryRun);
 
     /// <summary>
-    /// Has a channel that is a copy of another server's take messages of clients, with the durables that go on here. It goes on at
-    /// <paramref name="nextSequence"/> at least: the other server may hold nothing more of what it counted.
+    /// Ends mirroring: the channel accepts publishes from clients, and takes over the given durables. It continues at <paramref name="nextSequence"/> or later,
+    /// since the other server may have used sequences whose messages it no longer holds.
     /// </summary>
     [Alias("EndMirror")]
     Task<ChannelChange> EndMirrorAsync(ulong group, ulong nextSequence, IReadOnlyList<MirroredDurable> durables);
@@ -80,14 +79,14 @@ public interface IChannelGrain : IGrainWithStringKey
     Task<BatchBytes?> CaptureAsync(ulong group);
 
     /// <summary>
-    /// Record batches, one behind the other, that hold messages between two sequences: from the first that is left on, as many as one call takes. Empty if
-    /// there is none; null if the channel has ended.
+    /// Reads concatenated record batches with the messages between two sequences, starting at the first remaining one, as many as fit in one call. Empty if
+    /// there are none; null if the channel has ended.
     /// </summary>
     [AlwaysInterleave, Alias("ReadMessages")]
     Task<BatchBytes?> ReadMessagesAsync(ulong group, ulong first, ulong last);
 
     /// <summary>
-    /// Which messages there are, and with which of them a time begins, in Unix nanoseconds, if one is asked for; null if the channel has ended.
+    /// The sequences that the channel holds and, if a time is given in Unix nanoseconds, the first message from that time on; null if the channel has ended.
     /// </summary>
     [AlwaysInterleave, Alias("FindMessages")]
     Task<HeldMessages?> FindMessagesAsync(ulong group, long? since);

@@ -5,43 +5,45 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>
-/// The channels that have a replica in this process. A gateway beside it publishes here instead of through the channel's grain: the
-/// grain would only pass the batch on to the leader, each grain call costs several changes of thread, and the replica knows of a
-/// new leader before Orleans does. Order, limits and fencing are the leader's business on either way.
+/// The channels that have a replica in this process. A gateway in the same process publishes here instead of through the channel's grain: the grain would only
+/// pass the batch on to the leader, each grain call costs several thread switches, and the replica learns of a new leader before Orleans does. On both paths
+/// the leader enforces order, limits and fencing.
 /// </summary>
 public interface IChannelPorts
 {
-    /// <summary>Whether there may be any.</summary>
+    /// <summary>Whether this process can hold replicas at all.</summary>
     bool HasReplicas => true;
 
     /// <summary>The channel, or null where its grain has to be asked: it does not exist yet, or has no replica here.</summary>
     IChannelPort? Find(ChannelName channel);
 
     /// <summary>
-    /// Has a channel come into being if there is none. Calls that follow each other are decided in their order, so that of many new channels the last ones
-    /// find no room. Null where the channel is there, or where it is for its grain to find out; else why there is none.
+    /// Creates a channel if it does not exist. Consecutive calls are decided in order, so if a limit is reached, the last new channels are refused. Null if the
+    /// channel exists, or if its grain has to find out; otherwise the refusal.
     /// </summary>
     Task<PublishResult?> CreateAsync(ChannelName channel);
 
     /// <summary>
-    /// Calls <paramref name="next"/> once a subscription was sent what it can be sent for now of the messages up to <paramref name="sequence"/>, which
-    /// are being committed; calls follow each other in their order. False where the subscription is not delivered from this process.
+    /// Calls <paramref name="next"/> once a subscription has been sent all that it can currently take of the messages up to <paramref name="sequence"/>, which
+    /// are being committed. Callbacks run in the order of the calls. False if this process does not deliver for the subscription.
     /// </summary>
     bool TryFollow(SubscriptionId subscription, ulong sequence, Action next);
 
-    /// <summary>Takes acks to the silo that leads their channel; false where the subscription's grain has to be asked.</summary>
+    /// <summary>Passes acks to the silo that leads their channel; false if the subscription's grain has to be asked.</summary>
     Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks);
 
-    /// <summary>Takes acks to a consumer without a grain; false if they may not have reached it.</summary>
+    /// <summary>Passes acks to a consumer without a grain call; false if they may not have reached it.</summary>
     Task<bool> TryAcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) => Task.FromResult(false);
 
-    /// <summary>The same for a client's request for messages.</summary>
+    /// <summary>Passes a pull request to a consumer without a grain call; false if it may not have reached it.</summary>
     Task<bool> TryPullAsync(ChannelName channel, string consumer, PullOrder order) => Task.FromResult(false);
 
-    /// <summary>Takes a batch to a channel that has no replica here, when its grain cannot; null if no server that has a replica leads it.</summary>
+    /// <summary>
+    /// Forwards a batch to a channel without a local replica, when its grain cannot take it; null if no server with a replica leads the channel.
+    /// </summary>
     Task<PublishResult?> TryForwardAsync(ChannelName channel, BatchBytes batch) => Task.FromResult<PublishResult?>(null);
 
-    /// <summary>The same for acks to a subscription; false if they may not have reached it.</summary>
+    /// <summary>Forwards acks to a subscription, when its grain cannot take them; false if they may not have reached it.</summary>
     Task<bool> TryForwardAsync(SubscriptionId subscription, AckBatch acks) => Task.FromResult(false);
 }
 
@@ -49,9 +51,8 @@ public interface IChannelPorts
 public interface IChannelPort
 {
     /// <summary>
-    /// Queues a record batch under the rules of <see cref="IChannelGrain.PublishAsync"/>. Nothing may happen before
-    /// <see cref="Run"/>, which is to be called without holding a lock. Continuations
-    /// run on the replica's worker where it leads.
+    /// Queues a record batch under the rules of <see cref="IChannelGrain.PublishAsync"/>. Processing may wait for <see cref="Run"/>, which must be called
+    /// outside any lock. If the replica leads, continuations run on its worker.
     /// </summary>
     Task<PublishResult> Enqueue(BatchBytes batch);
 
@@ -59,8 +60,8 @@ public interface IChannelPort
     void Run();
 
     /// <summary>
-    /// Finds a message as of now, <see cref="StoredMessage.None"/> if there is none like this; null where this process is not sure to lead the channel, whose
-    /// grain has to be asked then. To be called without holding a lock.
+    /// Reads a message from the current state; <see cref="StoredMessage.None"/> if none matches. Null if this process is not sure that it leads the channel:
+    /// ask the grain then. Do not call under a lock.
     /// </summary>
     ValueTask<StoredMessage?> TryReadAsync(MessageQuery query) => default;
 }

@@ -3,20 +3,18 @@ using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Interfaces;
 
-/// <summary>
-/// The session of one client id: who holds it, its heartbeats, the channels it subscribed to. The key is the client id.
-/// </summary>
+/// <summary>The session of one client id: its client, its heartbeats and the channels that it subscribed to. The key is the client id.</summary>
 [Alias("Bayou.IClientGrain")]
 public interface IClientGrain : IGrainWithStringKey
 {
     /// <summary>
-    /// Opens a session. Where one is open, its client is asked first: if it answers within half a second the request is refused,
-    /// otherwise it is closed and replaced.
+    /// Opens a session. If one is already open, its client is probed first: if it answers within half a second the request is refused, otherwise the old
+    /// session is closed and replaced.
     /// </summary>
     [Alias("Connect")]
     Task<ConnectResult> ConnectAsync(ConnectRequest request);
 
-    /// <summary>Ends the session if it still is <paramref name="expected"/>, or whatever it is if null. False if there was none to end.</summary>
+    /// <summary>Ends the session if its epoch is still <paramref name="expected"/>, or any session if that is null. False if there was none to end.</summary>
     [Alias("Close")]
     Task<bool> CloseAsync(SessionEpoch? expected);
 
@@ -32,22 +30,19 @@ public interface IClientGrain : IGrainWithStringKey
     [Alias("AddChannel")]
     Task<bool> AddChannelAsync(SessionEpoch epoch, ChannelName channel);
 
-    /// <summary>
-    /// Subscribes to every channel that a pattern takes in, those that come into being later included. Its members receive after
-    /// <see cref="StartAsync"/>.
-    /// </summary>
+    /// <summary>Subscribes to every channel that matches a pattern, including channels created later. Delivery begins after <see cref="StartAsync"/>.</summary>
     [Alias("Subscribe")]
     Task<SubscribeResult> SubscribeAsync(string pattern, SubscribeRequest request);
 
-    /// <summary>Lets a subscription by wildcard receive, which its ack secret names; called after its client was told that it is subscribed.</summary>
+    /// <summary>Starts delivery for the wildcard subscription with this ack secret; called after the client was told that it is subscribed.</summary>
     [Alias("Start")]
     Task StartAsync(ulong ackSecret);
 
-    /// <summary>Ends a subscription by wildcard; null, or the error text for the client.</summary>
+    /// <summary>Ends a wildcard subscription; null, or the error text for the client.</summary>
     [Alias("Unsubscribe")]
     Task<string?> UnsubscribeAsync(UnsubscribeRequest request);
 
-    /// <summary>The client was heard while its heartbeats fail: ask it again at once.</summary>
+    /// <summary>Reports that the client was heard from. If its heartbeats are failing, another one is sent at once.</summary>
     [Alias("Ping")]
     Task PingAsync();
 }

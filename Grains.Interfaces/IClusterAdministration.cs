@@ -3,37 +3,36 @@ using Bayou.Grains.Interfaces.Administration;
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>
-/// The cluster for its operator, from the silo in this process: it answers even while there is no majority, and then as far as it
-/// knows. Actions may be repeated: what is done already is left as it is. With <c>dryRun</c> nothing is changed, and the answer is
-/// what it would have been.
+/// Operator actions on the cluster, through the silo in this process. Without a majority it still answers, with what it knows. Actions are idempotent. With
+/// <c>dryRun</c> nothing is changed, and the answer says what would have happened.
 /// </summary>
 public interface IClusterAdministration
 {
-    /// <summary>Names the servers that are down, as far as this one knows without asking; null if none is.</summary>
+    /// <summary>Names the servers that are down, as far as this server knows without asking; null if none is down.</summary>
     string? Absent => null;
 
-    /// <summary>How the cluster is. Silos have two seconds to answer.</summary>
+    /// <summary>Describes the state of the cluster. Silos have two seconds to answer.</summary>
     Task<ClusterSummary> DescribeAsync();
 
-    /// <summary>Has another node lead a group.</summary>
+    /// <summary>Transfers the leadership of a group to another node.</summary>
     /// <param name="group">The number of a group, or the name of a channel.</param>
-    /// <param name="to">The node; null for the one that leads the fewest.</param>
+    /// <param name="to">The new leader's node; null for the node that leads the fewest channels.</param>
     /// <param name="dryRun">Only say what would be done.</param>
     Task<AdminResult> TransferAsync(string group, string? to, bool dryRun);
 
-    /// <summary>Has a node give up everything that it leads, and lead nothing until it is added again.</summary>
+    /// <summary>Moves all leadership away from a node. The node leads nothing until it is added again.</summary>
     Task<AdminResult> DrainAsync(string node, bool dryRun);
 
-    /// <summary>Has a node take part in full: it stays, it may lead, and it gets its share of the replicas.</summary>
+    /// <summary>Makes a node a full member: it stays in the cluster, may lead, and gets its share of the replicas.</summary>
     Task<AdminResult> AddAsync(string node, bool dryRun);
 
-    /// <summary>Moves everything that a node has to others, and then takes it out of the cluster.</summary>
+    /// <summary>Moves a node's replicas to other nodes, then removes it from the cluster.</summary>
     Task<AdminResult> RemoveAsync(string node, bool dryRun);
 }
 
-/// <summary>The clients of the streaming side for their operator, wherever they are connected.</summary>
+/// <summary>Operator actions on streaming clients, whichever server they are connected to.</summary>
 public interface IClientAdministration
 {
-    /// <summary>Ends a client's session with its subscriptions, and its connection. Durables stay; a client that is well may come back at once.</summary>
+    /// <summary>Ends a client's session, subscriptions and connection. Durables stay; a healthy client may reconnect at once.</summary>
     Task<AdminResult> CloseAsync(string client, bool dryRun);
 }

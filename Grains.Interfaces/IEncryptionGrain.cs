@@ -5,10 +5,10 @@ namespace Bayou.Grains.Interfaces;
 public interface IEncryptionGrain : IGrainWithIntegerKey
 {
     /// <summary>
-    /// Asks whether a server with this key may serve clients. The first key that is given is the key from then on. False where another key has been
-    /// given before, or one has and this is none.
+    /// Whether a server with this key may serve clients. The first key given becomes the cluster's key. False if the cluster already has a key, and the server
+    /// has another one or none.
     /// </summary>
-    /// <param name="fingerprint">Of the key; empty for a server that does not encrypt.</param>
+    /// <param name="fingerprint">Fingerprint of the key; empty for a server that does not encrypt.</param>
     [Alias("Accepts")]
     Task<bool> AcceptsAsync(ReadOnlyMemory<byte> fingerprint);
 }

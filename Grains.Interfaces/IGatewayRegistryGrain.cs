@@ -3,13 +3,13 @@ using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Interfaces;
 
-/// <summary>Knows the gateways that live now. Key 0.</summary>
+/// <summary>Lists the gateways that are alive. Key 0.</summary>
 [Alias("Bayou.IGatewayRegistryGrain")]
 public interface IGatewayRegistryGrain : IGrainWithIntegerKey
 {
     /// <summary>
-    /// Registers a gateway, or renews its lease. For as long as was returned, counted from before the call, the gateway is told of
-    /// every session that ends and may rely on what it knows of the others.
+    /// Registers a gateway, or renews its lease. For the returned time, counted from before the call, the gateway is told of every session that ends, and so
+    /// may rely on the sessions that it has cached.
     /// </summary>
     [Alias("Register"), ResponseTimeout("00:00:02")]
     Task<TimeSpan> RegisterAsync(GatewayId gateway, IGatewayObserver observer);
@@ -21,9 +21,7 @@ public interface IGatewayRegistryGrain : IGrainWithIntegerKey
     [Alias("List"), ResponseTimeout("00:00:02")]
     Task<GatewayList> ListAsync();
 
-    /// <summary>
-    /// Where clients acknowledge whose sessions were brought here from another server, as that one told them, with the ack inbox that stands for it.
-    /// </summary>
+    /// <summary>Maps the ack subjects that another server gave to the clients of imported sessions to the ack inboxes that replace them here.</summary>
     [Alias("ListAdoptedInboxes"), ResponseTimeout("00:00:05")]
     Task<Dictionary<string, string>> ListAdoptedInboxesAsync();
 }

@@ -6,23 +6,22 @@ using Orleans.Concurrency;
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>
-/// The gateway in this process, for the grains beside it: any gateway reaches any client, over its routes, and this one costs no
-/// call over a network.
+/// The gateway in this process, for the grains in the same process. Any gateway reaches any client over its routes, and this one needs no network call.
 /// </summary>
 public interface ILocalGateway
 {
     /// <summary>Null until the gateway can deliver.</summary>
     IGatewayObserver? Current { get; }
 
-    /// <summary>The way to a receiver of a channel's messages, for as long as there is a <see cref="Current"/>.</summary>
+    /// <summary>Opens a writer to one receiver of a channel's messages. It is usable for as long as there is a <see cref="Current"/>.</summary>
     IDeliveryWriter Open(ChannelName channel, string inbox);
 
     /// <summary>
-    /// A member of a subscription to a channel is served from here: its acks are to come here, also over servers that have no part in the cluster.
+    /// Announces that a subscription's member is served from here, so that its acks are routed here, even through servers outside the cluster.
     /// </summary>
     void ExpectAcks(ChannelName channel, AckInbox inbox);
 
-    /// <summary>Forgets an inbox for acks that is not served from here any more.</summary>
+    /// <summary>Withdraws an ack inbox that is no longer served from here.</summary>
     void ForgetAcks(ChannelName channel, AckInbox inbox);
 }
 
@@ -32,10 +31,10 @@ public interface ILocalGateway
 /// </summary>
 public interface IDeliveryWriter
 {
-    /// <summary>Takes a message, whose bytes are read during the call alone. False if it cannot be sent now: it was not taken.</summary>
+    /// <summary>Accepts a message, whose bytes are read only during the call. False if it cannot be sent now, and so was not accepted.</summary>
     bool TryWrite(in Record message, uint redeliveryCount);
 
-    /// <summary>Sends what was taken. Completed when the receiver has room for more, or when it is known that it was not reached.</summary>
+    /// <summary>Sends the accepted messages. Completes when the receiver has room for more, or is known to be unreachable.</summary>
     ValueTask<DeliveryOutcome> FlushAsync();
 }
 
@@ -51,8 +50,8 @@ public interface IGatewayObserver : IGrainObserver
     Task<DeliveryOutcome> DeliverAsync(Delivery delivery);
 
     /// <summary>
-    /// Sends an empty request to <paramref name="inbox"/> and waits for any reply: a heartbeat. Clients may be given any time for it, so the caller has
-    /// to see to it that it does not wait for a gateway that is gone.
+    /// Sends a heartbeat: an empty request to <paramref name="inbox"/>, which any reply answers. The client's timeout can be of any length, so the caller must
+    /// itself avoid waiting for a gateway that is gone.
     /// </summary>
     [AlwaysInterleave, Alias("Request"), ResponseTimeout("49.00:00:00")]
     Task<RequestOutcome> RequestAsync(string inbox, TimeSpan timeout);

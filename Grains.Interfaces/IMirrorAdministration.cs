@@ -2,15 +2,15 @@ using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Grains.Interfaces;
 
-/// <summary>The copies of another server's channels for their operator, through whichever silo this process has.</summary>
+/// <summary>Operator actions on the mirrors of another server's channels, through this process's current silo.</summary>
 public interface IMirrorAdministration
 {
-    /// <summary>How far the copies are.</summary>
+    /// <summary>Reports the progress of the mirrors.</summary>
     Task<MirrorSummary> DescribeAsync();
 
     /// <summary>
-    /// Has clients publish here from now on, to one channel or to all that are copied, and takes over the other server's durables. Refused while something is
-    /// missing here, or clients are connected there, if not with <paramref name="force"/>. It may be repeated.
+    /// Finishes mirroring for one channel or for all: clients publish here from now on, and the other server's durables are taken over. Without
+    /// <paramref name="force"/> it is refused while something is missing here, or clients are still connected to the other server. It may be repeated.
     /// </summary>
     Task<AdminResult> FinishAsync(string? channel, bool force, bool dryRun);
 }

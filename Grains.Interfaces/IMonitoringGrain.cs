@@ -10,11 +10,11 @@ public interface IMonitoringGrain : IGrainWithIntegerKey
     [Alias("GetTotals")]
     Task<StreamingTotals> GetTotalsAsync();
 
-    /// <summary>Sums over the channels of an account, by the number of their replicas.</summary>
+    /// <summary>Totals for an account's channels, grouped by number of replicas.</summary>
     [Alias("GetAccountUsage")]
     Task<AccountUsage[]> GetAccountUsageAsync(string account);
 
-    /// <summary>The limits in force, with what was inherited filled in.</summary>
+    /// <summary>The limits in force, with inherited values filled in.</summary>
     [Alias("GetLimits")]
     Task<LimitFigures> GetLimitsAsync();
 
@@ -26,7 +26,7 @@ public interface IMonitoringGrain : IGrainWithIntegerKey
     [Alias("GetChannels")]
     Task<FigurePage<ChannelFigures>> GetChannelsAsync(int offset, int limit);
 
-    /// <summary>The same of the channels that a pattern takes in, or of the one that it names.</summary>
+    /// <summary>A page of the channels that match a pattern or name, sorted ordinally by name, with their subscriptions.</summary>
     [Alias("FindChannels")]
     Task<FigurePage<ChannelFigures>> FindChannelsAsync(string pattern, int offset, int limit);
 
@@ -44,7 +44,7 @@ public interface IMonitoringGrain : IGrainWithIntegerKey
 }
 
 /// <summary>
-/// One silo, by the name that its peers know it by: says what it holds, and does what only it can. A call fails where no silo of that
+/// One silo, keyed by the name that its peers know it by. Reports its replicas, and performs actions that only this silo can. A call fails if no silo of that
 /// name is active.
 /// </summary>
 [Alias("Bayou.ISiloGrain")]
@@ -54,19 +54,19 @@ public interface ISiloGrain : IGrainWithStringKey
     [Alias("DescribeReplicas"), ResponseTimeout("00:00:02")]
     Task<IReadOnlyList<ReplicaFigures>> DescribeReplicasAsync();
 
-    /// <summary>Has another silo, by its number, lead a group that is led here. True once this silo does not lead it any more.</summary>
+    /// <summary>Transfers the leadership of a group from this silo to the silo with the given number. True once this silo no longer leads the group.</summary>
     [Alias("Transfer"), ResponseTimeout("00:00:05")]
     Task<bool> TransferAsync(ulong group, ulong target);
 
-    /// <summary>Sums over channels that this silo has replicas of, by their groups.</summary>
+    /// <summary>Totals for the channels of the given groups, as far as this silo has replicas of them.</summary>
     [Alias("SumChannels"), ResponseTimeout("00:00:02")]
     Task<ChannelSums> SumChannelsAsync(IReadOnlyList<ulong> groups);
 
-    /// <summary>Channels that this silo has replicas of, by their groups, in no particular order.</summary>
+    /// <summary>Figures for the channels of the given groups, as far as this silo has replicas of them, in no particular order.</summary>
     [Alias("ReadChannels"), ResponseTimeout("00:00:02")]
     Task<IReadOnlyList<ChannelFigures>> ReadChannelsAsync(IReadOnlyList<ulong> groups, bool withSubscriptions);
 
-    /// <summary>Reads the subscriptions of clients on channels that this silo has replicas of; the views only where asked.</summary>
+    /// <summary>Reads the subscriptions of clients on channels that this silo has replicas of; includes the views only on request.</summary>
     [Alias("ReadSubscriptions"), ResponseTimeout("00:00:02")]
     Task<IReadOnlyList<SubscribedChannel>> ReadSubscriptionsAsync(IReadOnlyList<ulong> groups, IReadOnlyList<ClientId> clients, bool withViews);
 }

@@ -10,11 +10,11 @@ namespace Bayou.Grains.Interfaces;
 [Alias("Bayou.ISubscriptionGrain")]
 public interface ISubscriptionGrain : IGrainWithStringKey
 {
-    /// <summary>Lets a member receive; called after its client was told that it is subscribed.</summary>
+    /// <summary>Starts delivery to a member; called after its client was told that it is subscribed.</summary>
     [Alias("Start")]
     Task StartAsync(MemberId member);
 
-    /// <summary>Answered when the acks are queued; they are in the log at the latest before a later request changes the members.</summary>
+    /// <summary>Takes acks, and answers when they are queued. They reach the log before any later request changes the members.</summary>
     [Alias("Ack")]
     Task AckAsync(AckBatch acks);
 

@@ -1,8 +1,8 @@
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>
-/// Calls of grains that live on the leader of a channel. While leadership moves, or a silo has died and no other silo has taken over yet, such a call fails at
-/// once; it is made again until it finds its grain or its time is up.
+/// Retries calls to grains that live on a channel's leader. Such a call fails at once while leadership moves, or while a dead silo has no successor yet. It is
+/// repeated until it reaches its grain or time is up.
 /// </summary>
 public static class LeaderCalls
 {
@@ -34,7 +34,7 @@ public static class LeaderCalls
         }
     }
 
-    /// <summary>The same for a call without a result.</summary>
+    /// <summary>Retries a call without a result.</summary>
     public static Task RetryAsync(TimeProvider time, Func<Task> call, CancellationToken givenUp = default) => RetryAsync(
         time,
         async () =>
@@ -45,16 +45,16 @@ public static class LeaderCalls
         givenUp);
 
     /// <summary>
-    /// Whether the call failed because its grain was not where it should be; a moment later it may be. A grain on a silo that has just joined is refused its
-    /// place by silos that have not heard of the new one yet, for which Orleans has no exception type of its own.
+    /// Whether the call failed because its grain was not in its expected place, so that a retry may succeed. This includes a plain Orleans exception: silos
+    /// that have not heard of a new silo yet refuse to place grains on it, and Orleans has no exception type for that.
     /// </summary>
     public static bool IsPassing(Exception exception) =>
         exception is LeaderMovedException or OrleansMessageRejectionException or SiloUnavailableException || exception.GetType() == typeof(OrleansException);
 }
 
 /// <summary>
-/// The grain that was called is not where its channel is led, or leadership moved while it was at work. Call again: it will be
-/// found elsewhere. Whether the request took effect is unknown, so requests that are repeated must say that they are the same.
+/// The called grain is not on its channel's leader, or leadership moved during the call. Call again to reach the new leader. Whether the request took effect is
+/// unknown, so a repeated request must be recognisable as a repeat.
 /// </summary>
 [GenerateSerializer, Alias("Bayou.LeaderMovedException")]
 public sealed class LeaderMovedException : OrleansException
@@ -74,13 +74,13 @@ public sealed class LeaderMovedException : OrleansException
     }
 }
 
-/// <summary>How long publishes, acks and all other requests are carried after the leader of a channel while it moves.</summary>
+/// <summary>Times the retries of publishes, acks and all other requests while a channel's leader changes.</summary>
 internal sealed class LeaderSearch(TimeProvider time)
 {
     /// <summary>Longer than any failover should take, and shorter than any client waits.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>The same where a majority is known to be away: the client should hear of it.</summary>
+    /// <summary>The shorter limit for when the majority is known to be unreachable: the client should be told.</summary>
     private static readonly TimeSpan QuorumPatience = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(100);
@@ -88,7 +88,7 @@ internal sealed class LeaderSearch(TimeProvider time)
     private readonly long _start = time.GetTimestamp();
     private TimeSpan _pause = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Whether the last failure is the answer.</summary>
+    /// <summary>Whether time is up, so that the last failure is final.</summary>
     public bool IsOver(bool majorityIsAway = false) => time.GetElapsedTime(_start) >= (majorityIsAway ? QuorumPatience : Patience);
 
     /// <summary>Waits before the next try, each time longer.</summary>

@@ -4,21 +4,21 @@ using System.Diagnostics.CodeAnalysis;
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>
-/// Keeps something for each channel or consumer, for users that are not told when those end: an entry goes when it was not used for a while. Any thread.
+/// A cache per channel or consumer, for callers that are not told when those end: an entry is removed when it has not been used for a while. Any thread.
 /// </summary>
 public sealed class RecentlyUsed<TKey, TValue>(TimeProvider time)
     where TKey : notnull
 {
-    /// <summary>An entry that was not used for this long goes, at the latest after twice as long.</summary>
+    /// <summary>An entry that is unused for this long is removed, at the latest after twice as long.</summary>
     private static readonly TimeSpan Life = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<TKey, Entry> _entries = new();
     private int _isSweeping;
 
-    /// <summary>Entries at a time. Before there are more, all go.</summary>
+    /// <summary>Maximum number of entries. The cache is cleared before it would exceed this.</summary>
     public int Limit { get; init; } = int.MaxValue;
 
-    /// <summary>Asked before an entry goes that was not used for a while; one that may not stays for another while.</summary>
+    /// <summary>Decides whether an unused entry may be removed; if not, the entry stays for another period.</summary>
     public Func<TValue, bool> MayGo { get; init; } = static _ => true;
 
     public bool TryGetValue(TKey key, [MaybeNullWhen(false)] out TValue value)
@@ -98,7 +98,7 @@ public sealed class RecentlyUsed<TKey, TValue>(TimeProvider time)
     {
         while (!_entries.IsEmpty)
         {
-            // Not on the scheduler of the grain that happened to add something.
+            // Do not continue on the scheduler of the grain that happened to add an entry.
             await Task.Delay(Life, time).ConfigureAwait(false);
             foreach (var pair in _entries)
             {

@@ -3,8 +3,8 @@ using Bayou.Grains.Interfaces.Messages;
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>
-/// Refusals as servers send them to each other. These spellings are a released format and must not change: a released gateway shows them to its clients as
-/// they come. A protocol reads a <see cref="PublishRefusal"/> from them, and words its own answer.
+/// Refusal texts that servers send to each other. They are a released format and must not change: a released gateway passes them on to its clients verbatim.
+/// Each protocol parses a <see cref="PublishRefusal"/> from them, and words its own answer.
 /// </summary>
 public static class Refusals
 {
@@ -28,7 +28,7 @@ public static class Refusals
     public static string CaseClash(string name, string existing) =>
         $"rejecting channel \"{name}\" because channel \"{existing}\" alreay exists (different cases not allowed)";
 
-    /// <summary>Why a whole batch was refused. The detail is the spelling that came.</summary>
+    /// <summary>Parses why a whole batch was refused. The verdict's detail is the original text.</summary>
     public static PublishVerdict Read(string error) => new(Place: 0, Detail: error, Reason: error switch
     {
         LeadershipLost => PublishRefusal.LeadershipLost,

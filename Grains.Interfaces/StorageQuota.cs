@@ -5,21 +5,21 @@ namespace Bayou.Grains.Interfaces;
 /// <summary>Limits for what an account stores. Null is no limit.</summary>
 public sealed record StorageQuota
 {
-    /// <summary>Bytes of its messages, with each replica counted; of a tier those of one replica.</summary>
+    /// <summary>Bytes of the account's messages, counting every replica; for a tier, counting one replica.</summary>
     public long? MaxBytes { get; init; }
 
     /// <summary>Channels of NATS Streaming and streams of JetStream together.</summary>
     public int? MaxChannels { get; init; }
 
-    /// <summary>Subscriptions, or consumers, of each of them.</summary>
+    /// <summary>Subscriptions or consumers per channel or stream.</summary>
     public int? MaxConsumers { get; init; }
 
-    /// <summary>Whether it is for those channels alone that have as many replicas as the one that was asked for.</summary>
+    /// <summary>Whether the quota covers only channels with the requested number of replicas (a tier).</summary>
     public bool IsOfTier { get; init; }
 
-    /// <summary>Bytes that may still be stored beside what is; null for any number.</summary>
-    /// <param name="replicas">Replicas of the channel that they are for.</param>
-    /// <param name="usages">What the account has.</param>
+    /// <summary>Bytes that may still be stored; null for no limit.</summary>
+    /// <param name="replicas">Number of replicas of the channel that would store the bytes.</param>
+    /// <param name="usages">The account's current usage.</param>
     public long? LeftOf(int replicas, IReadOnlyCollection<AccountUsage> usages)
     {
         if (MaxBytes is not { } max)
@@ -29,7 +29,7 @@ public sealed record StorageQuota
 
         List<AccountUsage> counted = [.. usages.Where(usage => !IsOfTier || usage.Replicas == replicas)];
 
-        // Channels whose own limits keep them within this one are left to those: a full one drops its oldest messages instead of refusing new ones.
+        // If the channels' own limits keep them within the quota, rely on those: a full channel drops its oldest messages instead of refusing new ones.
         return counted.Count > 0 && counted.TrueForAll(static usage => usage.MaxBytes is not null) && Sum(static usage => usage.MaxBytes!.Value) <= max
             ? null
             : (long)Int128.Max(0, max - Sum(static usage => usage.Bytes));
@@ -42,6 +42,6 @@ public sealed record StorageQuota
 /// <summary>Limits for what accounts store, as this server knows its accounts. Any thread.</summary>
 public interface IStorageQuotas
 {
-    /// <summary>The limits that hold for a channel with so many replicas.</summary>
+    /// <summary>The limits for a channel with the given number of replicas.</summary>
     StorageQuota Find(string account, int replicas);
 }

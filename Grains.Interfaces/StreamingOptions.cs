@@ -42,7 +42,7 @@ public sealed record StreamingOptions
     public bool IsPartitioned { get; init; }
 
     /// <summary>
-    /// Delivery of channels beyond NATS Streaming, by channel name or wildcard (<c>bayou { channels { } }</c>). The narrowest entry counts, as a whole.
+    /// Channel settings beyond NATS Streaming, by channel name or wildcard (<c>bayou { channels { } }</c>). The narrowest matching entry applies as a whole.
     /// </summary>
     public IReadOnlyDictionary<string, ChannelPolicy> ChannelPolicies { get; init; } = new Dictionary<string, ChannelPolicy>(StringComparer.Ordinal);
 
@@ -58,12 +58,12 @@ public sealed record StreamingOptions
     public DuplicateClients DuplicateClients { get; init; }
 
     /// <summary>
-    /// Whether a client may subscribe to all channels that a pattern takes in (<c>bayou { wildcard_subscriptions }</c>). Default false: such a name is
-    /// invalid, as in NATS Streaming.
+    /// Whether a client may subscribe to all channels that match a pattern (<c>bayou { wildcard_subscriptions }</c>). Default false: such a name is invalid, as
+    /// in NATS Streaming.
     /// </summary>
     public bool WildcardSubscriptions { get; init; }
 
-    /// <summary>Whether payloads must be encrypted (<c>encrypt</c>). A key says so by itself. Default false.</summary>
+    /// <summary>Whether payloads must be encrypted (<c>encrypt</c>). Setting a key implies this. Default false.</summary>
     public bool Encrypt { get; init; }
 
     /// <summary>
@@ -88,8 +88,8 @@ public sealed record StreamingOptions
     public bool ReplaceDurable { get; init; }
 
     /// <summary>
-    /// How long a client's request may wait for the cluster before it fails (<c>bayou { request_timeout }</c>). Longer than a failover, a takeover of a
-    /// session and a lease. A server that starts lets requests wait as long. Default ten seconds.
+    /// How long a client's request may wait for the cluster before it fails (<c>bayou { request_timeout }</c>). Longer than a failover, a session takeover and
+    /// a lease. A starting server holds requests for the same time. Default ten seconds.
     /// </summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
@@ -100,8 +100,8 @@ public sealed record StreamingOptions
     public long StartBufferBytes { get; init; } = 64 << 20;
 
     /// <summary>
-    /// How long a server may reach no majority of its cluster before its streaming side withdraws (<c>bayou { majority_timeout }</c>), counted in tenths
-    /// of a second. Default two seconds, as long as a publish waits for one.
+    /// How long a server may be without a majority of its cluster before its streaming side withdraws (<c>bayou { majority_timeout }</c>), counted in tenths of
+    /// a second. Default two seconds, as long as a publish waits for a majority.
     /// </summary>
     public TimeSpan MajorityTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
@@ -111,20 +111,20 @@ public sealed record StreamingOptions
     /// <summary>Log the streaming server's messages (<c>-SV</c>).</summary>
     public bool Trace { get; init; }
 
-    /// <summary>Creates the cipher for payloads by these options; null for nothing. It takes a moment, by intent.</summary>
+    /// <summary>Creates the payload cipher; null without a key. Deliberately takes a moment.</summary>
     public PayloadCipher? CreateCipher() => EncryptionKey.Length > 0 ? new PayloadCipher(EncryptionKey, EncryptionCipher) : null;
 
-    /// <summary>The name alone: there are secrets among the rest.</summary>
+    /// <summary>Only the type's name, since the options contain secrets.</summary>
     public override string ToString() => nameof(StreamingOptions);
 }
 
 /// <summary>Rules for a client that connects under the id of another one.</summary>
 public enum DuplicateClients
 {
-    /// <summary>The other one is asked whether it lives: it stays if it answers, and is replaced if not. As NATS Streaming does.</summary>
+    /// <summary>The old client is probed: it stays if it answers, and is replaced if not, as in NATS Streaming.</summary>
     Ask,
 
-    /// <summary>The new one replaces the other, which learns of it with its next ping or publish.</summary>
+    /// <summary>The new client replaces the old one, which finds out with its next ping or publish.</summary>
     Replace,
 }
 
@@ -144,17 +144,20 @@ public enum StoreKind
 /// <summary>Another streaming server, or cluster, whose channels are copied (<c>bayou { mirror { } }</c>).</summary>
 public sealed record MirrorOptions
 {
-    /// <summary>Where it is, as <c>nats://[user:password@]host:port</c>, or <c>tls://</c>; each is tried until one is there (<c>servers</c>).</summary>
+    /// <summary>
+    /// The other server's addresses, as <c>nats://[user:password@]host:port</c> or <c>tls://</c>, tried in turn until one answers (<c>servers</c>).
+    /// </summary>
     public IReadOnlyList<Uri> Servers { get; init; } = [];
 
-    /// <summary>Its cluster id (<c>cluster_id</c>). Default empty: the same as here.</summary>
+    /// <summary>The other server's cluster id (<c>cluster_id</c>). Default empty: the same as this server's.</summary>
     public string ClusterId { get; init; } = "";
 
     /// <summary>Names and patterns of the channels that are copied (<c>channels</c>). Default all.</summary>
     public IReadOnlyList<string> Channels { get; init; } = [ChannelPattern.All];
 
     /// <summary>
-    /// Its monitoring, such as <c>http://host:8222</c> (<c>monitoring</c>). Default null; then only channels that are named without a wildcard can be found.
+    /// The other server's monitoring address, such as <c>http://host:8222</c> (<c>monitoring</c>). Default null; then only channels that are named without a
+    /// wildcard can be found.
     /// </summary>
     public Uri? Monitoring { get; init; }
 
@@ -164,6 +167,6 @@ public sealed record MirrorOptions
     /// </summary>
     public bool Includes(string channel) => !channel.AsSpan().ContainsAny('*', '/') && Channels.Any(pattern => ChannelPattern.Matches(pattern, channel));
 
-    /// <summary>The name alone: there are secrets among the rest.</summary>
+    /// <summary>Only the type's name, since the options contain secrets.</summary>
     public override string ToString() => nameof(MirrorOptions);
 }

@@ -1,10 +1,10 @@
 namespace Bayou.Grains.Interfaces;
 
-/// <summary>Durations as timers take them. Those of .NET throw beyond 49.7 days, and a configuration may well say a year.</summary>
+/// <summary>Fits durations to .NET timers, which throw beyond 49.7 days, whereas a configuration may well say a year.</summary>
 public static class TimerRange
 {
     private static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(uint.MaxValue - 1);
 
-    /// <summary>The duration, or the longest one that there is a timer for.</summary>
+    /// <summary>The duration, capped at the longest one that a timer supports.</summary>
     public static TimeSpan Fit(TimeSpan duration) => duration < Longest ? duration : Longest;
 }

@@ -32,8 +32,8 @@ public static class GrainServices
     ];
 
     /// <summary>
-    /// Adds the replicas on a store. <paramref name="fail"/> is called when this process must not go on; it does not return in the server. The network to
-    /// other silos is a registered <see cref="IPeerNetwork"/>; a server alone has none.
+    /// Adds the replicas on a store. <paramref name="fail"/> is called when this process must not go on; it does not return in the server. The network to other
+    /// silos is a registered <see cref="IPeerNetwork"/>; a standalone server has none.
     /// </summary>
     public static IServiceCollection AddReplicas(
         this IServiceCollection services, StreamingOptions options, ReplicationOptions replication, Func<IServiceProvider, ClusterSettings> cluster,
@@ -96,7 +96,7 @@ public static class GrainServices
     {
         foreach (var type in Shared)
         {
-            // As instances, which a container does not dispose of.
+            // Register instances, so that the silo's container does not dispose of them.
             services.AddSingleton(type, server.GetRequiredService(type));
         }
 

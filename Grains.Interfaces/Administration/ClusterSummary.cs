@@ -1,6 +1,6 @@
 namespace Bayou.Grains.Interfaces.Administration;
 
-/// <summary>The cluster as one silo sees it, with what the others answered.</summary>
+/// <summary>The cluster as one silo sees it, including the answers of the other silos.</summary>
 public sealed record ClusterSummary
 {
     /// <summary>The node that was asked.</summary>
@@ -9,47 +9,47 @@ public sealed record ClusterSummary
     /// <summary>Whether the server belongs to a cluster; if not, the rest is empty.</summary>
     public bool Formed { get; init; }
 
-    /// <summary>The level of formats that is in force: only servers that know it are of this cluster.</summary>
+    /// <summary>The format level in force. Only servers that know this level can belong to the cluster.</summary>
     public int Level { get; init; } = 1;
 
-    /// <summary>In order of their numbers.</summary>
+    /// <summary>The silos, ordered by number.</summary>
     public IReadOnlyList<SiloSummary> Silos { get; init; } = [];
 
-    /// <summary>In order of their numbers, the metadata first.</summary>
+    /// <summary>The groups, ordered by number, so the metadata group comes first.</summary>
     public IReadOnlyList<GroupSummary> Groups { get; init; } = [];
 
-    /// <summary>Nodes that are taken to be alive and did not answer in time: what only they know is missing.</summary>
+    /// <summary>Nodes that are presumed alive but did not answer in time. Figures that only they know are missing.</summary>
     public IReadOnlyList<string> Unanswered { get; init; } = [];
 }
 
 /// <summary>A group: the metadata, or a channel.</summary>
 public sealed record GroupSummary
 {
-    /// <summary>Its number; 0 for the metadata.</summary>
+    /// <summary>The group's number; 0 for the metadata.</summary>
     public required ulong Group { get; init; }
 
     /// <summary>The channel; null for the metadata.</summary>
     public string? Channel { get; init; }
 
-    /// <summary>The node that leads; null if none does, or none that answered.</summary>
+    /// <summary>The leader's node; null if there is no leader, or it did not answer.</summary>
     public string? Leader { get; init; }
 
     /// <summary>The leader's term; null without one.</summary>
     public ulong? Term { get; init; }
 
-    /// <summary>Enough voters live to elect a leader and to commit.</summary>
+    /// <summary>Whether enough voters are alive to elect a leader and to commit.</summary>
     public bool Quorum { get; init; }
 
-    /// <summary>Replicas that it is to have, as far as there are nodes.</summary>
+    /// <summary>Number of replicas that the group should have, limited by the number of nodes.</summary>
     public int Wanted { get; init; }
 
-    /// <summary>Whether fewer voters are well than the group is to have.</summary>
+    /// <summary>Whether the group has fewer healthy voters than it should.</summary>
     public bool UnderReplicated { get; init; }
 
-    /// <summary>Its members are being changed.</summary>
+    /// <summary>Whether the group's membership is being changed.</summary>
     public bool Moving { get; init; }
 
-    /// <summary>A replica of it is damaged, or has diverged.</summary>
+    /// <summary>Whether a replica of the group is damaged or has diverged.</summary>
     public bool Damaged { get; init; }
 
     public IReadOnlyList<ReplicaSummary> Replicas { get; init; } = [];
@@ -67,57 +67,57 @@ public sealed record ReplicaSummary
     /// <summary>Whether the replica counts towards the quorum.</summary>
     public bool Voter { get; init; }
 
-    /// <summary>The last entry that it has, as the leader knows; null without a leader.</summary>
+    /// <summary>The replica's last entry, as far as the leader knows; null without a leader.</summary>
     public ulong? Match { get; init; }
 
-    /// <summary>The last entry that it knows to be committed; null where its silo did not answer.</summary>
+    /// <summary>The last entry that the replica knows to be committed; null if its silo did not answer.</summary>
     public ulong? Commit { get; init; }
 
-    /// <summary>The last entry that it has applied; null where its silo did not answer.</summary>
+    /// <summary>The last entry that the replica has applied; null if its silo did not answer.</summary>
     public ulong? Applied { get; init; }
 
-    /// <summary>Entries that are committed and that it lacks, as the leader knows; null without a leader.</summary>
+    /// <summary>Number of committed entries that the replica lacks, as far as the leader knows; null without a leader.</summary>
     public ulong? Lag { get; init; }
 }
 
-/// <summary>How a replica is.</summary>
+/// <summary>States of a replica.</summary>
 public enum ReplicaState
 {
     /// <summary>The replica takes part.</summary>
     Ok,
 
-    /// <summary>The replica has no vote yet, and learns what the group has.</summary>
+    /// <summary>The replica has no vote yet, and is catching up with the group.</summary>
     Learning,
 
-    /// <summary>Another takes its place, or its silo leaves; it stays until the group has let go of it.</summary>
+    /// <summary>The replica is being replaced, or its silo is leaving. It stays until the group has removed it.</summary>
     Leaving,
 
-    /// <summary>The disk lost something of it, which is being mended from the others.</summary>
+    /// <summary>The disk lost part of the replica, which is being repaired from the other replicas.</summary>
     Damaged,
 
     /// <summary>The replica differs from its leader, and is to be copied again from scratch; its old data go into quarantine.</summary>
     Diverged,
 
-    /// <summary>Its silo lives and has not opened it.</summary>
+    /// <summary>The replica's silo is alive, but has not opened it.</summary>
     Missing,
 
-    /// <summary>Its silo is dead.</summary>
+    /// <summary>The replica's silo is dead.</summary>
     Down,
 
-    /// <summary>Its silo did not answer.</summary>
+    /// <summary>The replica's silo did not answer.</summary>
     Unknown,
 }
 
 /// <summary>A silo of the cluster.</summary>
 public sealed record SiloSummary
 {
-    /// <summary>Its number, given once; a data directory that is lost takes it along.</summary>
+    /// <summary>The silo's number. It is never reused, and is lost together with the data directory.</summary>
     public required ulong Number { get; init; }
 
-    /// <summary>The name that its peers know it by.</summary>
+    /// <summary>The name by which its peers know the silo.</summary>
     public required string NodeId { get; init; }
 
-    /// <summary>Where the other silos call it; null as long as it was not heard of.</summary>
+    /// <summary>The address at which other silos call this one; null until the silo has been heard from.</summary>
     public string? Address { get; init; }
 
     public required SiloState State { get; init; }
@@ -125,36 +125,36 @@ public sealed record SiloSummary
     /// <summary>Whether the silo leads the metadata group.</summary>
     public bool MetadataLeader { get; init; }
 
-    /// <summary>Whether the silo is to vote in the metadata group.</summary>
+    /// <summary>Whether the silo should vote in the metadata group.</summary>
     public bool MetadataVoter { get; init; }
 
-    /// <summary>Whether the silo is to lead nothing.</summary>
+    /// <summary>Whether the silo is drained, and so should lead no group.</summary>
     public bool Drained { get; init; }
 
     /// <summary>Whether the silo is being removed.</summary>
     public bool Leaving { get; init; }
 
-    /// <summary>Channels that it leads.</summary>
+    /// <summary>Number of channels that the silo leads.</summary>
     public int Leaders { get; init; }
 
-    /// <summary>Channels that have their only replica there, so that no other silo can lead them.</summary>
+    /// <summary>Number of channels whose only replica is on this silo, so that no other silo can lead them.</summary>
     public int OnlyReplicas { get; init; }
 
-    /// <summary>The newest level of formats that it knows, as it said last; null if it was not heard since it was started.</summary>
+    /// <summary>The newest format level that the silo last reported to know; null if it has not been heard from since it started.</summary>
     public int? Level { get; init; }
 
-    /// <summary>Replicas of channels that it is to have, those that are to leave it included.</summary>
+    /// <summary>Number of channel replicas assigned to the silo, including those that are leaving it.</summary>
     public int Replicas { get; init; }
 }
 
-/// <summary>How a silo is, as seen from another.</summary>
+/// <summary>States of a silo, as seen from another silo.</summary>
 public enum SiloState
 {
-    /// <summary>The silo was not heard of since the one that was asked has started.</summary>
+    /// <summary>The answering silo has not heard from this silo since it started.</summary>
     Unknown,
 
     Alive,
 
-    /// <summary>The silo was heard of, and is not any more.</summary>
+    /// <summary>The silo was heard from, but has fallen silent.</summary>
     Dead,
 }

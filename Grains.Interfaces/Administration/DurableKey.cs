@@ -1,8 +1,8 @@
 namespace Bayou.Grains.Interfaces.Administration;
 
 /// <summary>
-/// Key of a durable among those of its channel: the name and the client of one that a single client has, the name and the queue group of one that many share.
-/// Where neither is said, the name alone.
+/// Identifies a durable within its channel: by name and client id for a durable of one client, by name and queue group for a shared one, or by name alone if
+/// neither is given.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("Bayou.DurableKey")]
 public sealed record DurableKey([property: Id(0)] string DurableName, [property: Id(1)] string? ClientId, [property: Id(2)] string? QueueGroup)
@@ -13,15 +13,15 @@ public sealed record DurableKey([property: Id(0)] string DurableName, [property:
         : DurableName;
 }
 
-/// <summary>With which message a durable is to go on: one of these.</summary>
+/// <summary>The message at which a durable should continue. Set one of the properties.</summary>
 public sealed record DurablePosition
 {
-    /// <summary>The one with this sequence; where it is gone, the next.</summary>
+    /// <summary>The message with this sequence, or the next one if it is gone.</summary>
     public ulong? Sequence { get; init; }
 
-    /// <summary>The first one that was stored at this time or later.</summary>
+    /// <summary>The first message stored at this time or later.</summary>
     public DateTimeOffset? Time { get; init; }
 
-    /// <summary>The newest one that there is.</summary>
+    /// <summary>The newest message.</summary>
     public bool IsNewest { get; init; }
 }

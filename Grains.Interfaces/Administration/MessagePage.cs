@@ -1,31 +1,31 @@
 namespace Bayou.Grains.Interfaces.Administration;
 
 /// <summary>Messages of a channel, oldest first.</summary>
-/// <param name="FirstSequence">Sequence of the oldest message of the channel; one more than the newest where there is none.</param>
-/// <param name="LastSequence">Sequence of its newest message.</param>
-/// <param name="Messages">Those that were asked for.</param>
+/// <param name="FirstSequence">Sequence of the channel's oldest message; the last sequence plus one if the channel is empty.</param>
+/// <param name="LastSequence">Sequence of the channel's newest message.</param>
+/// <param name="Messages">The requested messages.</param>
 public sealed record MessagePage(ulong FirstSequence, ulong LastSequence, IReadOnlyList<ShownMessage> Messages);
 
-/// <summary>Which messages of a channel are asked for: the newest, unless one of the bounds says otherwise.</summary>
+/// <summary>Selects messages of a channel: the newest, unless one of the bounds is set.</summary>
 public sealed record MessageSelection
 {
-    /// <summary>The first ones from this sequence on.</summary>
+    /// <summary>Selects the first messages from this sequence on.</summary>
     public ulong? From { get; init; }
 
-    /// <summary>The last ones below this sequence.</summary>
+    /// <summary>Selects the last messages below this sequence.</summary>
     public ulong? Before { get; init; }
 
-    /// <summary>The first ones that were stored at this time or later.</summary>
+    /// <summary>Selects the first messages stored at this time or later.</summary>
     public DateTimeOffset? Since { get; init; }
 
     public required int Limit { get; init; }
 
-    /// <summary>Length at which payloads are cut, at a character if they are text.</summary>
+    /// <summary>Length at which payloads are cut; text is cut at a character boundary.</summary>
     public int MaxPayloadBytes { get; init; } = int.MaxValue;
 }
 
 /// <summary>A message as an operator sees it.</summary>
-/// <param name="Sequence">Its place in the channel.</param>
+/// <param name="Sequence">The message's sequence in the channel.</param>
 /// <param name="Time">When it was stored.</param>
 /// <param name="Size">Bytes of the whole payload.</param>
 /// <param name="Payload">The payload, or its beginning; null if it was encrypted with a key that this server does not have.</param>

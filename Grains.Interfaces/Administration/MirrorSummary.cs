@@ -1,11 +1,11 @@
 namespace Bayou.Grains.Interfaces.Administration;
 
-/// <summary>The channels that are copied, were copied, or are to be.</summary>
+/// <summary>The channels that are being mirrored, were mirrored, or are waiting to be.</summary>
 public sealed record MirrorSummary
 {
     public required IReadOnlyList<MirroredChannel> Channels { get; init; }
 
-    /// <summary>Why the other server's monitoring does not say how far it is; null if it does.</summary>
+    /// <summary>Why the other server's monitoring gives no figures; null if it gives them.</summary>
     public string? Problem { get; init; }
 }
 
@@ -19,20 +19,20 @@ public sealed record MirroredChannel
     /// <summary>Sequence of the newest message here; 0 for none.</summary>
     public required ulong LastSeq { get; init; }
 
-    /// <summary>The same on the other server; null where its monitoring does not say.</summary>
+    /// <summary>Sequence of the newest message on the other server; null if its monitoring does not report it.</summary>
     public ulong? SourceLastSeq { get; init; }
 
-    /// <summary>Messages that are still to come; null where that is not known, or the channel does not follow the other server.</summary>
+    /// <summary>Number of messages still to be copied; null if unknown, or if the channel does not follow the other server.</summary>
     public ulong? Lag { get; init; }
 }
 
-/// <summary>Whether a channel is a copy of one on another server. The numbers are in the logs of channels.</summary>
+/// <summary>Whether a channel mirrors one on another server. The numbers are stored in channel logs.</summary>
 public enum MirrorStage
 {
-    /// <summary>The channel is no mirror, or is to be one and has not begun.</summary>
+    /// <summary>The channel is not a mirror, or mirroring has not begun yet.</summary>
     None = 0,
 
-    /// <summary>The channel follows the other server. Clients receive here, and publish there.</summary>
+    /// <summary>The channel follows the other server. Clients receive here, but publish on the other server.</summary>
     Copying = 1,
 
     /// <summary>The channel was a mirror. Clients publish here.</summary>

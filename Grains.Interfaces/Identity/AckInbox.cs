@@ -12,7 +12,9 @@ namespace Bayou.Grains.Interfaces.Identity;
 /// </summary>
 public readonly record struct AckInbox(SubscriptionId Subscription, ulong Secret)
 {
-    /// <summary>The one of a subscription by wildcard, which is on many channels. No subscription has the number 0, and each ack names its channel.</summary>
+    /// <summary>
+    /// The ack inbox of a wildcard subscription, which spans many channels. It uses the number 0, which no subscription has; each ack names its channel.
+    /// </summary>
     public static AckInbox OfWildcard(ulong secret) => new(default, secret);
 
     public bool IsOfWildcard => Subscription == default;

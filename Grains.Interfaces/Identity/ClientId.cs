@@ -24,8 +24,7 @@ public readonly record struct ConnId([property: Id(0)] string Hex)
 }
 
 /// <summary>
-/// Counts the sessions that one client id has had. What a session did carries its epoch, so that a session that was replaced
-/// cannot touch what belongs to its successor.
+/// Distinguishes the successive sessions of one client id. A session's actions carry its epoch, so that a replaced session cannot touch its successor's state.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("Bayou.SessionEpoch")]
 public readonly record struct SessionEpoch([property: Id(0)] ulong Value);

@@ -6,23 +6,23 @@ namespace Bayou.Grains.Interfaces.Messages;
 [GenerateSerializer, Immutable, Alias("Bayou.ChannelChange")]
 public sealed record ChannelChange
 {
-    /// <summary>Neither the channel nor what was asked for in it is there.</summary>
+    /// <summary>The result when the channel, or the requested item in it, does not exist.</summary>
     public static ChannelChange None { get; } = new() { Outcome = ChannelChangeOutcome.Gone };
 
     [Id(0)] public ChannelChangeOutcome Outcome { get; init; }
 
-    /// <summary>Sequence of the oldest message that is left; one more than the newest where none is.</summary>
+    /// <summary>Sequence of the oldest remaining message; the last sequence plus one if none remains.</summary>
     [Id(1)] public ulong FirstSequence { get; init; }
 
     [Id(2)] public ulong LastSequence { get; init; }
 
-    /// <summary>Durables that go, or that may have been meant.</summary>
+    /// <summary>The affected durables, or the candidates if the name was ambiguous.</summary>
     [Id(3)] public IReadOnlyList<DurableKey> Durables { get; init; } = [];
 
-    /// <summary>Ids of the clients that receive; once for each subscription.</summary>
+    /// <summary>Ids of the subscribed clients, listed once per subscription.</summary>
     [Id(4)] public IReadOnlyList<string> Receivers { get; init; } = [];
 
-    /// <summary>Sequences among the others whose messages a database has lost, in order.</summary>
+    /// <summary>Sequences in the channel's range whose messages a database has lost, in order.</summary>
     [Id(5)] public IReadOnlyList<SequenceRange> Lost { get; init; } = [];
 
     /// <summary>Messages that a durable was sent, and will be sent again.</summary>
@@ -32,15 +32,15 @@ public sealed record ChannelChange
     [Id(7)] public ulong Skipped { get; init; }
 }
 
-/// <summary>Whether an operator's action on a channel was taken.</summary>
+/// <summary>Outcomes of an operator's action on a channel.</summary>
 public enum ChannelChangeOutcome
 {
     Done,
 
-    /// <summary>The object of the action is not there, or not any more.</summary>
+    /// <summary>The target of the action does not exist, or no longer does.</summary>
     Gone,
 
-    /// <summary>Clients receive, and were not to be disturbed.</summary>
+    /// <summary>Clients are subscribed, and the action was not forced.</summary>
     InUse,
 
     /// <summary>More than one durable has that name.</summary>

@@ -13,7 +13,7 @@ public sealed record ChannelFigures(
     [property: Id(5)] int SubscriptionCount,
     [property: Id(6)] IReadOnlyList<MemberView> Subscriptions)
 {
-    /// <summary>Whether it is a copy of a channel on another server.</summary>
+    /// <summary>Whether the channel mirrors one on another server.</summary>
     [Id(7)] public MirrorStage Mirror { get; init; }
 }
 
@@ -21,18 +21,18 @@ public sealed record ChannelFigures(
 [GenerateSerializer, Immutable, Alias("Bayou.ChannelSums")]
 public readonly record struct ChannelSums([property: Id(0)] int Subscriptions, [property: Id(1)] long Messages, [property: Id(2)] long Bytes)
 {
-    /// <summary>Messages that there ever were; null where a server does not count them.</summary>
+    /// <summary>Number of messages ever stored; null if a server does not count them.</summary>
     [Id(3)] public long? Stored { get; init; }
 
-    /// <summary>Consumers of JetStream's clients.</summary>
+    /// <summary>Number of JetStream consumers.</summary>
     [Id(4)] public int Consumers { get; init; }
 }
 
 /// <summary>Which messages a channel holds.</summary>
-/// <param name="FirstSequence">The oldest; one more than the newest where there is none.</param>
-/// <param name="LastSequence">The newest.</param>
-/// <param name="Gaps">Sequences in between under which there is no message, or none any more; in order.</param>
-/// <param name="Since">The first one that was stored at the time that was asked for, or later; one more than the newest where there is none.</param>
+/// <param name="FirstSequence">The oldest message; the last sequence plus one if the channel is empty.</param>
+/// <param name="LastSequence">The newest message.</param>
+/// <param name="Gaps">Sequences in between that have no message, or no longer have one; in order.</param>
+/// <param name="Since">The first message stored at the requested time or later; the last sequence plus one if there is none.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.HeldMessages")]
 public sealed record HeldMessages(
     [property: Id(0)] ulong FirstSequence,

@@ -15,8 +15,8 @@ public sealed record ChannelSubscriptions(
     [property: Id(1)] IReadOnlyList<MemberView> Subscriptions);
 
 /// <summary>Subscriptions of some clients to one channel.</summary>
-/// <param name="Channel">Its name.</param>
-/// <param name="Counts">How many subscriptions each client has on it; clients without any are missing.</param>
+/// <param name="Channel">The channel's name.</param>
+/// <param name="Counts">Number of subscriptions per client on the channel; clients without any are left out.</param>
 /// <param name="Views">The subscriptions, where they were asked for.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.SubscribedChannel")]
 public sealed record SubscribedChannel(

@@ -21,7 +21,7 @@ public sealed record ConnectRequest
     /// <summary>The name or key that the client logged in with; empty for none.</summary>
     [Id(5)] public string User { get; init; } = string.Empty;
 
-    /// <summary>Whether it may not take the place of another user's client, whether that lives or not.</summary>
+    /// <summary>Whether the client is forbidden to replace another user's client, alive or not.</summary>
     [Id(6)] public bool IsRestricted { get; init; }
 }
 

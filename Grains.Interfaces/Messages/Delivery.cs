@@ -13,7 +13,7 @@ public sealed record Delivery(
     [property: Id(1)] string Inbox,
     [property: Id(2)] BatchBytes Messages);
 
-/// <summary>Results of messages for a receiver.</summary>
+/// <summary>Outcomes of a delivery to a receiver.</summary>
 public enum DeliveryOutcome
 {
     /// <summary>Every message is in the connection's queue.</summary>

@@ -74,7 +74,7 @@ public sealed class DeliveryBuffer
 
         public ReadOnlySpan<byte> Payload => _entry[(HeaderBytes + ReplyLength)..];
 
-        /// <summary>Whether <see cref="Payload"/> is still as it is stored.</summary>
+        /// <summary>Whether <see cref="Payload"/> is still encrypted, as it is stored.</summary>
         public bool IsEncrypted => BinaryPrimitives.ReadUInt16LittleEndian(_entry[EncryptedOffset..]) != 0;
 
         private int ReplyLength => BinaryPrimitives.ReadUInt16LittleEndian(_entry[ReplyLengthOffset..]);

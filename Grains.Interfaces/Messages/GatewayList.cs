@@ -1,7 +1,7 @@
 namespace Bayou.Grains.Interfaces.Messages;
 
 /// <summary>The gateways that the registry knows.</summary>
-/// <param name="Gateways">Any of them reaches any client.</param>
+/// <param name="Gateways">The gateways; each of them can reach any client.</param>
 /// <param name="CompleteIn">
 /// Zero if every gateway that may hold a lease is listed. Else the registry restarted a moment ago, and leases given before the restart run out within this
 /// time.

@@ -1,6 +1,6 @@
 namespace Bayou.Grains.Interfaces.Messages;
 
-/// <summary>A durable subscription, or queue group, of another server or a backup, as it is to go on here.</summary>
+/// <summary>A durable subscription or queue group from another server or a backup, in the state in which it continues here.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.MirroredDurable")]
 public sealed record MirroredDurable
 {
@@ -9,7 +9,7 @@ public sealed record MirroredDurable
     /// <summary>Empty for a durable of one client.</summary>
     [Id(1)] public required string QueueGroup { get; init; }
 
-    /// <summary>Whose it is; of a queue group the member that left last.</summary>
+    /// <summary>The owner's client id; for a queue group, that of the member that left last.</summary>
     [Id(2)] public required string ClientId { get; init; }
 
     [Id(3)] public required string Inbox { get; init; }
@@ -20,7 +20,7 @@ public sealed record MirroredDurable
 
     [Id(6)] public required ulong LastSent { get; init; }
 
-    /// <summary>Sequences that were sent and not acknowledged; more than that where it is not known exactly.</summary>
+    /// <summary>Sequences that were sent and not acknowledged; a superset if they are not known exactly.</summary>
     [Id(7)] public required IReadOnlyList<SequenceRange> Pending { get; init; }
 
     /// <summary>How many messages the other server counts as pending.</summary>

@@ -1,8 +1,8 @@
 namespace Bayou.Grains.Interfaces.Messages;
 
 /// <summary>
-/// Result of a batch. Without an error every record is durable, those that were not there before from <see cref="FirstSequence"/> on, but for the ones that
-/// <see cref="Verdicts"/> name; with one none is, as far as is known, and the text is one of the <see cref="Refusals"/>.
+/// Result of publishing a batch. Without an error, every record is durable except those that <see cref="Verdicts"/> names, and the new records have sequences
+/// from <see cref="FirstSequence"/> on. With an error, none is known to be stored, and the text is one of the <see cref="Refusals"/>.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("Bayou.PublishResult")]
 public readonly record struct PublishResult(
@@ -16,36 +16,36 @@ public readonly record struct PublishResult(
 }
 
 /// <summary>Why a record of a batch was not stored.</summary>
-/// <param name="Place">Which record, from 0.</param>
-/// <param name="Reason">Why.</param>
-/// <param name="Sequence">The one that the message has already, or that stands where the publisher expected another one.</param>
-/// <param name="Detail">The id that stands where the publisher expected another one.</param>
+/// <param name="Place">Index of the record in the batch, from 0.</param>
+/// <param name="Reason">Why it was refused.</param>
+/// <param name="Sequence">For a duplicate, the original's sequence; for a failed expectation, the actual sequence.</param>
+/// <param name="Detail">The actual message id, if the publisher expected another one.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.PublishVerdict")]
 public readonly record struct PublishVerdict(
     [property: Id(0)] int Place, [property: Id(1)] PublishRefusal Reason, [property: Id(2)] ulong Sequence = 0, [property: Id(3)] string Detail = "");
 
-/// <summary>Why a message is not stored. Up to <see cref="Sealed"/> the numbers stand in logs; the others are read from <see cref="Refusals"/>.</summary>
+/// <summary>Why a message is not stored. Values up to <see cref="Sealed"/> are stored in logs; the others are parsed from <see cref="Refusals"/>.</summary>
 public enum PublishRefusal
 {
     /// <summary>The channel has a message of this id already.</summary>
     Duplicate = 1,
 
-    /// <summary>Its newest message, or the newest of the subject, is not the one that the publisher expected.</summary>
+    /// <summary>The newest message of the channel, or of the subject, does not have the sequence that the publisher expected.</summary>
     WrongLastSequence,
 
-    /// <summary>Its newest message has another id than the publisher expected.</summary>
+    /// <summary>The channel's newest message does not have the id that the publisher expected.</summary>
     WrongLastMessageId,
 
-    /// <summary>The channel has as many messages as it may.</summary>
+    /// <summary>The channel has reached its message limit.</summary>
     TooManyMessages,
 
-    /// <summary>The channel has as many bytes as it may.</summary>
+    /// <summary>The channel has reached its byte limit.</summary>
     TooManyBytes,
 
-    /// <summary>The channel has as many messages of the subject as it may.</summary>
+    /// <summary>The subject has reached its message limit.</summary>
     TooManyOfSubject,
 
-    /// <summary>The channel lets no message take the place of others.</summary>
+    /// <summary>The channel does not allow a message to replace others.</summary>
     RollupNotAllowed,
 
     /// <summary>The channel takes no messages any more.</summary>
@@ -54,7 +54,7 @@ public enum PublishRefusal
     /// <summary>No leader answered, and it is not known whether the message is stored.</summary>
     LeadershipLost,
 
-    /// <summary>The account has stored as much as it may.</summary>
+    /// <summary>The account has reached its storage limit.</summary>
     AccountFull,
 
     DiskNearlyFull,

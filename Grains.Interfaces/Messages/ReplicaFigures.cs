@@ -23,7 +23,7 @@ public sealed record ReplicaFigures
     [Id(5)]
     public required ulong AppliedIndex { get; init; }
 
-    /// <summary>The disk lost something of it, which is being mended.</summary>
+    /// <summary>Whether the disk lost part of the replica, which is being repaired.</summary>
     [Id(6)]
     public bool IsDamaged { get; init; }
 
@@ -31,20 +31,20 @@ public sealed record ReplicaFigures
     [Id(7)]
     public bool IsAsleep { get; init; }
 
-    /// <summary>Voters; while members change, those of the membership to come.</summary>
+    /// <summary>The voters; during a membership change, those of the new membership.</summary>
     [Id(8)]
     public IReadOnlyList<ulong> Voters { get; init; } = [];
 
-    /// <summary>While members change: who votes in the membership that is left.</summary>
+    /// <summary>During a membership change, the voters of the old membership.</summary>
     [Id(9)]
     public IReadOnlyList<ulong> VotersOutgoing { get; init; } = [];
 
-    /// <summary>On a leader: how far the members are.</summary>
+    /// <summary>On a leader: the log positions of the members.</summary>
     [Id(10)]
     public IReadOnlyList<MemberPosition> Members { get; init; } = [];
 }
 
-/// <summary>How far a member of a group is, as its leader knows.</summary>
+/// <summary>The log position of a group's member, as far as the leader knows.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.MemberPosition")]
 public readonly record struct MemberPosition([property: Id(0)] ulong Replica, [property: Id(1)] ulong MatchIndex);
 

@@ -9,7 +9,7 @@ public sealed record StreamingTotals(
     [property: Id(3)] long Messages,
     [property: Id(4)] long Bytes)
 {
-    /// <summary>Nodes that did not answer in time: what only they know is missing, or as another one knows it.</summary>
+    /// <summary>Nodes that did not answer in time. Their figures are missing, or come from another node.</summary>
     [Id(5)]
     public IReadOnlyList<string> Unanswered { get; init; } = [];
 
@@ -21,20 +21,20 @@ public sealed record StreamingTotals(
     [Id(7)]
     public string? NodeId { get; init; }
 
-    /// <summary>Messages that there ever were in the channels that are there; null if that is not known now.</summary>
+    /// <summary>Number of messages ever stored in the existing channels; null if currently unknown.</summary>
     [Id(8)]
     public long? Stored { get; init; }
 
-    /// <summary>Consumers of JetStream's clients.</summary>
+    /// <summary>Number of JetStream consumers.</summary>
     [Id(9)]
     public int Consumers { get; init; }
 }
 
-/// <summary>Channels of an account that have the same number of replicas, and what they hold.</summary>
+/// <summary>Totals for those channels of an account that have the same number of replicas.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.AccountUsage")]
 public sealed record AccountUsage(
     [property: Id(0)] int Replicas, [property: Id(1)] int Channels, [property: Id(2)] int Consumers, [property: Id(3)] long Bytes)
 {
-    /// <summary>Bytes that they may hold by limits of their own; null if one of them has none.</summary>
+    /// <summary>Sum of the channels' own byte limits; null if one of them has no limit.</summary>
     [Id(4)] public long? MaxBytes { get; init; }
 }

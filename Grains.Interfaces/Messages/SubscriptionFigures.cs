@@ -17,7 +17,7 @@ public sealed record MemberFigures(
     [property: Id(2)] long PendingCount,
     [property: Id(3)] bool IsStalled);
 
-/// <summary>A receiver, or a durable without one, as the monitoring pages show it.</summary>
+/// <summary>A subscription's member, or an offline durable, as the monitoring pages show it.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.MemberView")]
 public sealed record MemberView(
     [property: Id(0)] string ClientId,
@@ -36,9 +36,9 @@ public sealed record MemberView(
     /// <summary>The number of the subscription, which all members of a queue group share.</summary>
     [Id(12)] public ulong Subscription { get; init; }
 
-    /// <summary>How far the subscription is, whichever member was sent the last message.</summary>
+    /// <summary>The last sequence that the subscription sent to any of its members.</summary>
     [Id(13)] public ulong SubscriptionLastSent { get; init; }
 
-    /// <summary>Messages of the subscription that were sent and not acknowledged, those that no member has now included.</summary>
+    /// <summary>Number of the subscription's unacknowledged messages, including those that no member currently holds.</summary>
     [Id(14)] public long SubscriptionPendingCount { get; init; }
 }

@@ -12,30 +12,32 @@ public sealed record ConsumerSettings
     /// <summary>How messages are written to its receivers: the number of an <see cref="IReceiverProtocol"/>.</summary>
     [Id(1)] public required int Protocol { get; init; }
 
-    /// <summary>Subjects, perhaps patterns, of the messages that it gets. Default empty: all.</summary>
+    /// <summary>Subjects or patterns of the messages that the consumer gets. Default empty: all.</summary>
     [Id(2)] public string[] Filters { get; init; } = [];
 
     [Id(3)] public ConsumerAcks Acks { get; init; }
 
-    /// <summary>A message that is not acknowledged for so long is sent again.</summary>
+    /// <summary>How long to wait for an ack before a message is sent again.</summary>
     [Id(4)] public TimeSpan AckWait { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The same for the first delivery, the second and so on; the last value holds for all further ones. Default empty: always the ack wait.</summary>
+    /// <summary>
+    /// The ack wait for the first delivery, the second and so on; the last value applies to all further ones. Default empty: always the ack wait.
+    /// </summary>
     [Id(5)] public TimeSpan[] Backoff { get; init; } = [];
 
-    /// <summary>Deliveries of a message; 0 for no limit.</summary>
+    /// <summary>Maximum number of deliveries of a message; 0 for no limit.</summary>
     [Id(6)] public int MaxDeliveries { get; init; }
 
-    /// <summary>Messages that may be without their ack; 0 for no limit.</summary>
+    /// <summary>Maximum number of unacknowledged messages; 0 for no limit.</summary>
     [Id(7)] public int MaxPending { get; init; }
 
     /// <summary>Where messages are pushed to; empty for a consumer that clients pull from.</summary>
     [Id(8)] public string Address { get; init; } = string.Empty;
 
-    /// <summary>Sequence behind which the consumer begins. Decided when it is created.</summary>
+    /// <summary>Sequence after which the consumer begins. Decided when it is created.</summary>
     [Id(9)] public ulong StartAfter { get; init; }
 
-    /// <summary>Where it begins, as far as that depends on what the channel holds.</summary>
+    /// <summary>Where the consumer begins, as far as that depends on the channel's contents.</summary>
     [Id(10)] public ConsumerStart Start { get; init; }
 
     /// <summary>For <see cref="ConsumerStart.Time"/>, in Unix nanoseconds.</summary>
@@ -45,86 +47,87 @@ public sealed record ConsumerSettings
     [Id(12)] public TimeSpan InactiveThreshold { get; init; }
 
     /// <summary>
-    /// Whether the consumer is kept out of the channel's log, costs no sync, and ends when another server leads the channel. For consumers that their clients
-    /// make again by themselves.
+    /// Whether the consumer's position is kept out of the channel's log, so that it costs no sync and is lost when the leader changes. For consumers that
+    /// clients recreate by themselves. A stream's push consumer that lasts or has much to read is still logged, without its position, so that the next leader
+    /// can prompt its client to recreate it. Ignored under interest or work queue retention.
     /// </summary>
     [Id(13)] public bool IsVolatile { get; init; }
 
-    /// <summary>Requests that may wait for messages; 0 for the server's default.</summary>
+    /// <summary>Maximum number of waiting pull requests; 0 for the server's default.</summary>
     [Id(14)] public int MaxWaiting { get; init; }
 
-    /// <summary>Unix time in nanoseconds.</summary>
+    /// <summary>Creation time in Unix nanoseconds.</summary>
     [Id(15)] public long Created { get; init; }
 
-    /// <summary>The configuration as the client's protocol writes it; nothing here looks into it.</summary>
+    /// <summary>The configuration as the client's protocol encodes it; opaque to the grains.</summary>
     [Id(16)] public byte[] Config { get; init; } = [];
 
     /// <summary>The name under which clients know the channel; <see cref="IReceiverProtocol"/> needs it, the channel does not.</summary>
     [Id(17)] public string Stream { get; init; } = string.Empty;
 
-    /// <summary>A pushed message is sent only while the receiver keeps up, and with a heartbeat when there is none for so long; zero for neither.</summary>
+    /// <summary>Idle time after which a push consumer sends its receiver a heartbeat; zero for no heartbeats.</summary>
     [Id(18)] public TimeSpan Heartbeat { get; init; }
 
     [Id(19)] public bool HasFlowControl { get; init; }
 
-    /// <summary>A new one begins where a durable of NATS Streaming stands: <c>client/durable</c>, or <c>group/durable</c>. Empty for none.</summary>
+    /// <summary>The NATS Streaming durable at whose position a new consumer begins: <c>client/durable</c>, or <c>group/durable</c>. Empty for none.</summary>
     [Id(20)] public string TakesOver { get; init; } = string.Empty;
 
-    /// <summary>Messages come as far apart as they were published.</summary>
+    /// <summary>Whether messages are delivered at the pace at which they were published.</summary>
     [Id(21)] public bool IsPaced { get; init; }
 
-    /// <summary>So many of a hundred acks are reported.</summary>
+    /// <summary>Percentage of acks that are reported.</summary>
     [Id(22)] public int SampledAcks { get; init; }
 
-    /// <summary>So much is sent in a second, and after a pause as much at once as one message may have; 0 for no limit.</summary>
+    /// <summary>Delivery rate limit; 0 for none. After a pause, a burst of up to the maximum message size is allowed.</summary>
     [Id(23)] public long BytesPerSecond { get; init; }
 
-    /// <summary>Deliveries that one of a backup has behind it when it is created; its next one has the number that follows.</summary>
+    /// <summary>Delivery count with which a consumer restored from a backup begins; its next delivery has the following number.</summary>
     [Id(24)] public ulong StartDeliveries { get; init; }
 }
 
-/// <summary>Meanings of an ack.</summary>
+/// <summary>Ack policies of a consumer.</summary>
 public enum ConsumerAcks
 {
-    /// <summary>Each message has its own.</summary>
+    /// <summary>Each message needs its own ack.</summary>
     Explicit = 0,
 
     /// <summary>An ack holds for all earlier messages, too.</summary>
     All,
 
-    /// <summary>Messages are not acknowledged: what was sent is done with.</summary>
+    /// <summary>Messages need no ack: a message is done once it is sent.</summary>
     None,
 }
 
 /// <summary>Where a consumer begins.</summary>
 public enum ConsumerStart
 {
-    /// <summary>Behind <see cref="ConsumerSettings.StartAfter"/>; with 0 at the first message.</summary>
+    /// <summary>After <see cref="ConsumerSettings.StartAfter"/>; with 0, at the first message.</summary>
     Sequence = 0,
 
-    /// <summary>With the newest message that it gets.</summary>
+    /// <summary>At the newest message that matches the consumer's filters.</summary>
     Last,
 
-    /// <summary>With the next one that comes.</summary>
+    /// <summary>At the next message that is published.</summary>
     New,
 
-    /// <summary>With the first one that is not older than <see cref="ConsumerSettings.StartTime"/>.</summary>
+    /// <summary>At the first message that is not older than <see cref="ConsumerSettings.StartTime"/>.</summary>
     Time,
 
-    /// <summary>With the newest of each subject, and then all that come.</summary>
+    /// <summary>With the newest message of each subject, followed by all new messages.</summary>
     LastPerSubject,
 }
 
-/// <summary>Intentions of a client with a consumer that may exist.</summary>
+/// <summary>Whether a client wants to create a consumer, to update one, or either.</summary>
 public enum ConsumerIntent
 {
-    /// <summary>To have it, be it there or not.</summary>
+    /// <summary>Creates the consumer, or updates it if it exists.</summary>
     CreateOrUpdate = 0,
 
-    /// <summary>To create one; the same one may be there already.</summary>
+    /// <summary>Creates the consumer; an identical one may already exist.</summary>
     Create,
 
-    /// <summary>To change one that is there.</summary>
+    /// <summary>Updates an existing consumer.</summary>
     Update,
 }
 
@@ -141,26 +144,26 @@ public enum ConsumerOutcome
     /// <summary>No consumer of this name exists.</summary>
     NotFound,
 
-    /// <summary>Another consumer of this name exists, or is in use where it is.</summary>
+    /// <summary>A consumer of this name exists with other settings, or is in use at another address.</summary>
     Exists,
 
-    /// <summary>The stream has as many consumers as it may.</summary>
+    /// <summary>The stream has reached its consumer limit.</summary>
     TooMany,
 
-    /// <summary>Messages of a work queue go to one consumer, and another one wants them.</summary>
+    /// <summary>In a work queue each message goes to one consumer, and another consumer's filters overlap these.</summary>
     FiltersTaken,
 
-    /// <summary>Not now; the reason says why.</summary>
+    /// <summary>Not possible now; the reason says why.</summary>
     Unavailable,
 }
 
-/// <summary>How far a consumer is. Times in Unix nanoseconds, 0 for never.</summary>
+/// <summary>A consumer's position and counts. Times in Unix nanoseconds, 0 for never.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.ConsumerFigures")]
 public sealed record ConsumerFigures
 {
     [Id(0)] public required ConsumerSettings Settings { get; init; }
 
-    /// <summary>Deliveries so far, each as often as it was made.</summary>
+    /// <summary>Number of deliveries so far, including redeliveries.</summary>
     [Id(1)] public ulong DeliveryCount { get; init; }
 
     /// <summary>The newest message that was delivered.</summary>
@@ -178,13 +181,13 @@ public sealed record ConsumerFigures
     /// <summary>Messages that were delivered and not acknowledged.</summary>
     [Id(7)] public int AckPendingCount { get; init; }
 
-    /// <summary>Those of them that were delivered more than once.</summary>
+    /// <summary>Number of unacknowledged messages that were delivered more than once.</summary>
     [Id(8)] public int RedeliveredCount { get; init; }
 
     /// <summary>Requests that wait for messages.</summary>
     [Id(9)] public int WaitingCount { get; init; }
 
-    /// <summary>Messages that it has yet to be given.</summary>
+    /// <summary>Number of messages not yet delivered to the consumer.</summary>
     [Id(10)] public ulong PendingCount { get; init; }
 
     /// <summary>Whether a client subscribes to the consumer's address.</summary>
@@ -193,26 +196,26 @@ public sealed record ConsumerFigures
     /// <summary>The server that leads the channel, and with it the consumer.</summary>
     [Id(12)] public string Leader { get; init; } = string.Empty;
 
-    /// <summary>The other servers that have a replica, and whether they are there.</summary>
+    /// <summary>The other servers that have a replica, and whether each is reachable.</summary>
     [Id(13)] public Dictionary<string, bool> Followers { get; init; } = [];
 
     /// <inheritdoc cref="StreamFigures.Lags"/>
     [Id(14)] public Dictionary<string, ulong> Lags { get; init; } = [];
 
-    /// <summary>The first message that reached its last delivery and stays for want of an ack; 0 for none.</summary>
+    /// <summary>The first message that reached its delivery limit and is still unacknowledged; 0 for none.</summary>
     [Id(15)] public ulong FirstGivenUp { get; init; }
 
     /// <summary>The first delivery is not acknowledged yet, so <see cref="AckFloor"/> only says where the consumer begins.</summary>
     [Id(16)] public bool IsBeforeFirstAck { get; init; }
 }
 
-/// <summary>A client's request for messages. Sizes and times of 0 mean no limit.</summary>
-/// <param name="Inbox">Where it wants them.</param>
-/// <param name="Batch">So many at most.</param>
-/// <param name="MaxBytes">So many bytes at most.</param>
-/// <param name="Expires">It waits for them so long.</param>
-/// <param name="HasToWait">False: it is answered with what is there now.</param>
-/// <param name="Heartbeat">How often it is told that it is still waiting.</param>
+/// <summary>A client's pull request. Sizes and times of 0 mean no limit.</summary>
+/// <param name="Inbox">The inbox to send the messages to.</param>
+/// <param name="Batch">Maximum number of messages.</param>
+/// <param name="MaxBytes">Maximum number of bytes.</param>
+/// <param name="Expires">How long the request waits for messages.</param>
+/// <param name="HasToWait">False for a no-wait pull, which gets only the messages that are available now.</param>
+/// <param name="Heartbeat">Interval of the heartbeats that tell the client that the request is still waiting.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.PullOrder")]
 public sealed record PullOrder(
     [property: Id(0)] string Inbox,
@@ -222,11 +225,11 @@ public sealed record PullOrder(
     [property: Id(4)] bool HasToWait,
     [property: Id(5)] TimeSpan Heartbeat);
 
-/// <summary>Answer of a client to a message that it was given.</summary>
-/// <param name="Sequence">Which one.</param>
-/// <param name="Meaning">What it says.</param>
-/// <param name="Delay">For <see cref="AckMeaning.Again"/>: not before that.</param>
-/// <param name="Deliveries">How often the message had been sent then, as its client was told.</param>
+/// <summary>A client's answer to a delivered message.</summary>
+/// <param name="Sequence">The message's sequence.</param>
+/// <param name="Meaning">The kind of ack.</param>
+/// <param name="Delay">For <see cref="AckMeaning.Again"/>: the minimum time before the redelivery.</param>
+/// <param name="Deliveries">The message's delivery count, as the client was told it.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.ConsumerAck")]
 public readonly record struct ConsumerAck(
     [property: Id(0)] ulong Sequence,
@@ -234,18 +237,18 @@ public readonly record struct ConsumerAck(
     [property: Id(2)] TimeSpan Delay = default,
     [property: Id(3)] ulong Deliveries = 0);
 
-/// <summary>Answers to a message.</summary>
+/// <summary>Kinds of ack.</summary>
 public enum AckMeaning
 {
-    /// <summary>The message is done with.</summary>
+    /// <summary>The message was processed.</summary>
     Done = 0,
 
-    /// <summary>The message is wanted again.</summary>
+    /// <summary>The client wants the message redelivered.</summary>
     Again,
 
     /// <summary>The client is still working on the message: the ack wait restarts.</summary>
     Progress,
 
-    /// <summary>The message is not wanted again, and was not done.</summary>
+    /// <summary>The message was not processed, and must not be redelivered.</summary>
     Ended,
 }

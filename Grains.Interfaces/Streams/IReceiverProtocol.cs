@@ -3,13 +3,13 @@ using Bayou.Records;
 
 namespace Bayou.Grains.Interfaces.Streams;
 
-/// <summary>A form in which a gateway brings messages to those who receive them. The channel and its consumers know none.</summary>
+/// <summary>A protocol in which a gateway delivers messages to receivers. The channel and its consumers are independent of protocols.</summary>
 public interface IReceiverProtocol
 {
-    /// <summary>By which a consumer names it. 0 is NATS Streaming, whose subscriptions go their own way.</summary>
+    /// <summary>The number by which a consumer names the protocol. 0 is NATS Streaming, whose subscriptions use a separate path.</summary>
     int Number { get; }
 
-    /// <summary>The way to one receiver of a consumer: to its address, or to the inbox of a request.</summary>
+    /// <summary>Opens a writer to one receiver of a consumer: its push address, or the inbox of a pull request.</summary>
     IReceiverWriter Open(ChannelName channel, ConsumerSettings consumer, string inbox);
 
     /// <summary>Reports that a message has reached its delivery limit without an ack. Does nothing by default.</summary>
@@ -22,7 +22,7 @@ public interface IReceiverProtocol
     {
     }
 
-    /// <summary>Publishes a stored message of a stream once more, behind the one of its subject before it. By default it does not.</summary>
+    /// <summary>Republishes a stored message of a stream, naming the previous message of its subject. Does nothing by default.</summary>
     void Republish(StreamSettings stream, ReadOnlySpan<byte> subject, in Record message, ulong previous)
     {
     }
@@ -39,15 +39,15 @@ public interface IReceiverWriter
     /// <summary>Bytes of a message as its receiver counts them.</summary>
     long SizeOf(in Record message, in DeliveryNumbers numbers) => message.Subject.Length + message.Headers.Length + message.Payload.Length;
 
-    /// <summary>Takes a message, whose bytes are read only during the call. False if no subscriber would get it: then it was not taken.</summary>
+    /// <summary>Accepts a message, whose bytes are read only during the call. False if no subscriber would get it, and so it was not accepted.</summary>
     bool TryWrite(in Record message, in DeliveryNumbers numbers);
 
     /// <summary>
-    /// Says that the consumer lives. Clients find out by the number of the last delivery, and the sequence up to which the consumer is, if something got lost.
+    /// Sends an idle heartbeat with the number of the last delivery and the consumer's current sequence, from which clients can detect lost messages.
     /// </summary>
     void Beat(ulong number, ulong sequence) => Tell(ReceiverNotice.Heartbeat);
 
-    /// <summary>Says how things stand, with what was written before.</summary>
+    /// <summary>Sends a status notice, together with the messages written before it.</summary>
     void Tell(ReceiverNotice notice, long pendingMessages = 0, long pendingBytes = 0);
 
     /// <summary>Sends what was written. Completed when the receiver has room for more.</summary>
@@ -67,31 +67,31 @@ public readonly record struct DeliveryNumbers(uint Deliveries, ulong Number, ulo
 /// <param name="Delay">Time from the last delivery to the ack.</param>
 public readonly record struct AcknowledgedDelivery(ulong Sequence, uint Deliveries, ulong Number, TimeSpan Delay);
 
-/// <summary>Notices to a receiver beside messages.</summary>
+/// <summary>Status notices for a receiver.</summary>
 public enum ReceiverNotice
 {
     /// <summary>The request is still waiting.</summary>
     Heartbeat = 0,
 
-    /// <summary>No message is there for the request now.</summary>
+    /// <summary>No message is available for the request now.</summary>
     NoMessages,
 
-    /// <summary>Its time is up.</summary>
+    /// <summary>The request has expired.</summary>
     Expired,
 
     /// <summary>The request got as many messages as it wanted.</summary>
     BatchCompleted,
 
-    /// <summary>The next message is larger than what it has room for.</summary>
+    /// <summary>The next message exceeds the request's remaining bytes.</summary>
     MessageTooLarge,
 
     /// <summary>The consumer was deleted.</summary>
     ConsumerDeleted,
 
-    /// <summary>Another server leads the channel: it is to ask again.</summary>
+    /// <summary>Another server leads the channel: the client should pull again.</summary>
     LeadershipChange,
 
-    /// <summary>So many requests wait already.</summary>
+    /// <summary>The limit of waiting requests is reached.</summary>
     TooManyWaiting,
 
     /// <summary>The server stops, and no other leads the channel.</summary>

@@ -4,8 +4,8 @@ using Orleans.Concurrency;
 namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
-/// Requests to a stream beyond those to any channel: the other face of <see cref="IChannelGrain"/>, under the same key. Nothing here creates a channel; where
-/// there is none, the answer is null.
+/// Requests that apply to streams only: a second interface of the <see cref="IChannelGrain"/>, under the same key. No method here creates a channel; if there
+/// is none, the answer is null.
 /// </summary>
 [Alias("Bayou.IStreamGrain")]
 public interface IStreamGrain : IGrainWithStringKey
@@ -13,19 +13,19 @@ public interface IStreamGrain : IGrainWithStringKey
     [AlwaysInterleave, Alias("Inspect")]
     Task<StreamFigures?> InspectAsync(StreamQuestion question);
 
-    /// <summary>One message as of now: whatever was acknowledged before is seen. <see cref="StoredMessage.None"/> if there is none like this.</summary>
+    /// <summary>Reads one message, and sees everything that was acknowledged before the call. <see cref="StoredMessage.None"/> if none matches.</summary>
     [AlwaysInterleave, Alias("Read")]
     Task<StoredMessage?> ReadAsync(MessageQuery query);
 
-    /// <summary>Messages for another stream. Where there are none, it waits some seconds for one.</summary>
+    /// <summary>Reads messages for a stream that copies this one. If there are none, it waits some seconds for one.</summary>
     [AlwaysInterleave, Alias("Copy")]
     Task<StreamExcerpt?> CopyAsync(ExcerptRequest request);
 
-    /// <summary>Removes messages; how many.</summary>
+    /// <summary>Removes messages, and returns how many.</summary>
     [Alias("Purge")]
     Task<ulong?> PurgeAsync(StreamPurge purge);
 
-    /// <summary>Removes one message; false if it is not there. An erasure sees to it that no copy stays on the disk, soon afterwards.</summary>
+    /// <summary>Removes one message; false if it does not exist. An erasure also removes every copy from the disk soon afterwards.</summary>
     [Alias("Remove")]
     Task<bool?> RemoveAsync(ulong sequence, bool isErasure);
 
@@ -35,15 +35,15 @@ public interface IStreamGrain : IGrainWithStringKey
     [Alias("Restore")]
     Task<bool?> RestoreAsync(StoredMessage[] messages);
 
-    /// <summary>The messages are complete, and the next one comes behind a sequence, of which there may have been a message at that time.</summary>
+    /// <summary>Ends a restore. New messages follow the given last sequence, which gets the given time if the backup had no message for it.</summary>
     [Alias("EndRestore")]
     Task<bool?> EndRestoreAsync(ulong last, long lastTime);
 
-    /// <summary>The same for a channel of NATS Streaming, with the durables that it had.</summary>
+    /// <summary>Ends the restore of a NATS Streaming channel in the same way, and adds its durables.</summary>
     [Alias("EndChannelRestore")]
     Task<bool?> EndChannelRestoreAsync(ulong last, long lastTime, MirroredDurable[] durables);
 
-    /// <summary>The durables of NATS Streaming's clients, whose ids are those of their account.</summary>
+    /// <summary>The durables of NATS Streaming clients, with client ids as they are within their account.</summary>
     [AlwaysInterleave, Alias("InspectDurables")]
     Task<MirroredDurable[]?> InspectDurablesAsync();
 
@@ -54,30 +54,32 @@ public interface IStreamGrain : IGrainWithStringKey
     [Alias("DeleteConsumer")]
     Task<bool?> DeleteConsumerAsync(string name);
 
-    /// <summary>The consumers of the stream; the one of a name alone, if one is given.</summary>
+    /// <summary>The stream's consumers, or only the named one if a name is given.</summary>
     [AlwaysInterleave, Alias("InspectConsumers")]
     Task<ConsumerFigures[]?> InspectConsumersAsync(string? name);
 
-    /// <summary>Has a consumer send messages to an inbox. Whatever becomes of the request is said there; false if there is no such consumer.</summary>
+    /// <summary>Passes a pull request to a consumer. Messages and status notices go to the request's inbox. False if there is no such consumer.</summary>
     [AlwaysInterleave, Alias("Pull")]
     Task<bool?> PullAsync(string consumer, PullOrder order);
 
     /// <summary>
-    /// Takes acks, in their order. Answered when they are taken, or when they are in the log, if <paramref name="isConfirmed"/>. False if there is no
-    /// such consumer, or if it wants none.
+    /// Takes acks in order. Answered when they are accepted or, with <paramref name="isConfirmed"/>, when they are in the log. False if the consumer does not
+    /// exist or takes no acks.
     /// </summary>
     [AlwaysInterleave, Alias("Acknowledge")]
     Task<bool?> AcknowledgeAsync(string consumer, ConsumerAck[] acks, bool isConfirmed);
 }
 
-/// <summary>Parts of the description of a stream beside its figures.</summary>
-/// <param name="SubjectFilter">Subjects to count the messages of; null for none.</param>
-/// <param name="Offset">So many subjects are passed over.</param>
+/// <summary>Selects the details that a stream's description includes besides its figures.</summary>
+/// <param name="SubjectFilter">The subjects whose messages are counted; null for none.</param>
+/// <param name="Offset">Number of subjects to skip.</param>
 /// <param name="ListsRemoved">Whether to list the sequences in between that have no message any more.</param>
-/// <param name="Behind">Only subjects behind this one, in the order of their bytes; null for all.</param>
-/// <param name="Limit">Subjects to list. Those that follow are not counted: one more says that there are some. 0 for as many as one answer takes.</param>
-/// <param name="ConsumerOffset">So many consumers are passed over, in the order of their names.</param>
-/// <param name="ConsumerLimit">Consumers to describe.</param>
+/// <param name="Behind">Lists only subjects after this one, in byte order; null for all.</param>
+/// <param name="Limit">
+/// Maximum number of subjects to list; 0 for as many as fit in one answer. Of further subjects only one is counted, to show that more exist.
+/// </param>
+/// <param name="ConsumerOffset">Number of consumers to skip, in name order.</param>
+/// <param name="ConsumerLimit">Maximum number of consumers to describe.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamQuestion")]
 public sealed record StreamQuestion(
     [property: Id(0)] string? SubjectFilter = null, [property: Id(1)] int Offset = 0, [property: Id(2)] bool ListsRemoved = false,
@@ -102,40 +104,40 @@ public sealed record StreamFigures
 
     [Id(6)] public int ConsumerCount { get; init; }
 
-    /// <summary>Subjects that there are messages of.</summary>
+    /// <summary>Number of subjects that have messages.</summary>
     [Id(7)] public long SubjectCount { get; init; }
 
     /// <summary>Sequences between the first and the last without a message.</summary>
     [Id(8)] public long RemovedCount { get; init; }
 
-    /// <summary>Those that were asked for, 100,000 at most.</summary>
+    /// <summary>The removed sequences, if requested; 100,000 at most.</summary>
     [Id(9)] public SequenceRange[] Removed { get; init; } = [];
 
-    /// <summary>Messages for each subject that was asked for, 100,000 at most.</summary>
+    /// <summary>Message count for each requested subject; 100,000 subjects at most.</summary>
     [Id(10)] public Dictionary<string, long> Subjects { get; init; } = [];
 
-    /// <summary>Subjects that the filter finds, those that are not listed included.</summary>
+    /// <summary>Number of subjects that match the filter, including those that are not listed.</summary>
     [Id(11)] public long FoundSubjectCount { get; init; }
 
     /// <summary>The server that leads the channel.</summary>
     [Id(12)] public string Leader { get; init; } = string.Empty;
 
-    /// <summary>The other servers that have a replica, and whether they are there.</summary>
+    /// <summary>The other servers that have a replica, and whether each is reachable.</summary>
     [Id(13)] public Dictionary<string, bool> Followers { get; init; } = [];
 
-    /// <summary>How far it is with the stream that it is a copy of, or with each of its sources.</summary>
+    /// <summary>Progress in copying the mirrored stream, or each of the sources.</summary>
     [Id(14)] public OriginFigures[] Origins { get; init; } = [];
 
-    /// <summary>Entries of the log that followers lack; those that have everything are missing here.</summary>
+    /// <summary>Number of log entries that each follower lacks; followers that are up to date are left out.</summary>
     [Id(15)] public Dictionary<string, ulong> Lags { get; init; } = [];
 
-    /// <summary>Those that were asked for; null if none were, and from an older server, which describes none here.</summary>
+    /// <summary>The requested consumers; null if none were requested, or if the answer comes from an older server, which does not include them.</summary>
     [Id(16)] public ConsumerFigures[]? Consumers { get; init; }
 }
 
 /// <summary>
-/// Which message is meant: the one of a sequence; with a subject, which may be a pattern, the next one from that sequence on, or the newest where the
-/// sequence is 0; or the first one that is not older than a time.
+/// Selects one message: by sequence; by subject or pattern, the next match from that sequence on, or the newest match if the sequence is 0; or by time, the
+/// first message that is not older.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("Bayou.MessageQuery")]
 public sealed record MessageQuery(
@@ -155,6 +157,6 @@ public sealed record StoredMessage(
     public static readonly StoredMessage None = new(0, 0, string.Empty, [], []);
 }
 
-/// <summary>Which messages go: those under a subject, or all; below a sequence, or all but the newest.</summary>
+/// <summary>Selects the messages to purge: those of a subject, or all; and of these, those below a sequence, or all but the newest.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamPurge")]
 public sealed record StreamPurge([property: Id(0)] string? Subject = null, [property: Id(1)] ulong Before = 0, [property: Id(2)] ulong Keep = 0);

@@ -5,13 +5,13 @@ namespace Bayou.Grains.Interfaces.Streams;
 public interface IStreamsGrain : IGrainWithIntegerKey
 {
     /// <summary>
-    /// Creates a stream with its channel, or the channel alone if core messages are not to be stored. Where there is one of that name already, it is named in
-    /// the answer and stays as it is.
+    /// Creates a stream with its channel, or only the channel if core messages are not to be stored. An existing stream of that name is returned in the answer,
+    /// and stays unchanged.
     /// </summary>
     [Alias("Create")]
     Task<StreamChange> CreateAsync(StreamSettings stream);
 
-    /// <summary>Has the stream of this name go on with other settings.</summary>
+    /// <summary>Changes the settings of the stream of this name.</summary>
     [Alias("Update")]
     Task<StreamChange> UpdateAsync(StreamSettings stream);
 
@@ -19,26 +19,26 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     [Alias("Delete")]
     Task<StreamChange> DeleteAsync(string name);
 
-    /// <summary>The stream of a name as of now, channels of NATS Streaming included; null if there is none.</summary>
+    /// <summary>The current settings of a stream, which may be a NATS Streaming channel; null if there is none.</summary>
     [Alias("Find")]
     Task<StreamSettings?> FindAsync(string name);
 
-    /// <summary>All streams, channels of NATS Streaming included, by name.</summary>
+    /// <summary>All streams, including NATS Streaming channels, sorted by name.</summary>
     [Alias("List")]
     Task<StreamSettings[]> ListAsync();
 
     /// <summary>
-    /// Watches the streams that store core messages. Answered when there is something that the caller does not know, or after some seconds. The caller
-    /// knows all up to a version, and so many streams; -1 if it knows nothing yet. <paramref name="wantedLevel"/> is a format level that comes into force
-    /// first, if all servers know it.
+    /// Long poll for changes to the streams that store core messages. Answered when there is news for the caller, or after a short wait. The caller passes the
+    /// version and the number of streams that it knows; a count of -1 if it knows nothing yet. <paramref name="wantedLevel"/> is a format level to put into
+    /// force first, if all servers know it.
     /// </summary>
     [Alias("Watch")]
     Task<StreamNews> WatchAsync(ulong version, int count, int wantedLevel = 0);
 }
 
 /// <summary>Result of a change of a stream.</summary>
-/// <param name="Outcome">Whether it was made, or why not.</param>
-/// <param name="Stream">The stream as it is now; of a refusal the one that is in the way.</param>
+/// <param name="Outcome">Whether the change was made, or why not.</param>
+/// <param name="Stream">The stream's current settings; for a refusal, those of the conflicting stream.</param>
 /// <param name="Reason">More about a refusal, for the client's log.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamChange")]
 public sealed record StreamChange(
@@ -58,19 +58,19 @@ public enum StreamOutcome
     /// <summary>Another stream has some of the subjects.</summary>
     SubjectsTaken,
 
-    /// <summary>The server has as many channels as it may.</summary>
+    /// <summary>The limit on the number of channels is reached.</summary>
     TooMany,
 
-    /// <summary>Not now: the cluster has no majority, or a server that knows no streams.</summary>
+    /// <summary>Not possible now: the cluster has no majority, or has a server that does not support streams.</summary>
     Unavailable,
 }
 
 /// <summary>Changes among the streams.</summary>
-/// <param name="Version">The caller knows everything up to this one now.</param>
-/// <param name="Changed">Streams that are new, or have other settings.</param>
-/// <param name="IsComplete">These are all that there are; others are gone.</param>
-/// <param name="Count">So many there are. Who knows another number has missed that some are gone, and asks for all.</param>
-/// <param name="ServerCount">Servers that can have replicas; 0 from an older one, which does not say.</param>
+/// <param name="Version">The version up to which the caller is now informed.</param>
+/// <param name="Changed">Streams that are new or have changed settings.</param>
+/// <param name="IsComplete">Whether the list holds all streams, so that any others have been deleted.</param>
+/// <param name="Count">Total number of streams. A caller that knows another number has missed a deletion, and asks for the full list.</param>
+/// <param name="ServerCount">Number of servers that can hold replicas; 0 from an older server, which does not report it.</param>
 /// <param name="Level">The format level in force; 0 from an older server.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamNews")]
 public sealed record StreamNews(

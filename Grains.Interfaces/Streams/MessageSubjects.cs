@@ -5,7 +5,7 @@ using Bayou.Records;
 namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
-/// The subjects of a channel's messages. Clients of NATS Streaming give them none: theirs is the name of the channel, without its account.
+/// Finds the subjects of a channel's messages. NATS Streaming clients give their messages no subject, so these get the channel's name without its account.
 /// </summary>
 public sealed class MessageSubjects(string channel)
 {

@@ -4,8 +4,7 @@ using System.Text;
 namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
-/// Expectations of a publisher, which a stream finds in the headers: who the message is, and when it is to be refused. Other headers are stored and mean
-/// nothing.
+/// The publish headers that a stream acts on: the message's id, and the conditions under which it is refused. Other headers are stored but ignored.
 /// </summary>
 public ref struct PublishHeaders
 {
@@ -18,7 +17,7 @@ public ref struct PublishHeaders
     /// <summary><c>Nats-Expected-Last-Msg-Id</c>.</summary>
     public ReadOnlySpan<byte> ExpectedLastMessageId { get; private set; }
 
-    /// <summary><c>Nats-Expected-Last-Sequence</c>; what is no number is the largest one, which no stream reaches.</summary>
+    /// <summary><c>Nats-Expected-Last-Sequence</c>; a value that is not a number is read as the largest sequence, which no stream reaches.</summary>
     public ulong? ExpectedLastSequence { get; private set; }
 
     /// <summary><c>Nats-Expected-Last-Subject-Sequence</c>; 0 where there must be no message of this subject.</summary>
@@ -34,7 +33,8 @@ public ref struct PublishHeaders
     public Rollup Rollup { get; private set; }
 
     /// <summary>
-    /// Finds them in the bytes between control line and payload. Names are case-sensitive, the first of a name counts, and an empty value is none.
+    /// Parses the header block between control line and payload. Names are case-sensitive, the first occurrence of a name counts, and an empty value counts as
+    /// absent.
     /// </summary>
     public static PublishHeaders Read(ReadOnlySpan<byte> headers)
     {
@@ -97,12 +97,12 @@ public enum Rollup
 {
     None,
 
-    /// <summary>All earlier ones of its subject.</summary>
+    /// <summary>All earlier messages of the same subject.</summary>
     Subject,
 
-    /// <summary>All earlier ones.</summary>
+    /// <summary>All earlier messages.</summary>
     All,
 
-    /// <summary>Another word: the message is refused.</summary>
+    /// <summary>An unknown header value: the message is refused.</summary>
     Unknown,
 }

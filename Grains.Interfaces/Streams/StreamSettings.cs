@@ -9,13 +9,13 @@ public sealed record StreamSettings
     /// <summary>The name, unique in the cluster.</summary>
     [Id(0)] public required string Name { get; init; }
 
-    /// <summary>The key of its channel. Where NATS Streaming's clients made the channel, that is their name of it.</summary>
+    /// <summary>The key of the stream's channel. For a channel that NATS Streaming clients created, this is the name that they use.</summary>
     [Id(1)] public string Channel { get; init; } = string.Empty;
 
     /// <summary>Subjects whose messages are stored; patterns may stand for many subjects. No subject belongs to two streams.</summary>
     [Id(2)] public string[] Subjects { get; init; } = [];
 
-    /// <summary>Whether core messages on <see cref="Subjects"/> are stored: not those on the name of a channel that NATS Streaming's clients made.</summary>
+    /// <summary>Whether core messages on <see cref="Subjects"/> are stored. False for a channel that NATS Streaming clients created.</summary>
     [Id(3)] public bool IsCapturing { get; init; } = true;
 
     [Id(4)] public long MaxMessages { get; init; }
@@ -26,7 +26,7 @@ public sealed record StreamSettings
 
     [Id(7)] public long MaxMessagesPerSubject { get; init; }
 
-    /// <summary>Headers and payload of a message together.</summary>
+    /// <summary>Maximum size of a message, headers and payload together.</summary>
     [Id(8)] public int MaxMessageBytes { get; init; }
 
     [Id(9)] public int MaxConsumers { get; init; }
@@ -34,12 +34,12 @@ public sealed record StreamSettings
     /// <summary>A full stream refuses messages instead of dropping its oldest.</summary>
     [Id(10)] public bool DiscardsNew { get; init; }
 
-    /// <summary>The same for a subject that has its share.</summary>
+    /// <summary>A subject that has reached its limit refuses messages instead of dropping its oldest.</summary>
     [Id(11)] public bool DiscardsNewPerSubject { get; init; }
 
     [Id(12)] public StreamRetention Retention { get; init; }
 
-    /// <summary>For how long a message is known by its publisher's id, so that it is not stored again.</summary>
+    /// <summary>How long a message id is remembered, so that a duplicate is not stored.</summary>
     [Id(13)] public TimeSpan DuplicateWindow { get; init; }
 
     [Id(14)] public int Replicas { get; init; }
@@ -47,31 +47,31 @@ public sealed record StreamSettings
     /// <summary>Sequence of the first message; 0 for 1.</summary>
     [Id(15)] public ulong FirstSequence { get; init; }
 
-    /// <summary>Takes no messages any more, and gives none away.</summary>
+    /// <summary>Whether the stream neither accepts nor removes messages any more.</summary>
     [Id(16)] public bool IsSealed { get; init; }
 
-    /// <summary>A publisher may have its message take the place of earlier ones.</summary>
+    /// <summary>Whether a published message may replace earlier ones.</summary>
     [Id(17)] public bool AllowsRollup { get; init; }
 
-    /// <summary>Unix time in nanoseconds.</summary>
+    /// <summary>Creation time in Unix nanoseconds.</summary>
     [Id(18)] public long Created { get; init; }
 
-    /// <summary>The configuration as the client's protocol writes it; nothing here looks into it.</summary>
+    /// <summary>The configuration as the client's protocol encodes it; opaque to the grains.</summary>
     [Id(19)] public byte[] Config { get; init; } = [];
 
-    /// <summary>Given by the cluster: it grows with each change of any stream.</summary>
+    /// <summary>Assigned by the cluster from a counter that grows with each change of any stream.</summary>
     [Id(20)] public ulong Version { get; init; }
 
-    /// <summary>Under which subjects messages are stored; null for those that they were published on.</summary>
+    /// <summary>Maps the subjects under which messages are stored; null to keep the published subjects.</summary>
     [Id(21)] public SubjectMapping? Transform { get; init; }
 
-    /// <summary>Subjects under which stored messages are published once more; null for no.</summary>
+    /// <summary>Subjects under which stored messages are republished; null for no republishing.</summary>
     [Id(22)] public StreamRepublish? Republish { get; init; }
 
-    /// <summary>The stream is a copy of this one, with its sequences and times, and takes nothing else.</summary>
+    /// <summary>The stream that this one mirrors, keeping its sequences and times. A mirror accepts no other messages.</summary>
     [Id(23)] public StreamOrigin? Mirror { get; init; }
 
-    /// <summary>Streams whose messages it takes beside its own.</summary>
+    /// <summary>Streams whose messages this stream copies in addition to its own.</summary>
     [Id(24)] public StreamOrigin[] Sources { get; init; } = [];
 }
 

@@ -5,8 +5,8 @@ using System.Text;
 namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
-/// Gives messages another subject: what the wildcards of a pattern stand for has its places in the new one, whole, cut up, or as the number of a partition.
-/// Written as in nats-server 2.10.
+/// Maps a subject to another one. The tokens that the source pattern's wildcards match go into the new subject whole, cut up, or as a partition number. The
+/// syntax is that of nats-server 2.10.
 /// </summary>
 public sealed class SubjectTransform
 {
@@ -19,8 +19,8 @@ public sealed class SubjectTransform
     private SubjectTransform(byte[][] source, TransformToken[] destination, int wildcardCount) =>
         (_source, _destination, _wildcardCount) = (source, destination, wildcardCount);
 
-    /// <summary>Reads a transform. An empty source takes every subject.</summary>
-    /// <returns>What is wrong with it, in nats-server's words; null for nothing.</returns>
+    /// <summary>Parses a transform. An empty source matches every subject.</summary>
+    /// <returns>The error, in nats-server's words; null if the transform is valid.</returns>
     public static string? Parse(string source, string destination, out SubjectTransform? transform)
     {
         transform = null;
@@ -45,13 +45,13 @@ public sealed class SubjectTransform
         return null;
     }
 
-    /// <summary>The transform of a configuration that was checked; null where there is none.</summary>
+    /// <summary>Creates the transform for a mapping that was already validated; null without a mapping.</summary>
     [return: NotNullIfNotNull(nameof(mapping))]
     public static SubjectTransform? Of(SubjectMapping? mapping) => mapping is null ? null
         : Parse(mapping.Source, mapping.Destination, out var transform) is { } problem ? throw new ArgumentException(problem, nameof(mapping))
         : transform!;
 
-    /// <summary>False for a subject that it does not take.</summary>
+    /// <summary>Transforms a subject; false if it does not match the source pattern.</summary>
     public bool TryApply(ReadOnlySpan<byte> subject, out ReadOnlySpan<byte> transformed)
     {
         var wildcards = _wildcardCount <= UsualWildcards ? stackalloc Range[UsualWildcards] : new Range[_wildcardCount];
@@ -81,7 +81,7 @@ public sealed class SubjectTransform
 
     private static bool IsPattern(string[] tokens) => !tokens.Contains("") && !tokens.AsSpan(..^1).Contains(">");
 
-    /// <summary>Finds what the wildcards stand for, and what the last one takes in, if that is for any number of tokens.</summary>
+    /// <summary>Matches a subject against the source pattern. Finds the token for each <c>*</c>, and the rest of the subject for a final <c>&gt;</c>.</summary>
     private bool TryMatch(ReadOnlySpan<byte> subject, Span<Range> wildcards, out ReadOnlySpan<byte> rest)
     {
         var (start, found) = (0, 0);

@@ -6,7 +6,7 @@ using System.Text;
 namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
-/// One token of a new subject. It stands for itself, or is made of tokens that wildcards stand for, which are numbered from 1: <c>$1</c>,
+/// One token of a transform's destination: a literal, or a function of the tokens that the source's wildcards match, which are numbered from 1: <c>$1</c>,
 /// <c>{{wildcard(1)}}</c>, <c>{{partition(8,1,2)}}</c> and others.
 /// </summary>
 internal readonly struct TransformToken
@@ -18,13 +18,13 @@ internal readonly struct TransformToken
 
     private readonly Function _function;
 
-    /// <summary>Which wildcards, from 0.</summary>
+    /// <summary>Indexes of the wildcards used, from 0.</summary>
     private readonly int[] _wildcards;
 
     /// <summary>A length, or how many partitions there are.</summary>
     private readonly int _number;
 
-    /// <summary>The token itself, or what a token is split at.</summary>
+    /// <summary>The literal token, or the separator for a split.</summary>
     private readonly byte[] _text;
 
     private TransformToken(Function function, int[] wildcards, int number, string text) =>
@@ -44,10 +44,10 @@ internal readonly struct TransformToken
         Split,
     }
 
-    /// <summary>Whether all that is left of the subject comes here.</summary>
+    /// <summary>Whether this token stands for the rest of the subject.</summary>
     public bool IsRest => _function == Function.Literal && _text is [(byte)'>'];
 
-    /// <summary>Reads a token; what is wrong with it, or null.</summary>
+    /// <summary>Parses a token; returns the error, or null.</summary>
     public static string? Parse(string token, int wildcardCount, out TransformToken parsed)
     {
         parsed = new TransformToken(Function.Literal, [], 0, token);
@@ -68,7 +68,7 @@ internal readonly struct TransformToken
             : $"unknown function in {token}";
     }
 
-    /// <summary>Writes what becomes of a subject's tokens.</summary>
+    /// <summary>Writes this token's output for a subject.</summary>
     public void Write(ReadOnlySpan<byte> subject, ReadOnlySpan<Range> wildcards, IBufferWriter<byte> output)
     {
         if (_function == Function.Literal)
@@ -134,7 +134,7 @@ internal readonly struct TransformToken
             return $"{(arguments.Length > most ? TooMany : TooFew)} in {token}";
         }
 
-        // Only the number of partitions stands before the wildcards.
+        // Only the partition function has an argument before the wildcards: the number of partitions.
         var wildcards = Array.ConvertAll(function == Function.Partition ? arguments[1..] : arguments[..1], ReadNumber);
         var other = function switch { Function.Wildcard => "0", Function.Partition => arguments[0], _ => arguments[1].TrimStart() };
         var number = function == Function.Split ? 0 : ReadNumber(other);
@@ -169,7 +169,7 @@ internal readonly struct TransformToken
         }
     }
 
-    /// <summary>Empty parts are left out.</summary>
+    /// <summary>Splits a token at the separator, leaving out empty parts.</summary>
     private void WriteSplit(ReadOnlySpan<byte> token, IBufferWriter<byte> output)
     {
         var isFirst = true;
@@ -187,7 +187,7 @@ internal readonly struct TransformToken
         }
     }
 
-    /// <summary>The same tokens come to the same partition on every server: by their FNV-1a hash.</summary>
+    /// <summary>Writes the partition number: an FNV-1a hash of the tokens, so that every server picks the same partition.</summary>
     private void WritePartition(ReadOnlySpan<byte> subject, ReadOnlySpan<Range> wildcards, IBufferWriter<byte> output)
     {
         var hash = 2166136261u;

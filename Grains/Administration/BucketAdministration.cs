@@ -9,14 +9,14 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Administration;
 
 /// <summary>
-/// Key-value buckets as JetStream's clients write them: the stream <c>KV_config</c> has the value of a key under <c>$KV.config.key</c>, and its sequence is the
-/// revision. A deletion is a message with a header that says so.
+/// Key-value buckets as JetStream clients write them: the stream <c>KV_config</c> holds a key's value under <c>$KV.config.key</c>, and the message's sequence
+/// is the revision. A deletion is a message with a marker header.
 /// </summary>
 public sealed partial class BucketAdministration(
     IGrainFactory grains, OperatorPublisher publisher, TimeProvider time, ILogger<BucketAdministration> logger, PayloadCipher? cipher = null)
     : IBucketAdministration
 {
-    /// <summary>Clients keep no more values of a key. Streams without a bound hold something else under such a name.</summary>
+    /// <summary>Clients keep at most this many values per key. A stream with such a name but without this bound is not a bucket.</summary>
     private const int MaxHistory = 64;
 
     private readonly BucketStreams _streams = new(grains, time, "KV_", static stream => stream.MaxMessagesPerSubject is > 0 and <= MaxHistory);
@@ -42,7 +42,7 @@ public sealed partial class BucketAdministration(
             return null;
         }
 
-        // Up to the one that is the newest now: new ones may come faster than they are read.
+        // Stop at the revision that is newest now: new ones may arrive faster than they are read.
         var prefix = PrefixOf(stream);
         var last = (await _streams.ReadAsync(stream, new MessageQuery(0, prefix + key)))?.Sequence ?? 0;
         var revisions = new List<KeyEntry>();
@@ -69,7 +69,7 @@ public sealed partial class BucketAdministration(
         IsDeletion(message),
         MessageAdministration.Show(message.Sequence, message.Timestamp, message.Payload, message.IsEncrypted, maxPayloadBytes, cipher));
 
-    /// <summary>Stores a value, or without one the mark of a deletion.</summary>
+    /// <summary>Stores a value, or a deletion marker if the value is null.</summary>
     private async Task<AdminResult> ChangeAsync(string bucket, string key, ReadOnlyMemory<byte>? value, ulong revision, bool dryRun)
     {
         try
@@ -92,7 +92,7 @@ public sealed partial class BucketAdministration(
                 return new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"There is no key {key} in bucket {bucket}." };
             }
 
-            // A new key may take the place of one that was deleted, which left its mark.
+            // A new key may replace a deleted one, although the deletion marker still has a revision.
             var current = newest?.Sequence ?? 0;
             if (current != revision && !(revision == 0 && isGone))
             {
@@ -132,7 +132,7 @@ public sealed partial class BucketAdministration(
         }
     }
 
-    /// <summary>Headers by which the stream takes the message only if the newest one of the key is still this one.</summary>
+    /// <summary>Headers that make the stream accept the message only if the key still has this revision.</summary>
     private static byte[] HeadersOf(ulong revision, bool isDeletion)
     {
         var operation = isDeletion ? "KV-Operation: DEL\r\n" : "";

@@ -12,7 +12,7 @@ internal static class BucketAnswers
     /// <param name="stream">The stream of the bucket.</param>
     /// <param name="key">The key.</param>
     /// <param name="isDeletion">Whether it was deleted.</param>
-    /// <param name="revision">The revision that it has now; null if nothing was changed yet.</param>
+    /// <param name="revision">The key's new revision; null in a dry run.</param>
     public static AdminResult Changed(StreamSettings stream, string key, bool isDeletion, ulong? revision) => new()
     {
         Outcome = AdminOutcome.Done,

@@ -6,16 +6,16 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>Reads the streams that stand for buckets of one kind, each where it is led.</summary>
-/// <param name="grains">The way there.</param>
+/// <summary>Reads the streams behind buckets of one kind, each from its leader.</summary>
+/// <param name="grains">Gives access to the streams' grains.</param>
 /// <param name="time">The clock.</param>
-/// <param name="mark">The beginning of the streams' names; the rest is the name of the bucket.</param>
-/// <param name="isBucket">Whether a stream whose name begins so is one.</param>
+/// <param name="mark">The prefix of the streams' names; the rest is the bucket's name.</param>
+/// <param name="isBucket">Whether a stream with that prefix really is a bucket.</param>
 internal sealed class BucketStreams(IGrainFactory grains, TimeProvider time, string mark, Func<StreamSettings, bool> isBucket)
 {
     private IStreamsGrain Streams => grains.GetGrain<IStreamsGrain>(0);
 
-    /// <summary>The stream of a bucket, which is called as <see cref="ListAsync"/> does it; null if there is none.</summary>
+    /// <summary>Finds the stream of a bucket, named as in <see cref="ListAsync"/>; null if there is none.</summary>
     public async Task<StreamSettings?> FindAsync(string bucket)
     {
         var key = ChannelKey.Parse(bucket);
@@ -23,21 +23,21 @@ internal sealed class BucketStreams(IGrainFactory grains, TimeProvider time, str
         return stream is not null && IsBucket(stream) ? stream : null;
     }
 
-    /// <summary>The name of a bucket as its subjects have it. A copy has the subjects of its original.</summary>
+    /// <summary>The bucket's name as it appears in its subjects. A mirror has the subjects of its original.</summary>
     public string NameIn(StreamSettings stream) =>
         (stream.Mirror is { } original && original.Name.StartsWith(mark, StringComparison.Ordinal) ? original.Name : ChannelKey.Parse(stream.Name).Name)
             [mark.Length..];
 
-    /// <summary>Some of the buckets, by name. Those of accounts are called as <c>EAST/config</c>.</summary>
-    /// <param name="offset">So many are passed over.</param>
-    /// <param name="limit">How many at most.</param>
-    /// <param name="entries">The subjects that stand for an entry each; null if all subjects do.</param>
+    /// <summary>A page of the buckets, sorted by name. Buckets in accounts are named like <c>EAST/config</c>.</summary>
+    /// <param name="offset">Number of buckets to skip.</param>
+    /// <param name="limit">Maximum number of buckets.</param>
+    /// <param name="entries">Gives the pattern of the subjects that count as entries; null if all subjects do.</param>
     public async Task<FigurePage<BucketSummary>> ListAsync(int offset, int limit, Func<StreamSettings, string>? entries = null)
     {
         var all = (await Streams.ListAsync()).Where(IsBucket).ToList();
         return new(all.Count, await Task.WhenAll(all.Skip(offset).Take(limit).Select(async stream =>
         {
-            // Counted, and none of them listed.
+            // The huge offset counts the subjects without listing any.
             var figures = await TryInspectAsync(stream, entries is null ? new StreamQuestion() : new StreamQuestion(entries(stream), Offset: int.MaxValue));
             return new BucketSummary
             {
@@ -56,10 +56,10 @@ internal sealed class BucketStreams(IGrainFactory grains, TimeProvider time, str
     /// <summary>The newest message of each subject, a page at a time; null if the stream has ended.</summary>
     /// <param name="stream">The stream.</param>
     /// <param name="prefix">The beginning that all subjects share.</param>
-    /// <param name="pattern">The rest of those that are wanted.</param>
-    /// <param name="after">The same of the last subject of the page before; null for the first page.</param>
-    /// <param name="limit">How many at most.</param>
-    /// <param name="show">What is kept of a message; null for nothing.</param>
+    /// <param name="pattern">The pattern that the rest of a subject must match.</param>
+    /// <param name="after">The last subject of the previous page, without the prefix; null for the first page.</param>
+    /// <param name="limit">Maximum number of subjects.</param>
+    /// <param name="show">Converts a message to an entry; returns null to leave it out.</param>
     public async Task<EntryPage<T>?> ReadNewestAsync<T>(
         StreamSettings stream, string prefix, string pattern, string? after, int limit, Func<StoredMessage, T?> show)
         where T : class
@@ -74,7 +74,7 @@ internal sealed class BucketStreams(IGrainFactory grains, TimeProvider time, str
         var entries = new List<T>();
         foreach (var subject in subjects)
         {
-            // One by one: each may be of a megabyte, and only its beginning be kept.
+            // Read one at a time: each message may be a megabyte, of which only the beginning is kept.
             if (await ReadAsync(stream, new MessageQuery(0, subject)) is { } message && show(message) is { } entry)
             {
                 entries.Add(entry);
@@ -84,7 +84,7 @@ internal sealed class BucketStreams(IGrainFactory grains, TimeProvider time, str
         return new EntryPage<T>(stream.Channel, figures.FoundSubjectCount > limit ? subjects[^1][prefix.Length..] : null, entries);
     }
 
-    /// <summary>One message as it is stored; null if there is none like this.</summary>
+    /// <summary>Reads one message as it is stored; null if none matches.</summary>
     public async Task<StoredMessage?> ReadAsync(StreamSettings stream, MessageQuery query) =>
         await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ReadAsync(query)) is { Sequence: > 0 } message ? message : null;
 
@@ -106,7 +106,7 @@ internal sealed class BucketStreams(IGrainFactory grains, TimeProvider time, str
         }
         catch (Exception exception) when (exception is OrleansException or TimeoutException)
         {
-            // Its majority is away; the others can be listed all the same.
+            // This stream has no majority; the other buckets can still be listed.
             return null;
         }
     }

@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Administration;
 
 /// <summary>
-/// Finds the channel in the metadata, and has its grain, which is where it is led, do what is asked. The group that was found goes with every
-/// call, so that a call that is made again cannot hit another channel of that name.
+/// Looks a channel up in the metadata, and passes the operator's action to its grain on the leader. Every call carries the group that was found, so that a
+/// retry cannot hit a newer channel of the same name.
 /// </summary>
 public sealed partial class ChannelAdministration(
     ReplicaHost host, IGrainFactory grains, OperatorPublisher publisher, StreamingOptions options, TimeProvider time, ILogger<ChannelAdministration> logger)
@@ -61,7 +61,7 @@ public sealed partial class ChannelAdministration(
             return await NotFoundAsync(channel);
         }
 
-        // Nothing is below 0: this only tells what there is.
+        // No message is below 0, so this purge only reports the channel's range.
         var now = await CallAsync(channel, grain => grain.PurgeAsync(group.Value, before: 0));
         if (now.Outcome == ChannelChangeOutcome.Gone)
         {
@@ -171,7 +171,7 @@ public sealed partial class ChannelAdministration(
             return await NotFoundAsync(channel);
         }
 
-        // Settled once, so that a call that is made again means the same message.
+        // Resolve the position once, so that a retry means the same message.
         var next = MessagePlan.Find(held, position);
         var change = await CallAsync(channel, grain => grain.MoveDurableAsync(group.Value, durable, next, dryRun));
         if (!dryRun && change.Outcome == ChannelChangeOutcome.Done)
@@ -182,7 +182,7 @@ public sealed partial class ChannelAdministration(
         return ChannelAnswers.DurableMoved(channel, durable, next, change);
     });
 
-    /// <summary>One entry of the log after the other; returns the oldest message that is left.</summary>
+    /// <summary>Purges in steps of one log entry; returns the sequence of the oldest remaining message.</summary>
     private async Task<ulong> PurgeAsync(string channel, GroupId group, ulong first, ulong wanted)
     {
         while (first < wanted)
@@ -190,7 +190,7 @@ public sealed partial class ChannelAdministration(
             var change = await CallAsync(channel, grain => grain.PurgeAsync(group.Value, wanted));
             if (change.Outcome == ChannelChangeOutcome.Gone)
             {
-                // All of it was deleted meanwhile.
+                // The whole channel was deleted meanwhile.
                 return wanted;
             }
 

@@ -6,7 +6,7 @@ namespace Bayou.Grains.Administration;
 /// <summary>Answers to an operator for actions on channels. Pure.</summary>
 internal static class ChannelAnswers
 {
-    /// <summary>Option that a refusal names as the way to do it all the same.</summary>
+    /// <summary>The option that a refusal suggests for overriding it.</summary>
     private const string Force = "force";
 
     private const int MaxNamed = 5;
@@ -29,8 +29,8 @@ internal static class ChannelAnswers
         Effect = effect,
     };
 
-    /// <param name="channel">Where it is published.</param>
-    /// <param name="sequence">Its place; null if it was not published.</param>
+    /// <param name="channel">The channel.</param>
+    /// <param name="sequence">The message's sequence; null in a dry run.</param>
     public static AdminResult Published(string channel, ulong? sequence) => new()
     {
         Outcome = AdminOutcome.Done,

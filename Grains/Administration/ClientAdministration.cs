@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>Has the grain of a session end it, which tells every gateway.</summary>
+/// <summary>Closes a client's session through its grain, which tells every gateway.</summary>
 public sealed partial class ClientAdministration(IGrainFactory grains, TimeProvider time, ILogger<ClientAdministration> logger) : IClientAdministration
 {
     public async Task<AdminResult> CloseAsync(string client, bool dryRun)

@@ -12,7 +12,7 @@ using Bayou.Replication.Peers;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>Answers the operator: asks the silos, lets the pure parts decide, and gives the metadata the commands.</summary>
+/// <summary>Carries out operator actions on the cluster: queries the silos, lets the pure planners decide, and proposes the metadata commands.</summary>
 public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replicas, SiloCalls silos, SiloDirectory addresses) : IClusterAdministration
 {
     public string? Absent => host.IsFormed && host.AbsentPeers.Count > 0 ? host.DescribeAbsent() : null;
@@ -82,7 +82,7 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
             : new Change(command, $"{node} is removed as soon as others have what it has.") { Warnings = RemovalCheck.Warnings(known.Metadata, after) };
     });
 
-    /// <summary>One command for the metadata that concerns a node.</summary>
+    /// <summary>Plans and proposes one metadata command that concerns a node.</summary>
     private Task<AdminResult> ChangeAsync(string node, bool dryRun, Func<ClusterKnowledge, SiloNumber, Change> plan) => DecideAsync(async (known, _) =>
     {
         var silo = known.Metadata.Silos.Present.FirstOrDefault(present => known.NameOf(present) == node);
@@ -149,7 +149,7 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
         var metadata = await host.Metadata.QueryAsync(machine => machine.Copy());
         foreach (var rename in host.Metadata.Renames(metadata))
         {
-            // The log has new names a moment later, and that of a store that began alone only when it grows.
+            // Apply pending renames to the copy: the log gets them a moment later or, in a store that began standalone, only when the cluster grows.
             metadata.Apply(rename);
         }
 
@@ -169,7 +169,7 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
         : host.Services.Liveness.IsDead(silo) ? SiloState.Dead
         : SiloState.Unknown;
 
-    /// <summary>Planned change: a command, or nothing and why.</summary>
+    /// <summary>A planned change: a command, or the reason why there is none.</summary>
     private sealed record Change(MetadataCommand? Command, string Message)
     {
         public bool IsRefused { get; private init; }
@@ -182,14 +182,14 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
     }
 }
 
-/// <summary>Knowledge of a silo about its cluster: the metadata, who lives, and what those who answered say of their replicas.</summary>
+/// <summary>A silo's knowledge of its cluster: the metadata, which silos are alive, and the replica figures of the silos that answered.</summary>
 internal sealed record ClusterKnowledge(
     SiloNumber Own,
     MetadataStateMachine Metadata,
     Func<SiloNumber, SiloState> StateOf,
     IReadOnlyDictionary<SiloNumber, IReadOnlyList<ReplicaFigures>> Answers)
 {
-    /// <summary>The newest level of formats that a silo knows; null where it has not said so.</summary>
+    /// <summary>The newest format level that a silo knows; null if it has not reported one.</summary>
     public Func<SiloNumber, int?> LevelOf { get; init; } = static _ => null;
 
     public string NameOf(SiloNumber silo) => Metadata.Silos.All.TryGetValue(silo, out var entry) ? entry.Identity.Name : $"silo {silo}";

@@ -6,7 +6,7 @@ using Bayou.Replication.Peers;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>Puts together what the silos say into what an operator wants to know. Pure.</summary>
+/// <summary>Combines the silos' answers into the summary for an operator. Pure.</summary>
 internal sealed class ClusterPicture
 {
     private readonly ClusterKnowledge _known;
@@ -20,7 +20,7 @@ internal sealed class ClusterPicture
             .SelectMany(answer => answer.Value.Select(replica => (Key: (replica.Group, answer.Key), Replica: replica)))
             .ToDictionary(pair => pair.Key, pair => pair.Replica);
 
-        // One that was deposed and has not heard of it says that it leads, too: the higher term is right.
+        // A deposed leader that has not noticed yet also claims to lead, so the higher term wins.
         _leaders = _replicas.Values
             .Where(replica => replica.Role == ReplicaRole.Leader)
             .GroupBy(replica => replica.Group)

@@ -7,10 +7,7 @@ using Bayou.Records.Encryption;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>
-/// Has the channel's leader read its messages, as a backup does. What is encrypted is decrypted here, where it is asked for, and travels between servers as it
-/// is stored.
-/// </summary>
+/// <summary>Reads messages from the channel's leader, as a backup does. Payloads travel between servers as stored, and are decrypted on this server.</summary>
 public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains, TimeProvider time, PayloadCipher? cipher = null) : IMessageAdministration
 {
     public async Task<MessagePage?> ReadAsync(string channel, MessageSelection selection)
@@ -40,7 +37,7 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
         return new MessagePage(held.FirstSequence, held.LastSequence, messages);
     }
 
-    /// <summary>The beginning of a payload. Of text, no character is cut in two.</summary>
+    /// <summary>The beginning of a payload, without cutting a UTF-8 character in two.</summary>
     internal static ReadOnlySpan<byte> Cut(ReadOnlySpan<byte> payload, int maxBytes)
     {
         if (payload.Length <= maxBytes)
@@ -57,7 +54,7 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
         return payload[..end];
     }
 
-    /// <summary>A message as operators see it, from how it is stored.</summary>
+    /// <summary>Converts a stored message to the form that operators see.</summary>
     internal static ShownMessage Show(
         ulong sequence, long timestamp, ReadOnlySpan<byte> stored, bool isEncrypted, int maxPayloadBytes, PayloadCipher? cipher)
     {
@@ -69,7 +66,7 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
             isReadable ? Cut(payload, maxPayloadBytes).ToArray() : (ReadOnlyMemory<byte>?)null);
     }
 
-    /// <summary>A payload as its publisher wrote it; only its length if it was encrypted with another key.</summary>
+    /// <summary>Decrypts a payload if necessary. False if it was encrypted with another key; then only the payload's length is valid.</summary>
     internal static bool TryDecrypt(ReadOnlySpan<byte> stored, bool isEncrypted, PayloadCipher? cipher, out ReadOnlySpan<byte> payload)
     {
         payload = stored;

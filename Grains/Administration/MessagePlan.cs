@@ -3,10 +3,10 @@ using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>Which sequences an operator's look at a channel takes in. Pure: of millions of messages only as many are read as are shown.</summary>
+/// <summary>Works out which sequences to read for an operator, so that of millions of messages only the shown ones are read. Pure.</summary>
 internal static class MessagePlan
 {
-    /// <summary>Stretches without a gap, oldest first.</summary>
+    /// <summary>The selected sequences as ranges without gaps, oldest first.</summary>
     public static IReadOnlyList<SequenceRange> Select(HeldMessages held, MessageSelection selection)
     {
         var first = Math.Max(held.FirstSequence, selection.From ?? (selection.Since is null ? 0 : held.Since));
@@ -14,7 +14,7 @@ internal static class MessagePlan
         return selection is { From: null, Since: null } ? LastBelow(end, first, held.Gaps, selection.Limit) : FirstFrom(first, end, held.Gaps, selection.Limit);
     }
 
-    /// <summary>The message with which a durable goes on: one that there is, or the next one that will be.</summary>
+    /// <summary>The sequence at which a durable continues: one in the channel's range, or the next one to be published.</summary>
     public static ulong Find(HeldMessages held, DurablePosition position)
     {
         var wanted = position switch

@@ -13,8 +13,8 @@ using Bayou.Records.Encryption;
 namespace Bayou.Grains.Administration;
 
 /// <summary>
-/// Object stores as JetStream's clients write them: the stream <c>OBJ_files</c> has the description of an object under <c>$O.files.M.</c> and its name in
-/// Base64, and its content in messages under <c>$O.files.C.</c> and the id in the description.
+/// Object stores as JetStream clients write them. In the stream <c>OBJ_files</c>, an object's description is under <c>$O.files.M.</c> plus its name in Base64,
+/// and its content is in messages under <c>$O.files.C.</c> plus the id from the description.
 /// </summary>
 public sealed class ObjectAdministration(IGrainFactory grains, TimeProvider time, PayloadCipher? cipher = null) : IObjectAdministration
 {
@@ -33,7 +33,7 @@ public sealed class ObjectAdministration(IGrainFactory grains, TimeProvider time
 
     public Task<ObjectContent?> OpenAsync(string store, string name) => OpenAsync(store, name, isLinked: false);
 
-    /// <summary>A link leads to no other link.</summary>
+    /// <summary>Opens an object, following at most one link.</summary>
     private async Task<ObjectContent?> OpenAsync(string store, string name, bool isLinked)
     {
         if (await _streams.FindAsync(store) is not { } stream
@@ -48,7 +48,7 @@ public sealed class ObjectAdministration(IGrainFactory grains, TimeProvider time
             : await OpenAsync(ChannelKey.Parse(store).Beside(link.Bucket).ToString(), link.Name, isLinked: true);
     }
 
-    /// <summary>As the subjects have it, with its padding.</summary>
+    /// <summary>Encodes an object's name as in subjects: URL-safe Base64 with padding.</summary>
     private static string Encode(string name) => Convert.ToBase64String(Encoding.UTF8.GetBytes(name)).Replace('+', '-').Replace('/', '_');
 
     private string PrefixOf(StreamSettings stream, char part) => $"$O.{_streams.NameIn(stream)}.{part}.";
@@ -64,7 +64,7 @@ public sealed class ObjectAdministration(IGrainFactory grains, TimeProvider time
         return new StoredObject(found.Name, found.Size, UnixTime.FromNanoseconds(message.Timestamp), found.Deleted, link);
     }
 
-    /// <summary>Null for what is no description, or cannot be read.</summary>
+    /// <summary>Parses an object's description; null if the message is not one, or cannot be decrypted.</summary>
     private Description? Describe(StoredMessage message)
     {
         try

@@ -12,10 +12,10 @@ namespace Bayou.Grains.Administration;
 /// <summary>Publishes single messages for an operator.</summary>
 public sealed class OperatorPublisher(ReplicaHost host, IPublishPort port, TimeProvider time, PayloadCipher? cipher = null)
 {
-    /// <summary>Stores a message in a channel that is there; an empty subject stands for the channel's name.</summary>
+    /// <summary>Stores a message in an existing channel; an empty subject stands for the channel's name.</summary>
     public Task<PublishResult> PublishAsync(string channel, string subject, ReadOnlyMemory<byte> headers, ReadOnlyMemory<byte> payload)
     {
-        // A sender of its own, so that the channel knows the message when it comes once more.
+        // The batch gets a random origin of its own, so that the channel recognises a retry.
         var builder = new RecordBatchBuilder();
         builder.Add(Encoding.UTF8.GetBytes(subject), replyTo: [], messageId: [], headers.Span, payload.Span, cipher);
         var batch = builder.Build(origin: (ulong)host.Services.Random.NextInt64(1, long.MaxValue), batchNumber: 1);

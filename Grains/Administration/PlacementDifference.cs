@@ -5,7 +5,7 @@ using Bayou.Replication.Peers;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>Moves between two states of the metadata. Pure.</summary>
+/// <summary>Finds the replica moves between two states of the metadata. Pure.</summary>
 internal static class PlacementDifference
 {
     /// <summary>One move for each vote in the metadata and each replica of a channel, in order of the groups.</summary>

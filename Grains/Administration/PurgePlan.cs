@@ -2,18 +2,18 @@ using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>Messages that a purge leaves. Pure.</summary>
+/// <summary>Works out which messages a purge leaves. Pure.</summary>
 internal static class PurgePlan
 {
     /// <summary>
-    /// The sequence of the oldest message that stays, one more than the last if none does: settled once, so that what is published later stays, and
-    /// a purge that is tried again removes nothing else.
+    /// The sequence of the oldest message that stays, or the last sequence plus one if none does. It is decided once, so that later messages stay, and a
+    /// retried purge removes nothing more.
     /// </summary>
     /// <param name="first">The oldest message; one more than <paramref name="last"/> if there is none.</param>
     /// <param name="last">The newest message.</param>
-    /// <param name="lost">Sequences in between that stand for no message, in order.</param>
-    /// <param name="before">What is below goes; null for everything.</param>
-    /// <param name="keep">So many of the newest stay; null for none.</param>
+    /// <param name="lost">Sequences in between that have no message, in order.</param>
+    /// <param name="before">Messages below this sequence are removed; null for all messages.</param>
+    /// <param name="keep">Number of newest messages to keep; null for none.</param>
     public static ulong FirstToStay(ulong first, ulong last, IReadOnlyList<SequenceRange> lost, ulong? before, ulong? keep)
     {
         var end = last + 1;

@@ -6,15 +6,15 @@ namespace Bayou.Grains.Administration;
 /// <summary>Whether a silo can be removed without a group being lost. Pure.</summary>
 internal static class RemovalCheck
 {
-    /// <summary>Groups that are named; there may be thousands.</summary>
+    /// <summary>Maximum number of channels named in a refusal; there may be thousands.</summary>
     private const int MaxNamed = 5;
 
     /// <summary>
-    /// Why it cannot, for the operator; null if it can. To change its members a group needs a majority of those that it has, and of those
-    /// that it gets, to be alive.
+    /// Why the silo cannot be removed, for the operator; null if it can. To change its members, a group needs a live majority of both the old and the new
+    /// membership.
     /// </summary>
     /// <param name="silo">The silo that is to leave.</param>
-    /// <param name="after">The metadata as it would be then.</param>
+    /// <param name="after">The metadata as it would be after the removal.</param>
     /// <param name="known">The cluster as it is.</param>
     public static string? Obstacle(SiloNumber silo, MetadataStateMachine after, ClusterKnowledge known)
     {

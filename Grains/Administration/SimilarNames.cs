@@ -1,11 +1,11 @@
 namespace Bayou.Grains.Administration;
 
-/// <summary>Names that may have been meant by one that is not there. Pure.</summary>
+/// <summary>Suggests existing names for a name that was not found. Pure.</summary>
 internal static class SimilarNames
 {
     private const int MaxNamed = 10;
 
-    /// <summary>The names that begin most like it, whatever their case; there may be thousands of others.</summary>
+    /// <summary>The few known names, out of perhaps thousands, that share the longest prefix with a name, ignoring case.</summary>
     public static IReadOnlyList<string> To(string name, IEnumerable<string> known) =>
     [
         .. known

@@ -10,13 +10,13 @@ using Orleans.Concurrency;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>The streams as the metadata have them on this silo.</summary>
+/// <summary>Lists and changes streams, using this silo's replica of the metadata.</summary>
 [Reentrant]
 [StatelessWorker(1)]
 public sealed class StreamsGrain(
     ReplicaHost host, IGrainFactory grains, StreamingOptions options, TimeProvider time, IHostApplicationLifetime application) : Grain, IStreamsGrain
 {
-    /// <summary>How long a watcher waits for news: it asks again, and a connection that is lost is noticed.</summary>
+    /// <summary>How long a watcher waits for news. It then asks again, so that a lost connection is noticed.</summary>
     private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
@@ -58,7 +58,7 @@ public sealed class StreamsGrain(
         }
         catch (ReplicaUnavailableException exception) when (host.Metadata.Replica.ReachesMajority)
         {
-            // The caller asks again: an election is under way.
+            // An election is under way, so make the caller retry.
             throw new LeaderMovedException("The metadata have no leader now.", exception);
         }
 
@@ -75,7 +75,7 @@ public sealed class StreamsGrain(
             await host.Metadata.PassBarrierAsync();
         }
 
-        // A server that stops would wait for those who watch.
+        // End the watch on shutdown, or a stopping server would wait for its watchers.
         var stopping = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var registration = application.ApplicationStopping.Register(() => stopping.TrySetResult());
         var begun = time.GetTimestamp();
@@ -103,7 +103,7 @@ public sealed class StreamsGrain(
     {
         if (options.EncryptionKey.Length > 0)
         {
-            // Before the first message. During an upgrade the stream is created anyway, and gateways ask for the level again.
+            // Raise the level before the first message. During an upgrade the stream is created anyway, and gateways ask for the level again.
             await host.RequireLevelAsync(FormatLevels.EncryptedHeaders);
         }
 
@@ -164,7 +164,7 @@ public sealed class StreamsGrain(
         .Concat(OfChannels(static _ => true))
         .DistinctBy(static stream => stream.Name);
 
-    /// <summary>Channels of NATS Streaming as streams. The older of two whose names come to the same one has it.</summary>
+    /// <summary>NATS Streaming channels as streams. If two channels map to the same stream name, the older one gets it.</summary>
     private IEnumerable<StreamSettings> OfChannels(Func<string, bool> isWanted) => host.Registry.Placements
         .Where(placement => placement.Value.Stream is null && isWanted(placement.Key.Value))
         .OrderBy(static placement => placement.Value.Group)

@@ -3,21 +3,21 @@ using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>A group that changes its leader, or why it does not. Pure.</summary>
+/// <summary>A planned leadership transfer for a group, or the reason why there is none. Pure.</summary>
 internal sealed record TransferPlan(ulong Group, string From, string To)
 {
-    /// <summary>A successor that lacks no more than this catches up at once.</summary>
+    /// <summary>A successor that lacks at most this many entries catches up at once.</summary>
     private const ulong MaxLag = 64;
 
-    /// <summary>The answer instead of a transfer.</summary>
+    /// <summary>The answer for the operator if there is no transfer.</summary>
     public AdminResult? Refusal { get; private init; }
 
     /// <param name="group">The number of a group, or the name of a channel.</param>
-    /// <param name="to">The node that is to lead; null for the one that leads the fewest of those that could.</param>
+    /// <param name="to">The new leader's node; null for the eligible node that leads the fewest channels.</param>
     /// <param name="cluster">The cluster as it is.</param>
     public static TransferPlan Of(string group, string? to, ClusterSummary cluster)
     {
-        // A channel may be called like a number; its name goes first.
+        // A channel's name may look like a number; names take precedence over group numbers.
         var found = cluster.Groups.FirstOrDefault(candidate => candidate.Channel == group)
             ?? (ulong.TryParse(group, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
                 ? cluster.Groups.FirstOrDefault(candidate => candidate.Group == number)
@@ -54,7 +54,7 @@ internal sealed record TransferPlan(ulong Group, string From, string To)
                 successors);
     }
 
-    /// <summary>Those that could take over, the one that leads the fewest first.</summary>
+    /// <summary>The nodes that could take over, starting with the one that leads the fewest channels.</summary>
     private static List<string> Successors(GroupSummary group, ClusterSummary cluster) =>
     [
         .. group.Replicas

@@ -13,8 +13,8 @@ using Google.Protobuf;
 namespace Bayou.Grains.Backups;
 
 /// <summary>
-/// Asks each channel's leader for its messages as they are stored, encrypted or not, and for its state. Trims go on meanwhile: where one overtakes the
-/// reading, what it took is left out, and the state is asked for once more.
+/// Asks each channel's leader for its state and for its messages as stored, encrypted or not. Trimming continues meanwhile: if a trim overtakes the reading,
+/// the trimmed messages are left out, and the state is captured again.
 /// </summary>
 public sealed class BackupAdministration(
     ReplicaHost host, IGrainFactory grains, StreamingOptions options, TimeProvider time, PayloadCipher? cipher = null) : IBackupAdministration
@@ -39,8 +39,8 @@ public sealed class BackupAdministration(
     }
 
     /// <summary>
-    /// Streams that take messages of others come before them. After a restore an origin gives the sequences behind its last message once more, and a copy that
-    /// is further would miss what they are given to.
+    /// Orders copying streams before their origins. After a restore an origin reuses the sequences after its last message, and a copy that was further ahead
+    /// would miss the new messages under those sequences.
     /// </summary>
     internal static IEnumerable<BackedUpChannel> CopiesFirst(List<BackedUpChannel> channels)
     {
@@ -49,7 +49,7 @@ public sealed class BackupAdministration(
             var origins = channels.SelectMany(static channel => channel.Origins).ToHashSet(StringComparer.Ordinal);
             var rest = channels.FindAll(channel => origins.Contains(channel.StreamName));
 
-            // Streams that take messages of each other have no order.
+            // Streams that copy each other in a cycle cannot be ordered.
             var isCircle = rest.Count == channels.Count;
             foreach (var channel in isCircle ? rest : channels.Where(channel => !origins.Contains(channel.StreamName)))
             {
@@ -81,7 +81,7 @@ public sealed class BackupAdministration(
         var (name, group) = (channel.Name, channel.Placement.Group.Value);
         if (await CallAsync(name, grain => grain.CaptureAsync(group)) is not { } captured)
         {
-            // It was deleted before its turn came.
+            // The channel was deleted before its turn came.
             return;
         }
 
@@ -89,7 +89,7 @@ public sealed class BackupAdministration(
             ? WriteAsync(target, BackupPart.Stream, creation.ToByteArray(), cancellation)
             : WriteAsync(target, BackupPart.Channel, Encoding.UTF8.GetBytes(name), cancellation));
 
-        // Sequences that nothing was found for: they must have no message by the state either, or it went after that was asked for.
+        // Gaps are sequences for which no message was found. The state must agree; if not, messages were removed after it was captured.
         var (next, gaps) = (0UL, new List<SequenceRange>());
         while (true)
         {
@@ -125,7 +125,7 @@ public sealed class BackupAdministration(
 
             if (await CallAsync(name, grain => grain.CaptureAsync(group)) is not { } later)
             {
-                // It was deleted while it was read. In the backup it is empty.
+                // The channel was deleted while it was read, so it is empty in the backup.
                 state.Apply(new ChannelCommand { Trim = new Trim { FirstSequence = state.LastSequence + 1, Bytes = state.Bytes } });
                 await WriteAsync(target, BackupPart.State, state.Save(), cancellation);
                 return;
@@ -147,17 +147,17 @@ public sealed class BackupAdministration(
     }
 }
 
-/// <summary>A channel that a backup is to have.</summary>
+/// <summary>A channel to include in a backup.</summary>
 internal sealed record BackedUpChannel(string Name, ChannelPlacement Placement)
 {
-    /// <summary>Its name as a stream.</summary>
+    /// <summary>The channel's name as a stream.</summary>
     public string StreamName => Placement.Stream?.Name ?? StreamChannels.Of(Name);
 
     /// <summary>The command that recreates the stream; null for a channel that clients of NATS Streaming made.</summary>
     public CreateChannel? Creation => Placement.Stream is not { } stream ? null
         : new CreateChannel { Name = Name, Replicas = Placement.Wanted, Stream = StreamCodec.ToRecord(stream) };
 
-    /// <summary>The streams whose messages it takes.</summary>
+    /// <summary>The streams whose messages this one copies.</summary>
     public IEnumerable<string> Origins => Placement.Stream is not { } stream ? []
         : (stream.Mirror is { } mirror ? [mirror] : stream.Sources).Select(origin => origin.KeyBeside(stream.Name));
 }

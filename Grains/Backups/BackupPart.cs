@@ -26,7 +26,7 @@ internal enum BackupPart : uint
 
     Stream = 4,
 
-    /// <summary>'BYBU', by which a backup is known.</summary>
+    /// <summary>'BYBU', the magic number of a backup.</summary>
     Head = 0x55425942,
 }
 
@@ -45,7 +45,7 @@ internal static class BackupPartHeader
         BinaryPrimitives.WriteUInt32LittleEndian(header[ChecksumOffset..], Checksum.Crc32C(header[..ChecksumOffset]));
     }
 
-    /// <summary>False if the header is damaged, or none.</summary>
+    /// <summary>Parses a header; false if the bytes are damaged or are not a header.</summary>
     public static bool TryRead(ReadOnlySpan<byte> header, out BackupPart part, out int bytes, out uint checksum)
     {
         part = (BackupPart)BinaryPrimitives.ReadUInt32LittleEndian(header);

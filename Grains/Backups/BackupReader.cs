@@ -22,18 +22,18 @@ public sealed class BackupReader
         _head = Read() is (BackupPart.Head, var head) ? BackupHead.Parser.ParseFrom(head) : throw new IOException(NoBackup);
     }
 
-    /// <summary>Id of the streaming cluster that it is of.</summary>
+    /// <summary>Id of the streaming cluster that was backed up.</summary>
     public string ClusterId => _head.Level > 0 ? _head.Id : _head.ClusterId;
 
     public DateTimeOffset TakenAt => DateTimeOffset.FromUnixTimeMilliseconds(_head.TakenAt);
 
-    /// <summary>The level of formats that a server has to know; 0 where none was written.</summary>
+    /// <summary>The format level that a server needs to restore the backup; 0 if none was written.</summary>
     internal int Level => (int)_head.Level;
 
     /// <summary>Fingerprint of the key that payloads are encrypted with; empty if they are not.</summary>
     internal ReadOnlySpan<byte> KeyFingerprint => _head.KeyFingerprint.Span;
 
-    /// <summary>Keys of the durables by wildcard.</summary>
+    /// <summary>Keys of the wildcard durables.</summary>
     internal IEnumerable<string> WildcardDurables => _head.WildcardDurables;
 
     /// <summary>Summary of the parts that were read so far.</summary>
@@ -44,7 +44,7 @@ public sealed class BackupReader
     {
         while (Read().Part != BackupPart.End)
         {
-            // Each was checked, and written to the copy.
+            // Reading a part checks it and writes it to the copy.
         }
 
         return Summary;
@@ -85,7 +85,7 @@ public sealed class BackupReader
 }
 
 /// <summary>Summary of a backup.</summary>
-/// <param name="Channels">How many channels.</param>
-/// <param name="Messages">Messages in them.</param>
-/// <param name="Bytes">Its length.</param>
+/// <param name="Channels">Number of channels.</param>
+/// <param name="Messages">Number of messages in all channels.</param>
+/// <param name="Bytes">Length of the backup.</param>
 public readonly record struct BackupSummary(int Channels, long Messages, long Bytes);

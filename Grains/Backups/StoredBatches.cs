@@ -3,7 +3,7 @@ using Bayou.Records;
 
 namespace Bayou.Grains.Backups;
 
-/// <summary>Record batches, one behind the other.</summary>
+/// <summary>Splits concatenated record batches.</summary>
 internal static class StoredBatches
 {
     public static IEnumerable<RecordBatch> In(ReadOnlyMemory<byte> bytes)

@@ -7,7 +7,7 @@ namespace Bayou.Grains.Encryption;
 public sealed class EncryptionGrain([PersistentState(EncryptionGrain.StateName, MetadataGrainStorage.ProviderName)] IPersistentState<EncryptionState> state)
     : Grain, IEncryptionGrain
 {
-    /// <summary>Under which the state is kept.</summary>
+    /// <summary>The name of the state in its storage.</summary>
     internal const string StateName = "encryption";
 
     public async Task<bool> AcceptsAsync(ReadOnlyMemory<byte> fingerprint)

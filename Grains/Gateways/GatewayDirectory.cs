@@ -15,7 +15,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
     /// </summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Between two tries to tell a gateway.</summary>
+    /// <summary>Pause between two attempts to notify a gateway.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
 
     private volatile IGatewayObserver? _remote;
@@ -27,7 +27,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
     public ValueTask<IGatewayObserver?> FindAsync() =>
         (local?.Current ?? _remote) is { } known ? new(known) : FindRemoteAsync();
 
-    /// <summary>A gateway did not answer: the next search looks for another.</summary>
+    /// <summary>Forgets a gateway that did not answer, so that the next search looks for another.</summary>
     public void Forget(IGatewayObserver gateway)
     {
         if (_remote == gateway)
@@ -36,7 +36,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
         }
     }
 
-    /// <summary>The silo of this server was replaced, and the old one's references lead nowhere.</summary>
+    /// <summary>Forgets the remote gateway after this server's silo was replaced, since the old silo's references no longer work.</summary>
     public void ForgetAll() => _remote = null;
 
     /// <summary>
@@ -45,7 +45,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
     /// </summary>
     public async Task EndSessionAsync(SessionInfo session)
     {
-        // Not in the turns of the grain that asks, which may be gone before the last lease.
+        // Run outside the calling grain's turns: the grain may be deactivated before the last lease expires.
         var telling = Task.Run(() => TellAllAsync(session));
         if (await Task.WhenAny(telling, Task.Delay(Patience, time)) == telling)
         {
@@ -76,7 +76,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
 
             if (time.GetElapsedTime(begun) >= Lease)
             {
-                // Who could not be told all that time could not renew its lease, either.
+                // A gateway that was unreachable for this long could not renew its lease either.
                 LogNotTold(session.Client.Value);
                 return;
             }

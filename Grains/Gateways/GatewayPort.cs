@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Gateways;
 
-/// <summary>Delivers through the gateway in this process; while that reaches no clients, through another one that is alive.</summary>
+/// <summary>Delivers through the gateway in this process or, while that one cannot reach clients, through another live gateway.</summary>
 internal sealed partial class GatewayPort(GatewayDirectory gateways, IEnumerable<IReceiverProtocol> protocols, ILogger<GatewayPort> logger) : IDeliveryPort
 {
     private readonly Dictionary<int, IReceiverProtocol> _protocols = protocols.ToDictionary(static protocol => protocol.Number);

@@ -6,7 +6,7 @@ using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Gateways;
 
-/// <summary>A channel for a gateway in a process of its own, once it knows which silo leads it.</summary>
+/// <summary>A standalone gateway's port to one channel, usable once the leading silo is known.</summary>
 internal sealed class LinkedChannel(ChannelName name, LinkedChannels channels) : IChannelPort
 {
     private readonly byte[] _name = Encoding.UTF8.GetBytes(name.Value);
@@ -15,7 +15,7 @@ internal sealed class LinkedChannel(ChannelName name, LinkedChannels channels) :
 
     public ChannelName Name => name;
 
-    /// <summary>Whether the silo that leads it is known, and can be asked.</summary>
+    /// <summary>Whether the leading silo is known and is answering.</summary>
     public bool IsLinked => Volatile.Read(ref _silo) is { IsAnswering: true };
 
     public async Task<PublishResult> Enqueue(BatchBytes batch)
@@ -28,12 +28,12 @@ internal sealed class LinkedChannel(ChannelName name, LinkedChannels channels) :
         var answer = await silo.Ask(ChannelRequestKind.Append, _name, batch.Bytes.Span);
         if (answer.Retry != (uint)PublishRetry.No)
         {
-            // Its grain finds out what is the matter, and brings the channel to life if need be. Others may have found the next leader already.
+            // Fall back to the grain, which finds the cause and creates the channel if necessary. Another thread may already have found the next leader.
             Interlocked.CompareExchange(ref _silo, null, silo);
         }
         else if (answer.Leader.Length > 0)
         {
-            // The silo has passed the batch on.
+            // The silo forwarded the batch, so switch to the leader that it named.
             Interlocked.CompareExchange(ref _silo, channels.FindSilo(answer.Leader) ?? silo, silo);
         }
 
@@ -42,7 +42,7 @@ internal sealed class LinkedChannel(ChannelName name, LinkedChannels channels) :
 
     public void Run() => channels.Flush();
 
-    /// <summary>Asks a silo who leads the channel, unless that is under way. Does nothing on this thread, which may hold a lock.</summary>
+    /// <summary>Asks a silo for the channel's leader, unless a lookup is under way. Does no work on the calling thread, which may hold a lock.</summary>
     public void Locate()
     {
         if (Interlocked.Exchange(ref _isLocating, 1) == 0)

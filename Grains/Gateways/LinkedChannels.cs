@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Gateways;
 
 /// <summary>
-/// Channels for a gateway in a process of its own. It sends batches and acks over links to the silos that lead, which takes less processor time than calls to
-/// grains. Where it does not know who leads, or has no link there, grains are asked.
+/// Channel access for a standalone gateway. Batches and acks go over links to the leading silos, which takes less processor time than grain calls. If the
+/// leader is unknown or has no link, the grains are called.
 /// </summary>
 public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogger<LinkedChannels> logger) : IChannelPorts, IAsyncDisposable
 {
@@ -27,7 +27,7 @@ public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogg
 
     public bool HasReplicas => false;
 
-    /// <summary>A silo takes requests at an address, from now on and until another is told.</summary>
+    /// <summary>Sets the address at which a silo takes requests, replacing any earlier one.</summary>
     public void Set(string silo, LinkAddress address)
     {
         if (_silos.GetValueOrDefault(silo)?.Address.Equals(address) == true)
@@ -42,7 +42,7 @@ public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogg
         }
     }
 
-    /// <summary>A silo is gone.</summary>
+    /// <summary>Forgets a silo that is gone, and closes its link.</summary>
     public void Remove(string silo)
     {
         LinkedSilo? removed;
@@ -84,24 +84,24 @@ public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogg
 
     public async ValueTask DisposeAsync()
     {
-        // A container that knows it under two names disposes of it twice.
+        // A container that has this service under two types disposes of it twice.
         foreach (var silo in Interlocked.Exchange(ref _silos, new(StringComparer.Ordinal)).Values)
         {
             await silo.DisposeAsync();
         }
     }
 
-    /// <summary>The silo of a name, if it can be asked.</summary>
+    /// <summary>The silo of this name, if it is answering.</summary>
     internal LinkedSilo? FindSilo(string name) => _silos.GetValueOrDefault(name) is { IsAnswering: true } silo ? silo : null;
 
-    /// <summary>Any silo that can be asked: each in its turn.</summary>
+    /// <summary>Any silo that is answering, chosen round robin.</summary>
     internal LinkedSilo? FindSilo()
     {
         LinkedSilo[] silos = [.. _silos.Values.Where(static silo => silo.IsAnswering)];
         return silos.Length == 0 ? null : silos[Interlocked.Increment(ref _turn) % (uint)silos.Length];
     }
 
-    /// <summary>Sends what was added to any link.</summary>
+    /// <summary>Sends the queued requests of all links.</summary>
     internal void Flush()
     {
         foreach (var silo in _silos.Values)

@@ -10,13 +10,13 @@ namespace Bayou.Grains.Gateways;
 /// <summary>A silo that this gateway reaches over a link. Any thread.</summary>
 internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
 {
-    /// <summary>How long an answer is waited for: a leader whose disk is slow is asked again, and knows the batch.</summary>
+    /// <summary>How long to wait for an answer. A leader with a slow disk is then asked again, and recognises the batch.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
-    /// <summary>A process that hangs keeps its connection. One that has said nothing for so long after a question is asked nothing new.</summary>
+    /// <summary>A silo that is silent for this long after a request gets no new ones: a process that hangs keeps its connection open.</summary>
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(1);
 
-    /// <summary>After such a time it is tried again.</summary>
+    /// <summary>After this much silence the silo is tried again.</summary>
     private static readonly TimeSpan LongestMistrust = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(250);
@@ -28,7 +28,7 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
     private readonly Func<bool> _isLost;
     private readonly TimeProvider _time;
 
-    /// <summary>When it was asked first since it said anything; 0 if it was not.</summary>
+    /// <summary>Timestamp of the first request since the silo last answered; 0 if there was none.</summary>
     private long _askedAt;
 
     public LinkedSilo(string name, LinkAddress address, LinkOptions options, TimeProvider time, ILogger logger)
@@ -43,12 +43,12 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
 
     public LinkAddress Address { get; }
 
-    /// <summary>Whether it can be asked.</summary>
+    /// <summary>Whether the silo is connected and not suspected of hanging.</summary>
     public bool IsAnswering => _link.IsConnected && !(SilentFor > LongestSilence && SilentFor < LongestMistrust);
 
     private TimeSpan SilentFor => Volatile.Read(ref _askedAt) is var asked and not 0 ? _time.GetElapsedTime(asked) : TimeSpan.Zero;
 
-    /// <summary>Adds a request for the next <see cref="Flush"/>. What follows the answer may run on the thread that hears of sockets.</summary>
+    /// <summary>Queues a request for the next <see cref="Flush"/>. The answer's continuation may run on the socket event thread.</summary>
     public Task<PublishAnswer> Ask(ChannelRequestKind kind, ReadOnlySpan<byte> channel, ReadOnlySpan<byte> content)
     {
         if (_askedAt == 0 || SilentFor > LongestMistrust)
@@ -85,7 +85,7 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
         await _link.DisposeAsync();
     }
 
-    /// <summary>Ends what is lost. A publisher that looks for another leader between adding and flushing leaves its batch here, which is sent now.</summary>
+    /// <summary>Fails lost requests, and flushes the link: a publisher that switches leader between queuing and flushing leaves its batch here.</summary>
     private void Tick()
     {
         _requests.Tick();

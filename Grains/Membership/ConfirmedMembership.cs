@@ -2,10 +2,10 @@ using Bayou.Grains.Replicas;
 
 namespace Bayou.Grains.Membership;
 
-/// <summary>A membership table that takes no death of another silo unless <see cref="DeathWatch"/> confirms it.</summary>
+/// <summary>A membership table that refuses to mark another silo as dead unless <see cref="DeathWatch"/> confirms it.</summary>
 public sealed class ConfirmedMembership(IMembershipTable table, DeathWatch deaths, ReplicaHost host) : IMembershipTable
 {
-    /// <summary>A silo joins once the leader of the metadata hears its server; else it would be taken for silent.</summary>
+    /// <summary>Delays joining until the metadata leader hears this server; otherwise the new silo would be declared dead for its silence.</summary>
     public async Task InitializeMembershipTable(bool tryInitTableVersion)
     {
         await host.ReadyAsync();

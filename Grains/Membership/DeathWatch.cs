@@ -7,18 +7,18 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Membership;
 
 /// <summary>
-/// Decides which silos are dead, and tells Orleans. Its own probes take a busy machine for a dead one, so the links and Raft decide: a silo is dead if its
-/// process has ended, if this server has started again, or if the leader of the metadata has not heard it for seconds.
+/// Decides which silos are dead, and tells Orleans. Orleans' own probes mistake a busy machine for a dead one, so the links and Raft decide: a silo is dead if
+/// its process has ended, if it is an earlier silo of this server, or if the metadata leader has not heard from it for seconds.
 /// </summary>
 public sealed partial class DeathWatch(ReplicaHost host, CurrentSilo silo, TimeProvider time, ILogger<DeathWatch> logger) : BackgroundService
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Silos whose processes are known to have ended, until the membership says so.</summary>
+    /// <summary>Silos whose processes are known to have ended, kept until the membership lists them as dead.</summary>
     private readonly ConcurrentDictionary<SiloAddress, bool> _ended = new();
     private HashSet<SiloAddress> _accused = [];
 
-    /// <summary>The silo of this process, from before it joins.</summary>
+    /// <summary>The address of this process's silo, set before it joins.</summary>
     public SiloAddress? Own { get; set; }
 
     /// <summary>Whether a silo of that address and name may be declared dead. Any thread.</summary>
@@ -37,7 +37,7 @@ public sealed partial class DeathWatch(ReplicaHost host, CurrentSilo silo, TimeP
     private static IEnumerable<ClusterMember> Living(IClusterMembershipService membership) =>
         membership.CurrentSnapshot.Members.Values.Where(static member => member.Status != SiloStatus.Dead);
 
-    /// <summary>The silos that the peer has at this moment are dead; one that it starts a moment later is not.</summary>
+    /// <summary>Declares the peer's current silos dead, but not one that it starts a moment later.</summary>
     private void OnPeerDied(string name)
     {
         if (silo.Membership is { } membership)
@@ -50,7 +50,7 @@ public sealed partial class DeathWatch(ReplicaHost host, CurrentSilo silo, TimeP
         }
     }
 
-    /// <summary>A write to the table fails when another one comes first, so it is asked for until the silo is dead.</summary>
+    /// <summary>Declares confirmed silos dead, repeating until the membership agrees: a write to the table fails if another write comes first.</summary>
     private void Look()
     {
         if (silo.Membership is not { } membership)

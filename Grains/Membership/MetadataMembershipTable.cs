@@ -13,28 +13,28 @@ namespace Bayou.Grains.Membership;
 /// Orleans' membership table in the metadata group, so that a cluster needs no database. The whole table is one row, and the table's version
 /// is the ETag of everything in it: silos are few, and every change concerns all of them.
 /// <para>
-/// Who finds the table changed by another tries again after some seconds: that is up to Orleans. So that silos which start together need not, they
+/// When a silo finds that another has changed the table, Orleans retries only after some seconds. To avoid that delay, silos that start together
 /// join one after the other.
 /// </para>
 /// <para>
-/// To Orleans the silo that started last, by its clock, is the newest one at an address, and older ones are dead. A clock may have been ahead before, so
-/// nothing that is dead stands in the way of a silo that joins.
+/// Orleans treats the silo with the latest start time as the newest at an address, and older ones as dead. The clock may have been ahead earlier, so a
+/// joining silo removes dead entries at its address that seem newer.
 /// </para>
 /// </summary>
 public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails own, TimeProvider time) : IMembershipTable
 {
     internal const string Key = MetadataStateMachine.MembershipKey;
 
-    /// <summary>Attempts of what must succeed although others write at the same time.</summary>
+    /// <summary>Maximum attempts for a write that must succeed despite concurrent writers.</summary>
     private const int MaxAttempts = 20;
 
-    /// <summary>To join takes a fraction of this; who takes longer has met with something.</summary>
+    /// <summary>How long to wait for another silo's turn. Joining takes a fraction of this, so a silo that takes longer is in trouble.</summary>
     private static readonly TimeSpan TurnLimit = TimeSpan.FromSeconds(3);
 
-    /// <summary>One whose turn it is may vanish without a word, so it is looked at again and again.</summary>
+    /// <summary>Polling interval for the turn, since the silo whose turn it is may vanish without notice.</summary>
     private static readonly TimeSpan TurnPause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Orleans starts on this table: it waits here until the silo belongs to a cluster.</summary>
+    /// <summary>Holds up Orleans' start until this silo belongs to a cluster and it is its turn to join.</summary>
     public async Task InitializeMembershipTable(bool tryInitTableVersion)
     {
         await host.ReadyAsync();
@@ -120,8 +120,8 @@ public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails 
     });
 
     /// <summary>
-    /// Marks the earlier processes of restarted nodes as dead. A node runs only once at a time, or the cluster would not have taken it in: so its earlier
-    /// process has ended, and other silos need not find that out by trying to reach it for seconds.
+    /// Marks the earlier processes of restarted nodes as dead. The cluster admits only one process per node at a time, so the earlier one has ended, and other
+    /// silos need not spend seconds on finding that out.
     /// </summary>
     private void EndEarlierLives(MembershipRow table)
     {
@@ -193,7 +193,7 @@ public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails 
         }
     }
 
-    /// <summary>The silo whose turn it is has got as far as it gets.</summary>
+    /// <summary>Whether the silo whose turn it is has finished joining, successfully or not.</summary>
     private static bool IsTurnOver(MembershipRow table, MemberRow changed) => table.Joining is { } turn
         && changed.Node == turn.Node && changed.Start == turn.Start && (SiloStatus)changed.Status is not (SiloStatus.Created or SiloStatus.Joining);
 
@@ -218,7 +218,7 @@ public sealed class MetadataMembershipTable(ReplicaHost host, ILocalSiloDetails 
             new TableVersion(table.Version, etag));
     }
 
-    /// <summary>As of now, not of a moment ago: a silo that acted on an old table would be corrected, but late.</summary>
+    /// <summary>Reads the current table, never a stale one: a silo that acted on an old table would be corrected, but late.</summary>
     private async Task<(MembershipRow Table, ulong Version)> ReadAsync()
     {
         var row = await host.Metadata.ReadRowAsync(Key);

@@ -21,7 +21,7 @@ internal sealed class ChannelDirectory
     /// <summary>The subjects of channels that are streams.</summary>
     private readonly StreamSubjects _subjects = new();
 
-    /// <summary>How many channels each account has that are none.</summary>
+    /// <summary>Number of channels per account that are not streams.</summary>
     private readonly Dictionary<string, int> _counts = new(StringComparer.Ordinal);
     private ulong _nextGroup = GroupId.Metadata.Value + 1;
 
@@ -30,10 +30,10 @@ internal sealed class ChannelDirectory
     /// <summary>A channel by its group; null if there is none.</summary>
     public ChannelPlacement? Find(GroupId group) => _namesByGroup.TryGetValue(group, out var name) ? _channels[name] : null;
 
-    /// <summary>The group that was given last. Groups are numbered in the order in which their channels come into being.</summary>
+    /// <summary>The most recently assigned group. Groups are numbered in the order in which their channels are created.</summary>
     public GroupId NewestGroup => new(_nextGroup - 1);
 
-    /// <summary>The channels that a pattern takes in and whose groups came after <paramref name="group"/>, the oldest first.</summary>
+    /// <summary>The channels that match a pattern and whose groups came after <paramref name="group"/>, oldest first.</summary>
     public IEnumerable<KeyValuePair<GroupId, string>> Match(string pattern, GroupId group) =>
         After(group).Where(channel => ChannelKey.Matches(pattern, channel.Value));
 
@@ -79,7 +79,7 @@ internal sealed class ChannelDirectory
         return MetadataResult.Of(placement.Group);
     }
 
-    /// <summary>A stream goes on with other settings, and maybe with more replicas, or fewer.</summary>
+    /// <summary>Changes a stream's settings, and possibly its number of replicas.</summary>
     public MetadataResult Update(UpdateStream command, IEnumerable<SiloNumber> silos)
     {
         var stream = command.Stream;
@@ -99,7 +99,7 @@ internal sealed class ChannelDirectory
         return MetadataResult.Of(placement.Group);
     }
 
-    /// <summary>A channel is no more; its name is free again.</summary>
+    /// <summary>Deletes a channel, and frees its name.</summary>
     public void Delete(GroupId group)
     {
         if (_namesByGroup.Remove(group, out var name) && _channels.Remove(name, out var placement))
@@ -112,19 +112,19 @@ internal sealed class ChannelDirectory
     /// <summary>Whether a deleted channel had this group.</summary>
     public bool IsDeleted(GroupId group) => group != GroupId.Metadata && group.Value < _nextGroup && !_namesByGroup.ContainsKey(group);
 
-    /// <summary>Every replica of a silo that was lost is to be on the one that came in its place.</summary>
+    /// <summary>Reassigns every replica of a lost silo to the silo that replaces it.</summary>
     public void Replace(SiloNumber lost, SiloNumber successor) => Change(placement => placement with
     {
         Replicas = [.. placement.Replicas.Select(replica => new ReplicaId(replica).Silo == lost ? new ReplicaId(successor).Value : replica)],
     });
 
-    /// <summary>Channels that were created when there were not enough silos get a replica on a new one.</summary>
+    /// <summary>Gives a new silo a replica of each channel that has too few, because there were not enough silos.</summary>
     public void Extend(SiloNumber silo) => Change(placement =>
         placement.Replicas.Count < placement.Wanted && !placement.IsKeptOn(silo) ? placement.Add(silo) : placement);
 
     /// <summary>
-    /// Has every replica of a silo leave. Another silo, the one with the fewest replicas, takes each one over; where all have one already,
-    /// the channel has one less from then on.
+    /// Moves every replica off a silo, each to the silo with the fewest replicas. If all other silos already hold the channel, it has one replica fewer from
+    /// then on.
     /// </summary>
     public void Vacate(SiloNumber silo, IEnumerable<SiloNumber> others)
     {
@@ -148,7 +148,7 @@ internal sealed class ChannelDirectory
     }
 
     /// <summary>
-    /// Gives a silo replicas of the channels that have too few, and its share of the others': each from the silo that has the most of them.
+    /// Gives a silo replicas of the channels that have too few, then its fair share of the other replicas, each taken from the silo that has the most.
     /// </summary>
     public void Fill(SiloNumber silo, IEnumerable<SiloNumber> silos)
     {
@@ -190,7 +190,7 @@ internal sealed class ChannelDirectory
         }
     }
 
-    /// <summary>A group has let go of replicas that were to leave.</summary>
+    /// <summary>Records that a group has removed its leaving replicas.</summary>
     public void Settle(GroupId group, IEnumerable<ulong> replicas)
     {
         if (Find(group) is { } placement)
@@ -199,7 +199,7 @@ internal sealed class ChannelDirectory
         }
     }
 
-    /// <summary>Some channel has a replica on the silo, be it one that is to leave.</summary>
+    /// <summary>Whether any channel has a replica on the silo, including a leaving one.</summary>
     public bool IsUsed(SiloNumber silo) => _channels.Values.Any(placement => placement.On(silo) is not null);
 
     /// <summary>Gives a replica that has to start over its new id, and returns that; null if the replica does not belong to the group.</summary>
@@ -255,7 +255,7 @@ internal sealed class ChannelDirectory
     }
 
     /// <summary>
-    /// Channels whose groups came later, the oldest first. Few groups are looked up; of many that were once, only those are looked at that are left.
+    /// Channels created after a group, oldest first. Looks up each later group number if there are few of them, and otherwise scans the existing channels.
     /// </summary>
     private IEnumerable<KeyValuePair<GroupId, string>> After(GroupId group)
     {
@@ -271,7 +271,8 @@ internal sealed class ChannelDirectory
     }
 
     /// <summary>
-    /// Gives a channel so many replicas. None of them moves; which ones come or go is decided by who is there, who leads, and by how many replicas a silo has.
+    /// Changes a channel's number of replicas without moving any. Which replicas are added or removed depends on which silos are up, which one leads, and how
+    /// many replicas each silo has.
     /// </summary>
     private ChannelPlacement Resize(ChannelPlacement placement, UpdateStream command, IEnumerable<SiloNumber> silos)
     {
@@ -310,7 +311,7 @@ internal sealed class ChannelDirectory
         }
     }
 
-    /// <summary>A placement counts no more.</summary>
+    /// <summary>Removes a placement from the loads, subjects and counts.</summary>
     private void Forget(string name, ChannelPlacement placement)
     {
         _loads.Remove(placement);
@@ -338,7 +339,7 @@ internal sealed class ChannelDirectory
         _counts[account] = _counts.GetValueOrDefault(account) + change;
     }
 
-    /// <summary>The stream that has some of the subjects of this one; null if there is none.</summary>
+    /// <summary>Another stream whose subjects overlap this stream's; null if there is none.</summary>
     private string? WhoHas(StreamRecord stream) => _subjects.FindOther(stream.Subjects, stream.Name);
 
     private void Change(Func<ChannelPlacement, ChannelPlacement> change)
@@ -353,7 +354,7 @@ internal sealed class ChannelDirectory
     private SortedDictionary<SiloNumber, int> Load(IEnumerable<SiloNumber> silos) =>
         new(silos.ToDictionary(static silo => silo, silo => _loads.Of(silo).Replicas));
 
-    /// <summary>Names are the same here that differ by letter case alone, unless those of their accounts differ.</summary>
+    /// <summary>Treats names as equal if they differ only in letter case and have exactly the same account.</summary>
     private sealed class FoldedNames : IEqualityComparer<string>
     {
         public bool Equals(string? x, string? y) =>

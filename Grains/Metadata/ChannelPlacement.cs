@@ -6,31 +6,31 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Grains.Metadata;
 
 /// <summary>A channel in the directory.</summary>
-/// <param name="Group">Its group.</param>
-/// <param name="Replicas">Who is to have a replica of it. The first one is to lead first.</param>
+/// <param name="Group">The channel's group.</param>
+/// <param name="Replicas">The replicas that the channel should have. The first one is the initial leader.</param>
 /// <param name="Founders">The membership that the group's log begins with; never changes.</param>
-/// <param name="Wanted">Replicas that it is to have, as far as there are silos.</param>
+/// <param name="Wanted">The desired number of replicas, provided that there are enough silos.</param>
 public sealed record ChannelPlacement(GroupId Group, IReadOnlyList<ulong> Replicas, IReadOnlyList<ulong> Founders, int Wanted)
 {
-    /// <summary>Replicas that others take the place of. They stay until the group has let go of them, so that it is never weaker than before.</summary>
+    /// <summary>Replicas that are being replaced. They stay until the group has removed them, so that the group is never weaker than before.</summary>
     public IReadOnlyList<ulong> Leaving { get; init; } = [];
 
     /// <summary>The last id of each silo that had a replica once and has none now: ids are never used again.</summary>
     public IReadOnlyList<ulong> Former { get; init; } = [];
 
-    /// <summary>Settings of JetStream clients for the channel; null where NATS Streaming's made the channel.</summary>
+    /// <summary>The JetStream settings; null if NATS Streaming clients created the channel.</summary>
     public StreamSettings? Stream { get; init; }
 
-    /// <summary>The replica on a silo, one that is to leave included; null if it is to have none.</summary>
+    /// <summary>The replica on a silo, including a leaving one; null if the silo should have none.</summary>
     internal ReplicaId? On(SiloNumber silo) => Find(Replicas, silo) ?? Find(Leaving, silo);
 
-    /// <summary>The silo is to have a replica for good.</summary>
+    /// <summary>Whether the silo has a replica that is not leaving.</summary>
     internal bool IsKeptOn(SiloNumber silo) => Find(Replicas, silo) is not null;
 
-    /// <summary>Puts a replica on <paramref name="target"/>, which has none that stays.</summary>
+    /// <summary>Adds a replica on <paramref name="target"/>, which must have none other than a leaving one.</summary>
     internal ChannelPlacement Add(SiloNumber target)
     {
-        // One that was to leave has kept its promises, and may stay after all.
+        // A leaving replica still has its log and votes, so it may stay under the same id.
         var id = Find(Leaving, target) ?? Find(Former, target)?.Next() ?? new ReplicaId(target);
         return this with
         {
@@ -40,12 +40,12 @@ public sealed record ChannelPlacement(GroupId Group, IReadOnlyList<ulong> Replic
         };
     }
 
-    /// <summary>Has the replica on <paramref name="source"/> leave, once the others can do without it.</summary>
+    /// <summary>Marks the replica on <paramref name="source"/> as leaving. It goes once the group can do without it.</summary>
     internal ChannelPlacement Leave(SiloNumber source) => Find(Replicas, source) is { } id
         ? this with { Replicas = Without(Replicas, source), Leaving = [.. Leaving, id.Value] }
         : this;
 
-    /// <summary>The group has let go of a replica that was to leave.</summary>
+    /// <summary>Records that the group has removed a leaving replica.</summary>
     internal ChannelPlacement Settle(ulong replica) => Leaving.Contains(replica)
         ? this with { Leaving = [.. Leaving.Where(id => id != replica)], Former = [.. Former, replica] }
         : this;

@@ -2,10 +2,10 @@ using Bayou.Replication;
 
 namespace Bayou.Grains.Metadata;
 
-/// <summary>Whether a data directory is the one that the configuration means.</summary>
+/// <summary>Checks that a data directory matches the configuration.</summary>
 internal static class ClusterIdentity
 {
-    /// <summary>Finds a contradiction between configuration and directory, for the operator; null if nothing does.</summary>
+    /// <summary>Describes a contradiction between configuration and data directory, for the operator; null if there is none.</summary>
     public static string? Contradiction(ClusterSettings settings, MetadataStateMachine metadata, Guid silo)
     {
         if (metadata.StreamingId != settings.StreamingId)

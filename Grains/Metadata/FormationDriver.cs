@@ -11,20 +11,20 @@ using Wire = Bayou.Replication.Peers.Wire;
 namespace Bayou.Grains.Metadata;
 
 /// <summary>
-/// Carries the words of an <see cref="IFormation"/> between silos until this one belongs to a cluster, and from then on answers those who ask. Where routes
-/// form the cluster it also greets the servers that are no members: they may be members under a new name, or belong to another cluster. Runs on the metadata's
+/// Exchanges the messages of an <see cref="IFormation"/> between silos until this silo belongs to a cluster, and from then on answers silos that ask. If routes
+/// form the cluster, it also greets servers that are not members: they may be members under a new name, or belong to another cluster. Runs on the metadata's
 /// worker.
 /// </summary>
 internal sealed class FormationDriver(
     IFormation formation, ClusterSettings cluster, ReplicaServices services, StartMemory starts, IPeerNetwork network, IFormationOwner owner)
 {
-    /// <summary>When to say that nothing has come of it yet, and how often to say so again.</summary>
+    /// <summary>Ticks until the first report that the silo is still waiting, and between later reports.</summary>
     private const int PatienceTicks = 50;
     private const int ReminderTicks = 300;
 
     private const int GreetingTicks = 10;
 
-    /// <summary>A silo that was removed sends on and on; it need not be told with every frame.</summary>
+    /// <summary>Minimum pause between dismissals: a removed silo keeps sending, and need not be told for every frame.</summary>
     private static readonly TimeSpan DismissalPause = TimeSpan.FromSeconds(1);
 
     private readonly FrameBuilder _frame = new();
@@ -36,15 +36,17 @@ internal sealed class FormationDriver(
     private long _nextDismissal;
 
     /// <summary>
-    /// Completes when the cluster may serve. A cluster that routes form waits for most of its servers unless it has channels, so that no two clusters begin
-    /// to store.
+    /// Completes when the cluster may serve. A cluster formed by routes waits for most of its servers unless it has channels, so that two separate clusters do
+    /// not both begin to store.
     /// </summary>
     public Task Gathered => _gathered.Task;
 
-    /// <summary>To give way to another cluster wipes the store, so the word of damaged metadata that there are no channels is not enough.</summary>
+    /// <summary>
+    /// Whether channels may exist that the metadata do not list. Yielding to another cluster wipes the store, so damaged metadata are not trusted.
+    /// </summary>
     private bool MayHideChannels => _metadata!.Replica.IsDamaged || owner.MayHaveUnlistedChannels;
 
-    /// <summary>This silo belongs to a cluster: strangers are told so.</summary>
+    /// <summary>Notes that this silo belongs to a cluster; from now on it tells other servers so.</summary>
     public void OnFormed(MetadataReplica metadata)
     {
         _metadata = metadata;
@@ -60,7 +62,7 @@ internal sealed class FormationDriver(
         }
     }
 
-    /// <summary>Says how this silo stands, while that can change anything.</summary>
+    /// <summary>Sends this silo's formation state to its peers, for as long as that can change anything.</summary>
     public void Tick()
     {
         if (++_ticks % ReminderTicks == PatienceTicks && FindOutlook() is { } outlook)
@@ -93,7 +95,7 @@ internal sealed class FormationDriver(
     {
         if (word.Asker.Span.SequenceEqual(services.Peers.Current.OwnSilo.ToByteArray()) && !starts.Remembers(new SiloStart(word.Start)))
         {
-            // The directory is from before it belonged to the cluster, and the place that it would take has been used.
+            // The data directory is an old copy from before this silo joined the cluster, and the silo has run as a member since.
             owner.OnOutdated();
         }
         else if (_metadata is null)
@@ -101,7 +103,7 @@ internal sealed class FormationDriver(
             var step = formation.OnWord(peer, header.Silo, word);
             if (step is FormationStep.Contradicted)
             {
-                // So that it can say the same on its side.
+                // Answer, so that the peer can report the contradiction too.
                 Send(peer, formation.WordTo(peer));
             }
 
@@ -128,7 +130,7 @@ internal sealed class FormationDriver(
         }
     }
 
-    /// <summary>A silo that was removed while it was down is back, and waits for peers who do not listen to it: it is told.</summary>
+    /// <summary>Tells a silo that it was removed while it was down; otherwise it would keep waiting for peers that ignore it.</summary>
     public void OnFormer(string peer, FrameHeader header)
     {
         if (_metadata is null || services.Now < _nextDismissal
@@ -170,7 +172,7 @@ internal sealed class FormationDriver(
         return reason is null ? null : string.Join("; ", failures.Concat(cluster.Neighbours?.Invoke().Troubles ?? []).Prepend(reason));
     }
 
-    /// <summary>Silos that have been heard as members have the cluster on their disks, and so belong to no other.</summary>
+    /// <summary>Counts the silos that were heard as members. They have this cluster on their disks, and so cannot belong to another.</summary>
     private int CountJoined() => _metadata!.Machine.Silos.Present.Count(silo => _metadata.Machine.Silos.All[silo].Start != SiloStart.None
         && (_metadata.Replica.Membership.VoterOn(silo) is not null || _metadata.Machine.Learners.Contains(new ReplicaId(silo).Value)));
 
@@ -185,7 +187,7 @@ internal sealed class FormationDriver(
 
     private void Greet(IEnumerable<string> peers)
     {
-        // A silo that has only just joined may hear its peers, which send the rest to a name that it no longer has.
+        // A silo that has only just joined greets live peers too: it may hear them while they send the metadata to its former name.
         var isNew = !_metadata!.Machine.Silos.Present.Any();
         foreach (var peer in peers.Where(peer => isNew || !services.Liveness.IsAlive(services.Peers.Current.NumberOf(peer))))
         {
@@ -193,7 +195,10 @@ internal sealed class FormationDriver(
         }
     }
 
-    /// <summary>A member greets under a name that is not its known one. While it is heard under that, the other one is a copy of its directory.</summary>
+    /// <summary>
+    /// Handles a member that greets under a new name. While the member is still heard under its known name, the greeting comes from a copy of its data
+    /// directory.
+    /// </summary>
     private void NoteName(string peer, FrameHeader header)
     {
         var known = services.Peers.Current;
@@ -213,7 +218,7 @@ internal sealed class FormationDriver(
         }
     }
 
-    /// <summary>A silo that had asked for a place here has joined another cluster. New channels would wait for its replicas in vain.</summary>
+    /// <summary>Removes a silo that asked to join this cluster but joined another one. New channels would wait for its replicas in vain.</summary>
     private void GiveUpPlace(string peer, Guid directory)
     {
         var silos = _metadata!.Machine.Silos;
@@ -230,7 +235,7 @@ internal sealed class FormationDriver(
     {
         var silos = _rivals.Exist ? _metadata!.Machine.Silos.Present.Count() : 0;
 
-        // A silo that has only just joined knows nothing yet. It stays for as long as a member is there to tell it.
+        // A silo that has only just joined has no metadata yet. It stays for as long as a live member can send them.
         var hasChannels = silos == 0 ? services.Peers.Current.Silos.Keys.Any(services.Liveness.IsAlive) : _metadata!.MayHaveChannels();
         var isInDoubt = _rivals.Exist && MayHideChannels;
         var own = new ClusterRank(hasChannels || isInDoubt, silos, services.Peers.Current.Cluster);
@@ -276,7 +281,7 @@ internal sealed class FormationDriver(
         Send(peer, answer);
     }
 
-    /// <summary>Has the cluster take in a silo; the text if that is refused.</summary>
+    /// <summary>Starts to admit a silo to the cluster; returns the reason if it is refused.</summary>
     private string? TakeIn(PeerIdentity asker, uint knownLevel)
     {
         var level = _metadata!.Machine.Level;
@@ -291,7 +296,7 @@ internal sealed class FormationDriver(
             return $"for the other server that is called {asker.Name} to stop";
         }
 
-        // A cluster of one gets the newest formats and its present name first, while no other silo can be away and hold that up.
+        // A cluster of one first raises its format level and records its current name, while no other silo can be down and block that.
         var isOnly = cluster.Neighbours is not null && _metadata.Machine.Silos.Present.Count() == 1;
         if (!_isChanging && !(isOnly && level >= FormatLevels.Growth && _metadata.Renames(_metadata.Machine).Any()))
         {
@@ -312,7 +317,7 @@ internal sealed class FormationDriver(
         }
         catch (ReplicaUnavailableException)
         {
-            // There is no leader now. The asker asks again.
+            // There is no leader now. The joining silo will ask again.
         }
         finally
         {
@@ -347,7 +352,7 @@ internal interface IFormationOwner
 
     void OnRenamed(string former, string name);
 
-    /// <summary>The silo's cluster has no channels, and that of a peer is the better one.</summary>
+    /// <summary>The silo's cluster has no channels, and a peer's cluster outranks it.</summary>
     void OnOutranked(string peer);
 
     /// <summary>A peer belongs to another cluster, and both clusters have channels.</summary>

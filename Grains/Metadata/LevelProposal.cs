@@ -5,8 +5,8 @@ using Google.Protobuf;
 namespace Bayou.Grains.Metadata;
 
 /// <summary>
-/// Has a level of formats come into force. It only follows an entry that is applied here: else it could come behind a silo that was taken in, and has not said
-/// yet that it knows the level. One that comes too early is dropped, and the leader tries again with its next tick.
+/// Proposes to put a format level into force, but only when the whole log is applied here. Otherwise it could follow the admission of a silo that has not yet
+/// reported that it knows the level. A proposal that comes too early is dropped, and the leader tries again on its next tick.
 /// </summary>
 internal sealed class LevelProposal(Replica replica, Func<int?> due) : Proposal(replica)
 {
@@ -23,7 +23,7 @@ internal sealed class LevelProposal(Replica replica, Func<int?> due) : Proposal(
 
     public override void Complete(object? result)
     {
-        // Applied, it is known to every silo.
+        // Nothing to do: every silo learns the level by applying the entry.
     }
 
     public override void Fail(ReplicaUnavailableException reason)

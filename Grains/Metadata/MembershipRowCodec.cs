@@ -2,7 +2,7 @@ using Bayou.Grains.Metadata.Membership;
 
 namespace Bayou.Grains.Metadata;
 
-/// <summary>Orleans' entries of the membership table as they stand in the metadata.</summary>
+/// <summary>Converts Orleans' membership entries to and from their form in the metadata.</summary>
 internal static class MembershipRowCodec
 {
     public static MemberRow ToRow(MembershipEntry entry)

@@ -13,7 +13,7 @@ namespace Bayou.Grains.Metadata;
 /// <summary>The metadata group on this silo: silos, channels and where they are, and the rows of grain state.</summary>
 public sealed class MetadataReplica : IReplicatedStateMachine
 {
-    /// <summary>Ticks between two looks for silos that have nothing left.</summary>
+    /// <summary>Ticks between two checks for leaving silos that hold nothing any more.</summary>
     private const int ForgetTicks = 10;
 
     private readonly CommandRouter _router;
@@ -26,7 +26,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     private int _ticks;
 
     /// <summary>
-    /// Begins with <paramref name="initial"/>, which is empty on a silo that was taken in and learns all of it. <paramref name="onPlacement"/> is
+    /// Begins with <paramref name="initial"/>, which is empty on a newly admitted silo that has yet to learn the metadata. <paramref name="onPlacement"/> is
     /// called on the worker after silos, channels or replicas have changed.
     /// </summary>
     internal MetadataReplica(
@@ -54,7 +54,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     /// <inheritdoc cref="Replica.ConfirmLeadingAsync"/>
     public Task ConfirmLeadingAsync() => _replica.ConfirmLeadingAsync();
 
-    /// <summary>As the leader: has another silo lead the metadata, if one can. Any thread.</summary>
+    /// <summary>If this silo leads the metadata, hands leadership to another silo that can take it. Any thread.</summary>
     public void HandOver() => _replica.Post(new WorkerAction(worker =>
     {
         if (_replica.IsLeading)
@@ -70,21 +70,21 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     /// <summary>Reads the metadata as of everything applied so far on this silo.</summary>
     public Task<T> QueryAsync<T>(Func<MetadataStateMachine, T> read) => _replica.QueryAsync(() => read(_machine));
 
-    /// <summary>A row as of now: whatever was written anywhere before this call is seen. Null if there is none.</summary>
+    /// <summary>Reads a row, and sees everything that was written anywhere before this call. Null if there is no such row.</summary>
     public async Task<MetadataRow?> ReadRowAsync(string key)
     {
         await PassBarrierAsync();
         return await QueryAsync(machine => machine.Rows.TryGetValue(key, out var row) ? row : (MetadataRow?)null);
     }
 
-    /// <summary>The rows whose keys begin so, as of everything applied so far on this silo.</summary>
+    /// <summary>The rows whose keys have this prefix, as of everything applied so far on this silo.</summary>
     public Task<List<KeyValuePair<string, MetadataRow>>> ListRowsAsync(string prefix) =>
         QueryAsync(machine => machine.Rows.Where(row => row.Key.StartsWith(prefix, StringComparison.Ordinal)).ToList());
 
     /// <summary>Waits until everything that was written anywhere before this call is applied on this silo.</summary>
     public async Task PassBarrierAsync()
     {
-        // A leader that changes while it is asked makes for one more try; a cluster without one for an error.
+        // Retry once, in case the leader changed during the call. Without a leader the second attempt throws.
         try
         {
             await _replica.PassBarrierAsync();
@@ -102,7 +102,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         return await QueryAsync(machine => machine.Channels.TryGetValue(name, out var placement) ? placement.Group : (GroupId?)null);
     }
 
-    /// <summary>The group of a channel, which is created if there is none; or why it may not be.</summary>
+    /// <summary>Returns a channel's group, creating the channel if necessary, or the reason why it may not be created.</summary>
     public Task<MetadataResult> CreateChannelAsync(string name, int maxChannels, int replicas, StorageQuota? quota = null) => ProposeAsync(new MetadataCommand
     {
         CreateChannel = new CreateChannel
@@ -126,13 +126,12 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         },
     });
 
-    /// <summary>Has a stream go on with other settings, and with as many replicas as before.</summary>
+    /// <summary>Changes a stream's settings, but not its number of replicas.</summary>
     internal Task<MetadataResult> UpdateStreamAsync(StreamSettings stream) =>
         ProposeAsync(new MetadataCommand { UpdateStream = new UpdateStream { Stream = StreamCodec.ToRecord(stream) } });
 
     /// <summary>
-    /// Has a stream go on with other settings, and with as many replicas as they say. Needs <see cref="FormatLevels.Resizing"/>. It stays on the silo that
-    /// leads it.
+    /// Changes a stream's settings, including its number of replicas. Needs <see cref="FormatLevels.Resizing"/>. The leading silo keeps its replica.
     /// </summary>
     internal Task<MetadataResult> ResizeStreamAsync(StreamSettings stream, SiloNumber leader) =>
         ProposeAsync(new MetadataCommand
@@ -146,7 +145,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
             },
         });
 
-    /// <summary>The channel of a group has ended: it is no more.</summary>
+    /// <summary>Removes an ended channel from the metadata.</summary>
     internal Task<MetadataResult> DeleteChannelAsync(GroupId group) =>
         ProposeAsync(new MetadataCommand { DeleteChannel = new DeleteChannel { Group = group.Value } });
 
@@ -162,8 +161,8 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         ProposeAsync(new MetadataCommand { RemoveRow = new RemoveRow { Key = key, ExpectedVersion = expectedVersion } });
 
     /// <summary>
-    /// Takes in a silo in the place of <paramref name="replaced"/>; the number that it has from then on, none if another has taken that place, or if it does
-    /// not know the formats that are in use by then.
+    /// Admits a silo in place of <paramref name="replaced"/>, and returns its number. The number is none if another silo has taken that place, or if the silo
+    /// does not know the format level in force by then.
     /// </summary>
     internal Task<MetadataResult> RegisterSiloAsync(PeerIdentity silo, SiloNumber replaced, uint knownLevel) => ProposeAsync(new MetadataCommand
     {
@@ -176,16 +175,16 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         },
     });
 
-    /// <summary>Has a replica start over under another id.</summary>
+    /// <summary>Makes a replica start over under a new id.</summary>
     internal Task<MetadataResult> RenewReplicaAsync(GroupId group, ReplicaId replica) => ProposeAsync(new MetadataCommand
     {
         RenewReplica = new RenewReplica { Group = group.Value, Replica = replica.Value },
     });
 
-    /// <summary>Has a silo leave, take part in full, or lead nothing. What came of it says why it may not.</summary>
+    /// <summary>Removes, admits or drains a silo. If that is refused, the result says why.</summary>
     internal Task<MetadataResult> ChangeSiloAsync(MetadataCommand change) => ProposeAsync(change);
 
-    /// <summary>A group has let go of replicas that were to leave.</summary>
+    /// <summary>Records that a group has removed its leaving replicas.</summary>
     internal Task<MetadataResult> SettleGroupAsync(GroupId group, IReadOnlyList<ulong> replicas) => ProposeAsync(new MetadataCommand
     {
         SettleGroup = new SettleGroup { Group = group.Value, Replicas = { replicas } },
@@ -195,8 +194,8 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     internal Task ReadyAsync() => PutRowAsync(string.Empty, ulong.MaxValue, ReadOnlyMemory<byte>.Empty);
 
     /// <summary>
-    /// The starts that the log after a checkpoint tells of. They were heard by a leader, whether its word was committed or not, so they hold
-    /// for a silo that comes up and does not know yet what is committed.
+    /// The silo starts recorded in the log after the checkpoint. A leader heard each of them, whether or not its entry was committed, so a starting silo can
+    /// rely on them before it knows what is committed.
     /// </summary>
     internal static IEnumerable<(SiloNumber Silo, SiloStart Start)> StartsIn(RecoveredGroup recovered)
     {
@@ -217,14 +216,14 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     internal bool MayHaveChannels() =>
         _machine.Channels.Count > 0 || _replica.Unapplied().ToArray().Any(static entry => CommandIn(entry.Kind, entry.Data)?.CreateChannel is not null);
 
-    /// <summary>Commands that give silos the names under which this one hears them.</summary>
+    /// <summary>Commands that rename silos to the names under which this silo hears them.</summary>
     internal IEnumerable<MetadataCommand> Renames(MetadataStateMachine machine) =>
         from silo in machine.Silos.Present.ToList()
         let name = _services.Peers.Current.NameOf(silo)
         where name is not null && name != machine.Silos.All[silo].Identity.Name && (silo == _services.Peers.Current.Own || _services.Liveness.IsAlive(silo))
         select new MetadataCommand { RenameSilo = new RenameSilo { Silo = silo.Value, Name = name } };
 
-    /// <summary>As the leader: a silo was heard, and its start, or a level of formats, may have to be noted.</summary>
+    /// <summary>On the leader: wakes the group after a silo was heard, if a start, a format level or a name has to be recorded.</summary>
     internal void OnHeard()
     {
         if (_replica.IsLeading && HasToNote)
@@ -288,11 +287,14 @@ public sealed class MetadataReplica : IReplicatedStateMachine
 
     void IReplicatedStateMachine.Restore(ReadOnlyMemory<byte> state) => _machine.Restore(state.Span);
 
-    /// <summary>A silo that is to leave and lives stops by itself once it has nothing left; what it votes for is waited for.</summary>
+    /// <summary>Whether a leaving silo is dead and no longer a voter. A live one stops by itself once it holds nothing any more.</summary>
     private bool IsGone(SiloNumber silo) =>
         silo != _services.Peers.Current.Own && !_services.Liveness.IsAlive(silo) && _replica.Membership.VoterOn(silo) is null;
 
-    /// <summary>Silos that are away, for the replicas of all to choose alike: they are the last to be given something. Older formats do not tell.</summary>
+    /// <summary>
+    /// The silos that are down, which are the last to get new replicas. The command carries them, so that all metadata replicas choose alike. Empty at older
+    /// format levels.
+    /// </summary>
     private IEnumerable<ulong> Absent() => _services.Level.InForce < FormatLevels.Resizing
         ? []
         : _services.Peers.Current.Silos.Keys
@@ -303,19 +305,19 @@ public sealed class MetadataReplica : IReplicatedStateMachine
 
     private IEnumerable<MetadataCommand> DueRenames => _machine.Level >= FormatLevels.Growth ? Renames(_machine) : [];
 
-    /// <summary>The level of formats that can come into force, since all stores of the cluster require it; null if it is the one that is.</summary>
+    /// <summary>The format level that can come into force because all stores of the cluster require it; null if it is already in force.</summary>
     private int? DueLevel => _services.Level.RequiredByAll(_machine.Silos.Present, _services.Peers.Current.Own) is var level && level > _machine.Level
         ? level
         : null;
 
-    /// <summary>Silos, this one included, of which a newer start was heard than is noted.</summary>
+    /// <summary>Silos, including this one, for which a newer start was heard than the metadata record.</summary>
     private IEnumerable<(SiloNumber Silo, SiloStart Start)> Unnoted() =>
         from silo in _machine.Silos.Present
         let start = silo == _services.Peers.Current.Own ? _services.Peers.Current.Start : _services.Liveness.StartOf(silo)
         where start.IsNewerThan(_machine.Silos.All[silo].Start)
         select (silo, start);
 
-    /// <summary>As the leader. For each silo one word at a time.</summary>
+    /// <summary>On the leader: records newly heard starts, with one proposal per silo at a time.</summary>
     private void NoteStarts()
     {
         foreach (var (silo, start) in Unnoted().ToList())

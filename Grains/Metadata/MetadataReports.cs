@@ -5,9 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Metadata;
 
-/// <summary>
-/// Reports of replicas to the metadata. A word that does not get there, because the metadata has no leader now, is said again by the replica.
-/// </summary>
+/// <summary>Sends reports of replicas to the metadata. If a report is lost because the metadata has no leader, the replica repeats it.</summary>
 internal sealed partial class MetadataReports(Func<MetadataReplica> metadata, ILogger logger)
 {
     /// <summary>Reports that a replica differs from its leader, so that it starts over under another id.</summary>
@@ -17,10 +15,10 @@ internal sealed partial class MetadataReports(Func<MetadataReplica> metadata, IL
         _ = SayAsync(() => metadata().RenewReplicaAsync(replica.Group, replica.Id));
     }
 
-    /// <summary>A group has let go of replicas that were to leave.</summary>
+    /// <summary>Reports that a group has removed its leaving replicas.</summary>
     public void Settle(GroupId group, IReadOnlyList<ulong> replicas) => _ = SayAsync(() => metadata().SettleGroupAsync(group, replicas));
 
-    /// <summary>A channel has ended.</summary>
+    /// <summary>Reports that a channel has ended.</summary>
     public void Delete(GroupId group) => _ = SayAsync(() => metadata().DeleteChannelAsync(group));
 
     private static async Task SayAsync(Func<Task> say)

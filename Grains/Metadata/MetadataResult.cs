@@ -19,13 +19,13 @@ public sealed record MetadataResult
 
     public GroupId Group { get; private init; }
 
-    /// <summary>The number given to a silo that was taken in.</summary>
+    /// <summary>The number given to a newly admitted silo.</summary>
     internal SiloNumber Silo { get; private init; }
 
     /// <summary>Why a stream was not created or changed.</summary>
     public StreamOutcome StreamOutcome { get; private init; }
 
-    /// <summary>The stream that is in the way.</summary>
+    /// <summary>The name of the conflicting stream.</summary>
     public string Stream { get; private init; } = string.Empty;
 
     public static MetadataResult Of(GroupId group) => new() { Group = group };

@@ -31,7 +31,7 @@ public sealed class MetadataStateMachine
     /// <summary>The streaming cluster's id, as it was when the cluster was founded.</summary>
     internal string StreamingId { get; private set; } = string.Empty;
 
-    /// <summary>The level of formats that is in force.</summary>
+    /// <summary>The format level in force.</summary>
     internal int Level { get; private set; } = 1;
 
     internal SiloRegistry Silos => _silos;
@@ -43,7 +43,7 @@ public sealed class MetadataStateMachine
     internal IEnumerable<ulong> Learners =>
         _silos.Present.Where(silo => !HasVote(silo)).Select(silo => new ReplicaId(silo).Value);
 
-    /// <summary>Silos that are to leave and have nothing left to see to: no replica of a channel, and no vote.</summary>
+    /// <summary>Leaving silos that hold nothing any more: no replica of a channel, and no vote.</summary>
     internal IEnumerable<SiloNumber> Vacated => _silos.Leaving.Where(silo => !HasVote(silo) && !_channels.IsUsed(silo));
 
     public ChannelPlacement? Find(GroupId group) => _channels.Find(group);
@@ -70,7 +70,7 @@ public sealed class MetadataStateMachine
         return machine;
     }
 
-    /// <summary>Takes one command and says what came of it.</summary>
+    /// <summary>Applies one command, and returns its result.</summary>
     internal MetadataResult Apply(MetadataCommand command)
     {
         switch (command.CommandCase)
@@ -123,7 +123,7 @@ public sealed class MetadataStateMachine
         }
     }
 
-    /// <summary>Makes a silo the only one, outside the log: see <c>SurvivorStore</c>. Channels without a replica there are deleted.</summary>
+    /// <summary>Makes a silo the only one, bypassing the log: see <c>SurvivorStore</c>. Channels without a replica on that silo are deleted.</summary>
     internal void KeepOnly(SiloNumber survivor, Func<ChannelPlacement, ReplicaId?> held)
     {
         _silos.KeepOnly(survivor);
@@ -132,7 +132,7 @@ public sealed class MetadataStateMachine
         _rows.Remove(MembershipKey);
     }
 
-    /// <summary>State after a command; nothing changes here.</summary>
+    /// <summary>Applies a command to a copy and returns the copy; this state stays unchanged.</summary>
     internal MetadataStateMachine Preview(MetadataCommand command, out MetadataResult result)
     {
         var copy = Copy();
@@ -241,7 +241,7 @@ public sealed class MetadataStateMachine
             : MetadataResult.Refused($"There is no silo {silo}.");
     }
 
-    /// <summary>One at a time: the groups of a silo that leaves must not count on another one that does.</summary>
+    /// <summary>Starts to remove a silo. Only one at a time: the groups of a leaving silo must not rely on another leaving silo.</summary>
     private MetadataResult Remove(SiloNumber silo, SiloRegistry.SiloEntry entry)
     {
         if (entry.IsGone || entry.IsLeaving)
@@ -310,7 +310,7 @@ public sealed class MetadataStateMachine
         return MetadataResult.Of(silo);
     }
 
-    /// <summary>Votes that are free go to silos that stay, by their numbers.</summary>
+    /// <summary>Gives free votes to silos that are not leaving, in order of their numbers.</summary>
     private void ElectVoters() =>
         _voters.AddRange(_silos.Active.Where(silo => !HasVote(silo)).Take(Math.Max(0, MaxVoters - _voters.Count)).Select(silo => new ReplicaId(silo).Value)
             .ToList());

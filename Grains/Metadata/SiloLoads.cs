@@ -19,8 +19,8 @@ internal sealed class SiloLoads
     public void Clear() => _loads.Clear();
 
     /// <summary>
-    /// The silos with the fewest replicas; of these, the one that is to lead the fewest channels comes first. Those that are away come last both times. The
-    /// numbers decide between equals, so every replica of the metadata chooses alike.
+    /// Chooses the silos with the fewest replicas, and puts first the one that leads the fewest channels. Silos that are down come last in both steps. Silo
+    /// numbers break ties, so every replica of the metadata chooses alike.
     /// </summary>
     public ulong[] Choose(IEnumerable<SiloNumber> silos, int count, ICollection<ulong> absent) =>
     [
@@ -40,5 +40,5 @@ internal sealed class SiloLoads
     }
 }
 
-/// <summary>Load of a silo: replicas, and channels of which it is the first to lead.</summary>
+/// <summary>Load of a silo: its replicas, and the channels whose initial leader it is.</summary>
 internal readonly record struct SiloLoad(int Replicas, int Leaders);

@@ -6,8 +6,8 @@ using Google.Protobuf;
 namespace Bayou.Grains.Metadata;
 
 /// <summary>
-/// The silos of the cluster, by the numbers under which their replicas vote. Pure. Invariants: a number is given once; a name
-/// belongs to one silo at a time, all others that bore it are replaced.
+/// The silos of the cluster, by the numbers under which their replicas vote. Pure. Invariants: a number is never reused; a name belongs to one silo at a time,
+/// and all earlier silos of that name have been replaced.
 /// </summary>
 internal sealed class SiloRegistry
 {
@@ -19,7 +19,7 @@ internal sealed class SiloRegistry
 
     public IReadOnlyDictionary<SiloNumber, SiloEntry> All => _silos;
 
-    /// <summary>Silos of the cluster, in order of their numbers: those that are to leave are still among them.</summary>
+    /// <summary>Silos of the cluster, including leaving ones, in order of their numbers.</summary>
     public IEnumerable<SiloNumber> Present => _silos.Where(pair => !pair.Value.IsGone).Select(pair => pair.Key);
 
     /// <summary>Silos that may be given replicas, in order of their numbers.</summary>
@@ -36,7 +36,7 @@ internal sealed class SiloRegistry
 
     public SiloNumber Find(Guid silo) => _silos.FirstOrDefault(pair => pair.Value.Identity.Silo == silo).Key;
 
-    /// <summary>The silo that bears a name now.</summary>
+    /// <summary>The silo that currently has this name.</summary>
     public SiloNumber BearerOf(string name) => _silos.FirstOrDefault(pair => !pair.Value.IsGone && pair.Value.Identity.Name == name).Key;
 
     /// <summary>Gives a silo its number, and says which silo it replaces: none if no current silo has its name.</summary>
@@ -53,7 +53,7 @@ internal sealed class SiloRegistry
         return number;
     }
 
-    /// <summary>Notes something new of a silo that is known.</summary>
+    /// <summary>Updates the entry of a known silo.</summary>
     public void Change(SiloNumber silo, Func<SiloEntry, SiloEntry> change) => _silos[silo] = change(_silos[silo]);
 
     /// <summary>Gives a silo another name, and takes it from the silo that had it.</summary>
@@ -67,7 +67,7 @@ internal sealed class SiloRegistry
         Change(silo, entry => entry with { Identity = entry.Identity with { Name = name } });
     }
 
-    /// <summary>Takes all silos but one for gone, and leaves out the next numbers: the others may have given those to silos that are not known here.</summary>
+    /// <summary>Marks all silos but one as gone, and skips the next numbers: the lost silos may have given them to silos that are unknown here.</summary>
     public void KeepOnly(SiloNumber survivor)
     {
         foreach (var silo in Present.ToList())
@@ -78,7 +78,7 @@ internal sealed class SiloRegistry
         _next += UnknownSilos;
     }
 
-    /// <summary>Notes that a silo was heard to have been started; false if that is nothing new. What is noted only grows.</summary>
+    /// <summary>Records a start of a silo; false if it is not newer than the recorded one, which then stays.</summary>
     public bool NoteStart(SiloNumber silo, SiloStart start)
     {
         if (!_silos.TryGetValue(silo, out var entry) || !start.IsNewerThan(entry.Start))
@@ -90,7 +90,7 @@ internal sealed class SiloRegistry
         return true;
     }
 
-    /// <summary>Those that are here now are the founders.</summary>
+    /// <summary>Records the current silos as the founders.</summary>
     public void NoteFounders() => _founders = _next - 1;
 
     public void Save(MetadataState state)
@@ -134,7 +134,7 @@ internal sealed class SiloRegistry
     /// <summary>A silo as the metadata knows it.</summary>
     public readonly record struct SiloEntry(PeerIdentity Identity)
     {
-        /// <summary>Another one has come under its name, or it was removed: it is of the cluster no more.</summary>
+        /// <summary>Whether the silo was removed, or replaced by another of its name, and so no longer belongs to the cluster.</summary>
         public bool IsGone { get; init; }
 
         /// <summary>Whether the silo is removed as soon as it has nothing left.</summary>
@@ -143,7 +143,7 @@ internal sealed class SiloRegistry
         /// <summary>Whether the silo is to lead nothing.</summary>
         public bool IsDrained { get; init; }
 
-        /// <summary>Its newest start that was noted; none before the first.</summary>
+        /// <summary>The silo's newest recorded start; none before the first.</summary>
         public SiloStart Start { get; init; }
     }
 }

@@ -5,15 +5,15 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Grains.Metadata;
 
 /// <summary>
-/// Channels and streams are one thing with two names. A stream that JetStream's clients create has a channel whose key no client of NATS Streaming can name; a
-/// channel of theirs has a stream's name that follows from its own.
+/// Maps between channel names and stream names, which name the same thing. A stream created by JetStream clients has a channel key that no NATS Streaming
+/// client can name; a NATS Streaming channel has a stream name derived from its own.
 /// </summary>
 internal static class StreamChannels
 {
-    /// <summary>Stands before the name of a stream. No channel of NATS Streaming has it in its name, since it is a wildcard there.</summary>
+    /// <summary>Prefix of a stream's name in its channel key. No NATS Streaming channel contains it, since it is a wildcard there.</summary>
     private const char StreamMark = '*';
 
-    /// <summary>Whether the channel of a key came into being as a stream.</summary>
+    /// <summary>Whether the channel with this key was created as a stream.</summary>
     public static bool IsStream(string channel) => ChannelKey.Parse(channel).Name is [StreamMark, ..];
 
     public static string ChannelOf(string stream)
@@ -22,7 +22,7 @@ internal static class StreamChannels
         return key.Beside(StreamMark + key.Name).ToString();
     }
 
-    /// <summary>The stream for which the channel of a key came into being.</summary>
+    /// <summary>The stream's name for a channel that was created as a stream.</summary>
     public static string StreamOf(string channel)
     {
         var key = ChannelKey.Parse(channel);
@@ -32,7 +32,7 @@ internal static class StreamChannels
     /// <summary>The channel of a stream, which may be one that clients of NATS Streaming know.</summary>
     public static string ChannelOf(StreamSettings stream) => stream.Channel.Length > 0 ? stream.Channel : ChannelOf(stream.Name);
 
-    /// <summary>The name of a stream that is a channel of NATS Streaming: what JetStream allows in no name is a line there.</summary>
+    /// <summary>The stream name of a NATS Streaming channel: characters that JetStream forbids in names become underscores.</summary>
     public static string Of(string channel)
     {
         var key = ChannelKey.Parse(channel);
@@ -46,7 +46,7 @@ internal static class StreamChannels
     }
 
     /// <summary>
-    /// A channel of NATS Streaming as a stream: what core NATS publishes on its name is not stored, since programs may use one name for both.
+    /// Describes a NATS Streaming channel as a stream. Core NATS messages on its name are not stored, since programs may use one name for both.
     /// </summary>
     public static StreamSettings Of(string channel, ChannelLimits limits, int replicas, ulong version) => new()
     {

@@ -5,7 +5,7 @@ using SubjectMapping = Bayou.Grains.Interfaces.Streams.SubjectMapping;
 
 namespace Bayou.Grains.Metadata;
 
-/// <summary>Streams as they stand in the metadata.</summary>
+/// <summary>Converts stream settings to and from their form in the metadata.</summary>
 internal static class StreamCodec
 {
     public static StreamRecord ToRecord(StreamSettings stream) => new()

@@ -3,8 +3,8 @@ using Bayou.Grains.Interfaces.Identity;
 namespace Bayou.Grains.Metadata;
 
 /// <summary>
-/// Whose subjects are whose: for each account a tree of their tokens, so that to find out whether a subject is taken costs no more with many streams than with
-/// few. No two subjects in it overlap, unless they belong to one stream.
+/// Records which stream owns which subjects, in a token tree per account, so that checking whether a subject is taken costs no more with many streams than with
+/// few. No two subjects in a tree overlap, unless they belong to the same stream.
 /// </summary>
 internal sealed class StreamSubjects
 {
@@ -109,7 +109,7 @@ internal sealed class StreamSubjects
     {
         public Dictionary<string, Node>? Children { get; set; }
 
-        /// <summary>The stream of the subject that ends here.</summary>
+        /// <summary>The stream that owns the subject ending at this node.</summary>
         public string? Owner { get; set; }
 
         public string? AnyOther(string owner) => Owner is not null && Owner != owner

@@ -6,8 +6,8 @@ using Bayou.Records;
 namespace Bayou.Grains.Migration;
 
 /// <summary>
-/// Part of a channel's files that belongs to the channel: a server drops messages long before it gives up the files that hold them, and drops them once more at
-/// each start, by the limits that it is given then.
+/// The range of messages in a channel's files that still belongs to the channel. A server drops messages long before it deletes their files, and drops them
+/// again at each start, by the limits configured then.
 /// </summary>
 public sealed record ChannelExtent
 {
@@ -19,17 +19,17 @@ public sealed record ChannelExtent
     /// <summary>Messages from the first to the last.</summary>
     public required long MessageCount { get; init; }
 
-    /// <summary>Sequences among them that have no message.</summary>
+    /// <summary>Number of sequences in the range that have no message.</summary>
     public required long MissingCount { get; init; }
 
     /// <summary>Accounted size.</summary>
     public required ulong Bytes { get; init; }
 
     /// <summary>Reads the whole channel.</summary>
-    /// <param name="channel">Whose messages.</param>
-    /// <param name="limits">What it may hold.</param>
-    /// <param name="now">In Unix nanoseconds.</param>
-    /// <param name="report">Is told of what cannot be read.</param>
+    /// <param name="channel">The channel to read.</param>
+    /// <param name="limits">The channel's limits.</param>
+    /// <param name="now">The current time in Unix nanoseconds.</param>
+    /// <param name="report">Called for data that cannot be read.</param>
     public static ChannelExtent Measure(SourceChannel channel, ChannelLimits limits, long now, Action<Damage> report)
     {
         var window = new Window(limits);
@@ -43,10 +43,12 @@ public sealed record ChannelExtent
         return window.ToExtent(window.Last > 0 ? window.Last : Math.Max(channel.LastSequence, LastSentOf(channel)));
     }
 
-    /// <summary>Last sequence of a channel without a single message in its store: what it had sent, so that no sequence is used twice.</summary>
+    /// <summary>
+    /// The last sequence of a channel whose store has no messages: the highest one sent to a subscription, so that no sequence is used twice.
+    /// </summary>
     private static ulong LastSentOf(SourceChannel channel) => channel.Subscriptions.Select(subscription => subscription.LastSent).DefaultIfEmpty().Max();
 
-    /// <summary>The newest places, as many as the limits allow.</summary>
+    /// <summary>The newest sequences, as many as the limits allow.</summary>
     private sealed class Window(ChannelLimits limits)
     {
         private readonly Queue<(long Timestamp, uint Bytes, bool IsMissing)> _places = new();

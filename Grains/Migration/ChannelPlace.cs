@@ -3,7 +3,7 @@ using Bayou.Import;
 namespace Bayou.Grains.Migration;
 
 /// <summary>One sequence of a channel that is imported.</summary>
-/// <param name="Message">What is stored there; without a message, the sequence and the time of the message before.</param>
+/// <param name="Message">The message; for a missing one, only its sequence and the time of the previous message.</param>
 /// <param name="IsMissing">The source has no message under this sequence: subscribers go past it.</param>
 internal readonly record struct ChannelPlace(SourceMessage Message, bool IsMissing)
 {
@@ -23,7 +23,7 @@ internal readonly record struct ChannelPlace(SourceMessage Message, bool IsMissi
         }
     }
 
-    /// <summary>Places without a message, from one sequence up to another, which has one.</summary>
+    /// <summary>Placeholders for missing messages, from the first sequence up to, but not including, the next message's.</summary>
     public static IEnumerable<ChannelPlace> Missing(ulong first, ulong next, long timestamp)
     {
         for (; first < next; first++)

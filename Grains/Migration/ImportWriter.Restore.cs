@@ -16,8 +16,8 @@ public sealed partial class ImportWriter
 {
     /// <summary>Adds everything that is in a backup.</summary>
     /// <param name="backup">The backup.</param>
-    /// <param name="guess">Settings for a stream by its name, since the first backups with streams do not have them.</param>
-    /// <exception cref="IOException">It is damaged, of a newer version, or encrypted with another key than this server's.</exception>
+    /// <param name="guess">Guesses a stream's settings from its name, for early backups that have streams without settings.</param>
+    /// <exception cref="IOException">The backup is damaged, is from a newer version, or is encrypted with another key than this server's.</exception>
     public BackupSummary Restore(BackupReader backup, Func<string, StreamSettings> guess)
     {
         if (backup.Level > _store.KnownLevel)
@@ -63,7 +63,7 @@ public sealed partial class ImportWriter
         return new CreateChannel { Name = channel, Replicas = settings.Replicas, Stream = StreamCodec.ToRecord(settings) };
     }
 
-    /// <summary>Has formats up to a level be in force, as they were in the cluster of the backup.</summary>
+    /// <summary>Puts a format level into force, as it was in the cluster that was backed up.</summary>
     private void Raise(int level)
     {
         if (level > _metadata.Level)
@@ -115,7 +115,7 @@ public sealed partial class ImportWriter
         RemoveReceivers(machine);
         Keep(group, index, machine);
 
-        // Where messages were deleted from the middle of a channel, places without one keep the sequences of the others.
+        // Placeholders stand in for messages deleted from the middle of a channel, so that the other messages keep their sequences.
         void Fill(ulong next, long timestamp)
         {
             if (log.LastSequence == 0)

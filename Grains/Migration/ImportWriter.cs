@@ -20,12 +20,12 @@ using Orleans.Storage;
 namespace Bayou.Grains.Migration;
 
 /// <summary>
-/// Fills a new store with what another server held, as if this server had founded its cluster, taken everything in, and made a
-/// checkpoint. Nothing of it counts before <see cref="Complete"/>, which is called once. Not for a store that was started.
+/// Fills a new store with another server's data, as if this server had founded its cluster, stored everything, and taken a checkpoint. Nothing counts before
+/// <see cref="Complete"/>, which is called once. Not for a store that was started.
 /// </summary>
 public sealed partial class ImportWriter
 {
-    /// <summary>Everything imported is of the term in which the cluster was founded.</summary>
+    /// <summary>Everything imported belongs to the term in which the cluster was founded.</summary>
     private const ulong Term = 1;
 
     private const ulong FoundingIndex = 1;
@@ -42,13 +42,13 @@ public sealed partial class ImportWriter
     private readonly List<GroupCheckpoint> _groups = [];
 
     /// <param name="store">An empty store.</param>
-    /// <param name="cluster">Who the server is. Others that are named there join it, as servers with empty directories.</param>
-    /// <param name="replicas">Replicas that each channel is to have, as far as there are servers.</param>
-    /// <param name="epoch">Of the sessions that are imported; those that begin later need a higher one.</param>
-    /// <param name="newSecret">Draws what keeps an ack inbox from being guessed.</param>
+    /// <param name="cluster">This server's cluster settings. Other servers named in them join later, with empty directories.</param>
+    /// <param name="replicas">Desired number of replicas per channel, provided that there are enough servers.</param>
+    /// <param name="epoch">Epoch of the imported sessions; later sessions need a higher one.</param>
+    /// <param name="newSecret">Draws the secret that keeps an ack inbox from being guessed.</param>
     /// <param name="serializer">Writes grain state for the server that will read it.</param>
     /// <param name="idOf">Names a grain by its type and key, as that server does.</param>
-    /// <param name="cipher">Encrypts payloads; null for as they are.</param>
+    /// <param name="cipher">Encrypts payloads; null to store them as they are.</param>
     public ImportWriter(
         ISiloStore store, ClusterSettings cluster, int replicas, SessionEpoch epoch, Func<ulong> newSecret,
         IGrainStorageSerializer serializer, Func<Type, string, GrainId> idOf, PayloadCipher? cipher = null)
@@ -67,14 +67,14 @@ public sealed partial class ImportWriter
         _own = _metadata.Silos.Find(store.Identity.Silo);
     }
 
-    /// <summary>Adds the session of a client; before its subscriptions.</summary>
+    /// <summary>Adds a client's session. Call it before adding the client's subscriptions.</summary>
     public void AddClient(SourceClient client) => _sessions.Add(client);
 
     /// <summary>Adds a channel with its messages and subscriptions.</summary>
-    /// <param name="channel">What is read.</param>
-    /// <param name="extent">Which of its messages are taken.</param>
-    /// <param name="report">Is told of what cannot be read; subscribers will go past it.</param>
-    /// <exception cref="SourceException">Another channel has the same name in other letters.</exception>
+    /// <param name="channel">The channel to read.</param>
+    /// <param name="extent">The range of messages to import.</param>
+    /// <param name="report">Called for data that cannot be read; subscribers will skip those messages.</param>
+    /// <exception cref="SourceException">Another channel's name differs from this one's only in letter case.</exception>
     public void AddChannel(SourceChannel channel, ChannelExtent extent, Action<Damage> report)
     {
         var group = Create(new CreateChannel { Name = channel.Name, Replicas = _replicas });
@@ -94,7 +94,7 @@ public sealed partial class ImportWriter
         Keep(group, index, machine);
     }
 
-    /// <summary>Makes it all durable.</summary>
+    /// <summary>Makes the import durable.</summary>
     public void Complete()
     {
         foreach (var row in _sessions.ToRows())

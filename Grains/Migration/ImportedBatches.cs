@@ -4,7 +4,9 @@ using Bayou.Records.Encryption;
 
 namespace Bayou.Grains.Migration;
 
-/// <summary>Encodes imported messages as the batches that a leader would have stamped: one time for each batch, so messages of one time go together.</summary>
+/// <summary>
+/// Encodes imported messages as the batches that a leader would have stamped. A batch has one timestamp, so only messages with the same time share one.
+/// </summary>
 internal static class ImportedBatches
 {
     /// <summary>About what gateways send at a time.</summary>

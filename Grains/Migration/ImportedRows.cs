@@ -6,8 +6,8 @@ using Orleans.Storage;
 namespace Bayou.Grains.Migration;
 
 /// <summary>
-/// Makes the rows in which grains look for their state. <paramref name="serializer"/> and <paramref name="idOf"/>, which names a grain by its type and
-/// key, are those of the server that is to read them.
+/// Builds the metadata rows from which grains load their state. <paramref name="serializer"/> and <paramref name="idOf"/>, which names a grain by its type and
+/// key, must be those of the server that will read the rows.
 /// </summary>
 internal sealed class ImportedRows(IGrainStorageSerializer serializer, Func<Type, string, GrainId> idOf)
 {

@@ -24,7 +24,7 @@ internal sealed class ImportedSessions(SessionEpoch epoch, ImportedRows rows)
         PingMaxOut = client.PingMaxOut,
     });
 
-    /// <summary>A client goes on to acknowledge where its old server told it to.</summary>
+    /// <summary>Adds a subscription's member to its session. The client keeps sending acks to the subject that its old server gave it.</summary>
     public void AddMember(string channel, SourceMember member, AckInbox inbox)
     {
         var state = _states[member.Client];
@@ -32,7 +32,7 @@ internal sealed class ImportedSessions(SessionEpoch epoch, ImportedRows rows)
         state.AckInboxes[member.AckInbox] = inbox.ToString();
     }
 
-    /// <summary>The rows in which grains look for their state.</summary>
+    /// <summary>The rows from which the session grains load their state.</summary>
     public IEnumerable<PutRow> ToRows()
     {
         foreach (var (client, state) in _states.OrderBy(pair => pair.Key, StringComparer.Ordinal))

@@ -9,8 +9,8 @@ using Bayou.Storage;
 namespace Bayou.Grains.Migration;
 
 /// <summary>
-/// Makes the store of a stopped server a cluster of its own, after the majority of its cluster was lost for good. All that the store has counts, committed or
-/// not. Not for a store that was started.
+/// Turns the store of a stopped server into a cluster of its own, after the majority of its cluster was lost for good. Every entry in the store counts,
+/// committed or not. Not for a store that was started.
 /// </summary>
 public sealed class SurvivorStore
 {
@@ -20,7 +20,7 @@ public sealed class SurvivorStore
     private readonly ReplicaPosition _position = new();
     private readonly SiloNumber _own;
 
-    /// <summary>Groups with damage in the middle of their messages. No other server can mend it, and a stream cannot be led past it.</summary>
+    /// <summary>Groups with damage in the middle of their messages. No other server can repair it, and a stream with such damage cannot be led.</summary>
     private readonly HashSet<GroupId> _unreadable;
 
     /// <summary>Reads the whole store, and changes nothing.</summary>
@@ -65,7 +65,7 @@ public sealed class SurvivorStore
 
     public IReadOnlyList<SurvivingChannel> Channels { get; }
 
-    /// <summary>Writes it. If this is interrupted, the server must not be started before it was done again.</summary>
+    /// <summary>Rewrites the store. If this is interrupted, it must be repeated before the server is started.</summary>
     public void Write()
     {
         _metadata.KeepOnly(_own, HeldOf);
@@ -90,7 +90,7 @@ public sealed class SurvivorStore
             }
             else
             {
-                // The next start deletes it.
+                // The next start deletes this group.
                 unclaimed.CaptureInto(checkpoint, group);
             }
         }
@@ -116,7 +116,7 @@ public sealed class SurvivorStore
             return null;
         }
 
-        // A replica has no state before its first checkpoint: its log has everything. One that was added later may not have been sent anything yet.
+        // Before its first checkpoint a replica has no state, and its log holds everything. A replica that was added later may not have received anything yet.
         return ChannelRegistry.IdOf(recovered)
             ?? (placement.On(_own) is { } own && (recovered.Entries.Count > 0 || placement.Founders.Contains(own.Value)) ? own : null);
     }
@@ -129,7 +129,9 @@ public sealed class SurvivorStore
         : placement.Replicas.Concat(placement.Leaving).Any(replica => new ReplicaId(replica).Silo != _own) ? Survival.MayLackNewest
         : Survival.Whole);
 
-    /// <summary>Gives a channel's replica the only vote. Changes of members that its log still has would bring the others back, so they are emptied.</summary>
+    /// <summary>
+    /// Makes a channel's replica the only voter. Membership changes still in its log would bring the other replicas back, so those entries are emptied.
+    /// </summary>
     private GroupCheckpoint Isolate(RecoveredGroup recovered, ReplicaId own)
     {
         var position = new ReplicaPosition();
@@ -167,7 +169,7 @@ public enum Survival
     /// <summary>The disk has lost the end of the replica's log.</summary>
     CutShort,
 
-    /// <summary>A file of its messages is damaged.</summary>
+    /// <summary>A file with the channel's messages is damaged.</summary>
     Unreadable,
 
     /// <summary>The server has no replica.</summary>

@@ -8,12 +8,12 @@ using Bayou.Records.Encryption;
 namespace Bayou.Grains.Mirroring;
 
 /// <summary>
-/// Copies one channel that this silo leads: subscribes on the other server behind the last message that is here, and acknowledges what is durable. It ends
-/// with an exception whenever something changes on either side, and another one goes on.
+/// Copies one channel that this silo leads: subscribes on the other server from the last local message on, and acknowledges messages once they are durable. Any
+/// change on either side ends the copy with an exception, and a new copy continues.
 /// </summary>
 internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, PayloadCipher? cipher)
 {
-    /// <summary>Enough to hide the time that a sync takes, and little in memory if messages are large.</summary>
+    /// <summary>Enough messages to hide the time that a sync takes, yet few enough to use little memory if they are large.</summary>
     private const int MaxInFlight = 256;
 
     /// <summary>The longest gap in the sequences that is filled with placeholders; after a longer gap the channel drops its messages and starts over.</summary>
@@ -57,14 +57,14 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
         }
     }
 
-    /// <summary>False if something before the message has not come.</summary>
+    /// <summary>Takes the next message of the feed; false if an earlier message has not arrived.</summary>
     private async ValueTask<bool> TryTakeAsync(FeedMessage next, CopyCursor cursor, List<ChannelPlace> places)
     {
         var (message, expected) = (next.Message, cursor.Next);
         var step = cursor.Take(message.Sequence, message.Timestamp);
         if (step == CopyStep.AppendBehindGap)
         {
-            // It is the first message of its feed that is not here, so nothing waits in places.
+            // This is the feed's first new message, so no message is waiting in the places list.
             await SkipAsync(expected, message, places);
         }
 

@@ -3,11 +3,11 @@ using Bayou.Import;
 namespace Bayou.Grains.Mirroring;
 
 /// <summary>
-/// Knows which message a copy needs next. Core NATS may lose one on its way, which is not to be taken for one that the other server has not: only if two
-/// subscriptions in a row that ask for it begin later, it is not there any more. Pure.
+/// Tracks which message a copy needs next. A message that core NATS lost in transit must not be mistaken for one that the other server lacks, so it counts as
+/// gone only if two subscriptions in a row ask for it and begin later. Pure.
 /// </summary>
 /// <param name="last">Sequence of the newest message here; 0 for none.</param>
-/// <param name="timestamp">Its time.</param>
+/// <param name="timestamp">The time of that message.</param>
 internal sealed class CopyCursor(ulong last, long timestamp)
 {
     private ulong _last = last;
@@ -19,12 +19,12 @@ internal sealed class CopyCursor(ulong last, long timestamp)
     public ulong Next => _last + 1;
 
     /// <summary>
-    /// Sequence that a subscription asks for: the newest message that is here comes along, if the other server has it still. That exposes a server that has
-    /// lost its messages, and got as many new ones while copying was interrupted.
+    /// The sequence from which to subscribe. It includes the newest local message, if the other server still has it. That exposes a server that lost its
+    /// messages and got as many new ones while copying was interrupted.
     /// </summary>
     public ulong From => Math.Max(1, _last);
 
-    /// <summary>A subscription begins, with <see cref="From"/>.</summary>
+    /// <summary>Notes that a new subscription begins at <see cref="From"/>.</summary>
     public void OnSubscribed() => _isFirst = true;
 
     /// <exception cref="SourceException">The other server does not have what was copied from it.</exception>
@@ -50,7 +50,7 @@ internal sealed class CopyCursor(ulong last, long timestamp)
     }
 }
 
-/// <summary>Meanings of a message of the other server for the copy.</summary>
+/// <summary>The ways in which a copy handles a message from the other server.</summary>
 internal enum CopyStep
 {
     /// <summary>The message comes next.</summary>
@@ -59,9 +59,9 @@ internal enum CopyStep
     /// <summary>The message is here already.</summary>
     Ignore,
 
-    /// <summary>Something before it has not come: it has to be asked for once more.</summary>
+    /// <summary>An earlier message has not arrived, and has to be requested again.</summary>
     AskAgain,
 
-    /// <summary>The message comes next, and the other server lacks those that are left out.</summary>
+    /// <summary>The message comes next, after a gap that the other server has too.</summary>
     AppendBehindGap,
 }

@@ -32,14 +32,14 @@ internal sealed class DurableHandover(StreamingOptions streaming, TimeProvider t
                 AckWaitSeconds = last.AckWait,
                 LastSent = lastSent,
 
-                // Until more is known: all of them, since a message that comes again is better than one that is lost.
+                // Until more is known, treat all sent messages as pending: a repeated message is better than a lost one.
                 Pending = members.Sum(static member => member.PendingCount) > 0 ? [new SequenceRange(1, lastSent)] : [],
                 PendingCount = members.Sum(static member => member.PendingCount),
             };
         });
 
-    /// <summary>The durable with exactly what is pending.</summary>
-    /// <exception cref="SourceException">The other server does not say it.</exception>
+    /// <summary>Returns the durable with its exact pending sequences.</summary>
+    /// <exception cref="SourceException">The other server does not send the pending messages.</exception>
     public async Task<MirroredDurable> ResolveAsync(string channel, MirroredDurable durable)
     {
         if (durable.PendingCount == 0)
@@ -47,7 +47,7 @@ internal sealed class DurableHandover(StreamingOptions streaming, TimeProvider t
             return durable;
         }
 
-        // Anybody may join a queue group, whose last client the other server may have forgotten.
+        // Any client may join a queue group, and the other server may have forgotten the group's last client.
         var client = durable.QueueGroup.Length > 0 ? $"{Mirror.ClientPrefix}handover" : durable.ClientId;
         await using var session = await SourceSession.ConnectAsync(streaming.Mirror!.Servers, streaming.MirroredClusterId, client, CancellationToken.None);
         await using var feed = await session.SubscribeAsync(new FeedRequest
@@ -56,7 +56,7 @@ internal sealed class DurableHandover(StreamingOptions streaming, TimeProvider t
             DurableName = durable.DurableName,
             QueueGroup = durable.QueueGroup,
 
-            // With so many pending the server sends nothing new, but in place of messages that its limits have removed.
+            // With this limit the server sends no new messages, except in place of pending ones that its limits have removed.
             MaxInFlight = durable.PendingCount,
         });
         var pending = new SortedSet<ulong>();
@@ -75,7 +75,7 @@ internal sealed class DurableHandover(StreamingOptions streaming, TimeProvider t
         }
         catch (OperationCanceledException exception)
         {
-            // If the others were removed there, the server has noticed now, and does not count them the next time.
+            // If the missing messages were removed on the other server, it has noticed now, and does not count them on the next attempt.
             throw new SourceException($"{pending.Count} of {durable.PendingCount} pending messages came", exception);
         }
 

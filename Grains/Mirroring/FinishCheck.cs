@@ -3,12 +3,12 @@ using Bayou.Import.Live;
 
 namespace Bayou.Grains.Mirroring;
 
-/// <summary>Whether clients can go on here without losing anything. Pure.</summary>
+/// <summary>Checks whether clients can switch to this server without losing anything. Pure.</summary>
 internal static class FinishCheck
 {
     private const int MaxNamed = 5;
 
-    /// <summary>Everything that stands in the way.</summary>
+    /// <summary>Lists the obstacles to finishing the mirrors.</summary>
     /// <param name="copies">The channels that are to be finished.</param>
     /// <param name="missing">Channels of the other server that should be copied, and are not.</param>
     /// <param name="source">The other server.</param>
@@ -24,7 +24,7 @@ internal static class FinishCheck
             yield return $"Channels of the other server are not copied: {Name(missing)}. The log says why, if it is not for a moment only.";
         }
 
-        // Of a channel whose messages have all expired there is nothing to come.
+        // If all of a channel's messages have expired, nothing is left to copy.
         if (Find(static (here, there) => there.LastSeq > here && there.Msgs > 0) is { Count: > 0 } behind)
         {
             yield return $"Messages are still to come, in {Name(behind)}. Ask again in a moment.";

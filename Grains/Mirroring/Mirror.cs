@@ -29,12 +29,12 @@ public sealed partial class Mirror(
     private readonly SourceMonitor? _monitor = streaming.Mirror!.Monitoring is { } address ? new SourceMonitor(address) : null;
     private readonly Dictionary<GroupId, Running> _copies = [];
 
-    /// <summary>Channels that the other server has and that are wanted; without its monitoring those that the configuration names.</summary>
+    /// <summary>The wanted channels of the other server; without its monitoring, the channels that the configuration names.</summary>
     private readonly HashSet<string> _names = streaming.Mirror!.Monitoring is null ? [.. streaming.Mirror!.Channels] : [];
 
     private readonly HashSet<string> _finished = [];
 
-    /// <summary>Trouble with each channel, or under an empty name with the other server: it is said once.</summary>
+    /// <summary>The last problem of each channel, or of the other server under an empty name, so that each problem is logged once.</summary>
     private readonly Dictionary<string, string> _troubles = new(StringComparer.Ordinal);
 
     private SourceSession? _session;
@@ -86,7 +86,7 @@ public sealed partial class Mirror(
             _names.UnionWith((await _monitor.ListChannelsAsync(stopping)).Where(_options.Includes));
         }
 
-        // One that was taken over, and has ended since, does not begin again as a copy.
+        // A channel whose mirror was finished must not become a mirror again after it is deleted.
         _finished.UnionWith(host.Channels.Where(static channel => channel.Mirror == MirrorStage.Finished).Select(static channel => channel.Name.Value));
         foreach (var name in _names.Where(name => !_finished.Contains(name) && host.Registry.PlacementOf(new ChannelName(name)) is null))
         {
@@ -94,7 +94,7 @@ public sealed partial class Mirror(
         }
     }
 
-    /// <summary>Whether the channel has yet to become a copy, and this silo has to see to it: it leads the channel, or no leader is known.</summary>
+    /// <summary>Whether this silo has to turn the channel into a mirror: it is not one yet, and this silo leads it or no leader is known.</summary>
     private bool IsNew(ChannelReplica channel) => channel.Mirror == MirrorStage.None
         && _names.Contains(channel.Name.Value) && (channel.IsLeading || channel.LeaderName is null);
 
@@ -125,7 +125,7 @@ public sealed partial class Mirror(
         }
     }
 
-    /// <summary>The present session, if the other server knows it still, or a new one.</summary>
+    /// <summary>Returns the current session if the other server still knows it, or else a new one.</summary>
     private async Task<SourceSession> ConnectAsync(CancellationToken stopping)
     {
         if (_session is not null)
@@ -154,7 +154,7 @@ public sealed partial class Mirror(
         }
     }
 
-    /// <summary>Tries something that the next look repeats if it fails.</summary>
+    /// <summary>Runs an action and logs its failure; the next round retries it.</summary>
     private async Task TryAsync(string channel, Func<Task> act)
     {
         try
@@ -164,7 +164,7 @@ public sealed partial class Mirror(
         }
         catch (OperationCanceledException)
         {
-            // It was to end, or its session has.
+            // The copy was cancelled, or its session has ended.
         }
         catch (ReplicaUnavailableException exception) when (exception.Reason is not (ReplicaUnavailability.OutOfOrder or ReplicaUnavailability.DiskNearlyFull))
         {
@@ -211,7 +211,7 @@ public sealed partial class Mirror(
     [LoggerMessage(2403, LogLevel.Information, "Mirror of {Host} resumed")]
     private partial void LogWell(string host);
 
-    /// <summary>A copy that was begun.</summary>
+    /// <summary>A running copy of a channel.</summary>
     private sealed record Running(ChannelReplica Channel, CancellationTokenSource End, Task Task)
     {
         public bool IsOver => Task.IsCompleted || !Channel.IsLeading || Channel.IsEnded || Channel.Mirror == MirrorStage.Finished;

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Mirroring;
 
-/// <summary>Compares the copies with the other server, and ends them one channel after the other, where each is led.</summary>
+/// <summary>Compares the mirrors with the other server, and finishes them one channel at a time, each on its leader.</summary>
 public sealed partial class MirrorAdministration(
     ReplicaHost host, IGrainFactory grains, StreamingOptions streaming, TimeProvider time, ILogger<MirrorAdministration> logger) : IMirrorAdministration
 {
@@ -52,7 +52,7 @@ public sealed partial class MirrorAdministration(
                 };
             }
 
-            // One channel alone is for clients that go over one after the other: the rest are still there.
+            // Finishing a single channel is for clients that migrate one by one, so clients on the other server are only a warning then.
             List<string> obstacles = [.. FinishCheck.FindObstacles(copies, missing, source)];
             List<string> warnings = [];
             if (FinishCheck.FindClients(source) is { } clients)

@@ -3,16 +3,16 @@ using Bayou.Import.Live;
 
 namespace Bayou.Grains.Mirroring;
 
-/// <summary>State of the other server by its monitoring.</summary>
+/// <summary>State of the other server, according to its monitoring.</summary>
 internal sealed record SourceState
 {
-    /// <summary>Its channels that are to be copied.</summary>
+    /// <summary>The other server's channels that should be copied.</summary>
     public IReadOnlyList<MonitoredChannel> Channels { get; init; } = [];
 
-    /// <summary>Clients that are connected there; copies are none.</summary>
+    /// <summary>Clients connected to the other server, not counting the mirror's own.</summary>
     public IReadOnlyList<string> Clients { get; init; } = [];
 
-    /// <summary>Why nothing is known; null if all is.</summary>
+    /// <summary>Why the state is unknown; null if it is known.</summary>
     public string? Problem { get; init; }
 
     public static async Task<SourceState> ReadAsync(Interfaces.MirrorOptions? options)

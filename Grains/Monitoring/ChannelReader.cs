@@ -8,7 +8,7 @@ using Bayou.Records;
 
 namespace Bayou.Grains.Monitoring;
 
-/// <summary>Reads what this silo's replicas and their subscriptions know. Channels that it has no replica of are left out.</summary>
+/// <summary>Reads the figures of this silo's replicas and their subscriptions. Channels without a replica on this silo are left out.</summary>
 public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, IGrainFactory grains)
 {
     public async Task<ChannelSums> SumAsync(IEnumerable<ulong> groups)
@@ -43,7 +43,7 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
     private IEnumerable<ChannelReplica> Find(IEnumerable<ulong> groups) =>
         groups.Select(group => host.FindChannel(new GroupId(group))).OfType<ChannelReplica>();
 
-    /// <summary>Reads the channel after its subscriptions, so that none appears to be ahead of it.</summary>
+    /// <summary>Reads the channel after its subscriptions, so that no subscription appears to be ahead of the channel.</summary>
     private async Task<ChannelFigures> ReadAsync(ChannelReplica channel, bool withSubscriptions)
     {
         var views = withSubscriptions ? await ViewAsync(await channel.QueryFiguresAsync(machine => Summarise(channel, machine, static _ => true))) : [];
@@ -90,7 +90,7 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
         return summary.Members.Select(member => summary.View(member, figures));
     }
 
-    /// <summary>Null while the channel's leadership moves: a page of many channels is not to fail because of one.</summary>
+    /// <summary>A subscription's live figures; null while the channel's leadership moves, so that one channel does not fail a whole page.</summary>
     private async Task<SubscriptionFigures?> InspectAsync(SubscriptionId id)
     {
         try

@@ -12,7 +12,7 @@ namespace Bayou.Grains.Monitoring;
 /// </summary>
 public sealed class GrainMetrics
 {
-    /// <summary>The meter that they belong to.</summary>
+    /// <summary>The name of the meter for these metrics.</summary>
     public const string MeterName = "Bayou.Grains";
 
     private readonly ReplicaHost _host;

@@ -10,8 +10,8 @@ using Orleans.Concurrency;
 namespace Bayou.Grains.Monitoring;
 
 /// <summary>
-/// Which channels and sessions there are, every silo knows from the metadata; what is in a channel is asked of the silo that leads it. If
-/// that one does not answer, this silo's own replica has to do, and the page says so. It holds nothing, so any number may run.
+/// Every silo knows the channels and sessions from the metadata; a channel's figures come from the silo that leads it. If that silo does not answer, this
+/// silo's own replica is used, and the page says so. Stateless, so any number of activations may run.
 /// </summary>
 [StatelessWorker]
 public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions, StreamingOptions options, ChannelReader reader, SiloCalls silos)

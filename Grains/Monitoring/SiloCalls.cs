@@ -3,7 +3,7 @@ using Bayou.Grains.Replicas;
 
 namespace Bayou.Grains.Monitoring;
 
-/// <summary>Asks silos, in a bounded time. Who does not answer is noted, and the rest goes on.</summary>
+/// <summary>Calls several silos with a time limit. Silos that do not answer are noted, and the other answers are still returned.</summary>
 public sealed class SiloCalls(ReplicaHost host, IGrainFactory grains, TimeProvider time)
 {
     /// <summary>Longer than a silo under load needs, and short enough for an operator who waits for the answer.</summary>

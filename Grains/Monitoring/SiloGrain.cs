@@ -9,7 +9,7 @@ using Orleans.Concurrency;
 
 namespace Bayou.Grains.Monitoring;
 
-/// <summary>Speaks for its silo. It holds nothing.</summary>
+/// <summary>Answers requests for one silo. Stateless.</summary>
 [NamedSiloPlacement, Reentrant]
 public sealed class SiloGrain(ReplicaHost host, ReplicaReader replicas, ChannelReader channels) : Grain, ISiloGrain
 {

@@ -38,7 +38,7 @@ internal sealed record SubscriptionSummary
         PendingCount = (long)subscription.Pending.Count,
     };
 
-    /// <summary>A durable without a receiver, under the name of the client that left last; null where there is nothing to show.</summary>
+    /// <summary>The view of an offline durable, under the name of the client that left last; null if there is nothing to show.</summary>
     public MemberView? ViewOffline() => LastMember is { } last && Members.Count == 0
         ? View(last, LastSent, PendingCount, PendingCount >= last.MaxInFlight) with
         {
@@ -48,7 +48,7 @@ internal sealed record SubscriptionSummary
         }
         : null;
 
-    /// <summary>A receiver, with what its subscription says of it now.</summary>
+    /// <summary>The view of a member, with its subscription's current figures.</summary>
     public MemberView View(MemberState member, SubscriptionFigures figures)
     {
         var live = figures.Members.FirstOrDefault(candidate => candidate.Member == member.Id);

@@ -1,8 +1,9 @@
 namespace Bayou.Grains.Placement;
 
 /// <summary>
-/// The Orleans silo of this process, for all that outlives it: a silo that was declared dead is replaced while the server goes on. A reference to a grain
-/// ends with its silo, so get one for each call. While there is no silo this throws <see cref="SiloUnavailableException"/>, as for any silo that is away.
+/// The current Orleans silo of this process, for services that outlive it: a silo that was declared dead is replaced while the server goes on. A grain
+/// reference ends with its silo, so get a new one for each call. While there is no silo this throws <see cref="SiloUnavailableException"/>, as for any
+/// unreachable silo.
 /// </summary>
 public sealed class CurrentSilo : IGrainFactory
 {
@@ -12,7 +13,7 @@ public sealed class CurrentSilo : IGrainFactory
     /// <summary>Whether grains can be called.</summary>
     public bool IsActive => _grains is not null;
 
-    /// <summary>The silos as this one knows them, from when it begins to join; null while there is no silo.</summary>
+    /// <summary>The cluster membership as this silo knows it, available once it begins to join; null while there is no silo.</summary>
     public IClusterMembershipService? Membership
     {
         get => _membership;
@@ -21,10 +22,10 @@ public sealed class CurrentSilo : IGrainFactory
 
     private IGrainFactory Grains => _grains ?? throw new SiloUnavailableException("The silo of this server is not in its cluster now.");
 
-    /// <summary>A silo has joined its cluster.</summary>
+    /// <summary>Notes that a silo has joined its cluster.</summary>
     public void Begin(IGrainFactory grains) => _grains = grains;
 
-    /// <summary>The silo has stopped, or was declared dead.</summary>
+    /// <summary>Notes that the silo has stopped, or was declared dead.</summary>
     public void End() => (_grains, _membership) = (null, null);
 
     public T GetGrain<T>(Guid primaryKey, string? grainClassNamePrefix = null)

@@ -10,7 +10,7 @@ public sealed class SiloDirectory(CurrentSilo own, SiloAddresses? announced = nu
     /// <summary>The silo of this name that is active; null if there is none.</summary>
     public SiloAddress? Find(string name) => Members.FirstOrDefault(member => member.Status == SiloStatus.Active && member.Name == name)?.SiloAddress;
 
-    /// <summary>Where the silo of this name is called, or was last; null if no silo of that name was ever heard of.</summary>
+    /// <summary>The current or last address of the silo of this name; null if no such silo was ever heard of.</summary>
     public string? AddressOf(string name) => announced?.Find(name)?.ToString() ?? Members
         .Where(member => member.Name == name)
         .OrderByDescending(static member => member.SiloAddress.Generation)

@@ -6,8 +6,8 @@ using Bayou.Storage;
 namespace Bayou.Grains.Replicas;
 
 /// <summary>
-/// Brings everything that was written since the last checkpoint into one, so that the next start reads next to nothing. One run at
-/// a time; each group is captured on its own worker, where its messages stand where its state does.
+/// Takes a checkpoint of everything written since the last one, so that the next start reads next to nothing. One run at a time. Each group is captured on its
+/// own worker, where its messages and its state are consistent.
 /// </summary>
 internal sealed class CheckpointRun(
     ISiloStore store, Func<GroupId, ReplicaWorker> workerOf, Func<GroupId, Replica?> find, UnclaimedGroups unclaimed, ChannelRegistry channels) : IDisposable
@@ -19,7 +19,7 @@ internal sealed class CheckpointRun(
         await _underWay.WaitAsync();
         try
         {
-            // The metadata that says so was applied before they were let go, and so this checkpoint will hold it.
+            // The metadata that removed these replicas was applied before they were let go, so this checkpoint will hold it.
             var letGo = channels.LetGo;
             var checkpoint = store.BeginCheckpoint();
             foreach (var group in checkpoint.DirtyGroups)
@@ -29,7 +29,7 @@ internal sealed class CheckpointRun(
                 while (await workerOf(group).RunAsync(() => Find(checkpoint, group)) is { } replica
                     && !await replica.QueryAsync(() => TryCaptureInto(checkpoint, replica)))
                 {
-                    // It was given up meanwhile, and a new replica may have taken its place.
+                    // The replica was given up meanwhile, and a new one may have taken its place.
                 }
             }
 
@@ -44,7 +44,7 @@ internal sealed class CheckpointRun(
 
     public void Dispose() => _underWay.Dispose();
 
-    /// <summary>Finds the replica of a group; without one, the checkpoint gets what the store recovered of it.</summary>
+    /// <summary>Finds a group's replica; if there is none, adds the group's recovered state to the checkpoint.</summary>
     private Replica? Find(ICheckpoint checkpoint, GroupId group)
     {
         var replica = find(group) ?? channels.FindLetGo(group);

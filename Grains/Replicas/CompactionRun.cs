@@ -4,18 +4,18 @@ using Bayou.Storage;
 namespace Bayou.Grains.Replicas;
 
 /// <summary>
-/// Gives back what deleted messages take, beside the workers and at a bounded pace, whenever a channel's log has decided it. One run at a time.
+/// Reclaims the space of deleted messages whenever a channel's log has decided to, outside the workers and at a limited rate. One run at a time.
 /// </summary>
-/// <param name="store">Does it.</param>
-/// <param name="services">Where it runs.</param>
-/// <param name="bytesPerSecond">What it may read and write.</param>
+/// <param name="store">The store to compact.</param>
+/// <param name="services">Provides the scheduler and the clock.</param>
+/// <param name="bytesPerSecond">Rate limit for reading and writing.</param>
 /// <param name="fail">Stops the process.</param>
 internal sealed class CompactionRun(ISiloStore store, ReplicaServices services, long bytesPerSecond, Action<Exception> fail) : IDisposable
 {
-    /// <summary>Little enough for others to have the disk in between.</summary>
+    /// <summary>Small enough to let others use the disk between steps.</summary>
     private const int StepBytes = 1 << 20;
 
-    /// <summary>How soon to look again where something is in the way, such as damage that is being mended.</summary>
+    /// <summary>Pause before a retry when compaction is blocked, for example by damage that is being repaired.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly SemaphoreSlim _underWay = new(1, 1);
@@ -31,7 +31,7 @@ internal sealed class CompactionRun(ISiloStore store, ReplicaServices services, 
         }
     }
 
-    /// <summary>Lets go of the store. What is under way is taken up again at the next start.</summary>
+    /// <summary>Stops using the store. An unfinished compaction resumes at the next start.</summary>
     public Task StopAsync()
     {
         _isEnding = true;

@@ -12,10 +12,10 @@ using Google.Protobuf;
 
 namespace Bayou.Grains.Replicas;
 
-/// <summary>Answers gateways in processes of their own, much as <see cref="IChannelPorts"/> serves the one in this process.</summary>
+/// <summary>Answers standalone gateways, much as <see cref="IChannelPorts"/> serves the gateway in this process.</summary>
 internal sealed class GatewayRequests(ReplicaHost host)
 {
-    /// <summary>Does what a frame asks for, whose bytes it keeps. Any thread.</summary>
+    /// <summary>Handles the request in a frame, and keeps the frame's bytes. Any thread.</summary>
     public void Answer(OutboundFrames answers, ReadOnlyMemory<byte> frame)
     {
         var request = ChannelRequest.Read(frame);
@@ -46,13 +46,13 @@ internal sealed class GatewayRequests(ReplicaHost host)
         }
         catch (InvalidDataException)
         {
-            // The gateway is of another version: its client is told so much that the message is not stored.
+            // The gateway is of another version. Refuse for good, so that its client at least learns that the message is not stored.
             result = PublishResult.Lost with { Retry = PublishRetry.No };
         }
 
         Say(answers, request.Number, result, channel.IsLeading ? null : channel.LeaderName);
 
-        // With the others of the same sync.
+        // Flush on the worker, together with the other answers of the same sync.
         channel.Replica.Post(new WorkerAction(_ => answers.Flush()));
     }
 
@@ -72,7 +72,7 @@ internal sealed class GatewayRequests(ReplicaHost host)
         var answer = PublishForwarder.Encode(request, result);
         answer.Leader = leader ?? "";
 
-        // One that finds no room is asked for again.
+        // If the answer does not fit, the gateway asks again.
         answers.TryAdd(answer.ToByteArray());
     }
 

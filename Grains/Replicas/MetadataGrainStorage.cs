@@ -13,7 +13,7 @@ public sealed class MetadataGrainStorage(ReplicaHost host, IGrainStorageSerializ
     /// <summary>The name under which grains ask for this storage.</summary>
     public const string ProviderName = "metadata";
 
-    /// <summary>The name under which sessions ask for theirs: this one, unless a database takes its place.</summary>
+    /// <summary>The name under which sessions ask for their storage, which is this one unless a database replaces it.</summary>
     public const string SessionProviderName = "sessions";
 
     public async Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
@@ -45,7 +45,7 @@ public sealed class MetadataGrainStorage(ReplicaHost host, IGrainStorageSerializ
         grainState.State = Activator.CreateInstance<T>();
     }
 
-    /// <summary>The key of a row; those of one state name sort together.</summary>
+    /// <summary>The key of a row; rows of one state name sort together.</summary>
     internal static string KeyOf(string stateName, GrainId grainId) => $"{stateName}/{grainId}";
 
     private static ulong VersionOf<T>(IGrainState<T> state) =>

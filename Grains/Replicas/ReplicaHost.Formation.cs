@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Replicas;
 
-/// <summary>How this silo comes to belong to a cluster, and opens its metadata.</summary>
+/// <summary>Joining or founding a cluster, and opening the metadata.</summary>
 public sealed partial class ReplicaHost : IFormationOwner
 {
     /// <summary>
@@ -34,22 +34,22 @@ public sealed partial class ReplicaHost : IFormationOwner
 
     void IFormationOwner.OnOutranked(string peer)
     {
-        // As with data that are outdated, the silo listens to no peer from here on, and writes no last checkpoint.
+        // As with outdated data, the silo ignores its peers from here on, and writes no last checkpoint.
         if (Interlocked.Exchange(ref _isOutdated, 1) == 0)
         {
-            // Only servers with files form a cluster of several.
+            // Only servers with a file store form clusters of several servers, so the files exist.
             _store.Files!.Abandon();
             Abandoned?.Invoke(peer);
         }
     }
 
-    /// <summary>On the metadata's worker: goes on in the cluster that the store knows, or looks for one.</summary>
+    /// <summary>On the metadata's worker: resumes the cluster that the store knows, or looks for one.</summary>
     private void Begin()
     {
         if (_unclaimed.Find(GroupId.Metadata) is not { State.IsEmpty: false, AppliedIndex: > 0 } recovered)
         {
-            // It has none, or the disk has lost it. One that was taken in and has heard nothing of the metadata yet does not know its own
-            // number: it is told once more.
+            // The store has no metadata, or the disk has lost it. A silo that was admitted but has received no metadata yet does not know its own number, and
+            // is told again.
             _formation.Tick();
             return;
         }
@@ -112,7 +112,7 @@ public sealed partial class ReplicaHost : IFormationOwner
 
     private void OpenMetadata(ReplicaId id, MetadataStateMachine machine, ConfState founders, (ulong Index, ulong Term) start)
     {
-        // Where the disk has lost what it held of the metadata, the replica must not count as one that never had any.
+        // If the disk has lost the metadata, the replica must not pass for one that never had any.
         var recovered = _unclaimed.Claim(GroupId.Metadata) ?? (_store.MayLackGroups ? UnclaimedGroups.Lost(GroupId.Metadata) : null);
         var metadata = new MetadataReplica(id, machine, founders, start, _workers[0], _services, _router, OnPlacement, recovered);
         metadata.Replica.RenewalWanted = _ => _fail(new InvalidDataException(

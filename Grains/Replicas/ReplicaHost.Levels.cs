@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Replicas;
 
-/// <summary>How this silo takes part in raising the level of formats.</summary>
+/// <summary>This silo's part in raising the format level.</summary>
 public sealed partial class ReplicaHost
 {
     private int _isRequiring;
@@ -17,8 +17,8 @@ public sealed partial class ReplicaHost
     public int Level => _services.Level.InForce;
 
     /// <summary>
-    /// For a feature that needs formats of a level: returns null when that is in force, or why it cannot be. From then on no older server opens a store of this
-    /// cluster any more.
+    /// Puts a format level into force for a feature that needs it. Returns null once it is in force, or the reason why it cannot be. From then on older servers
+    /// cannot open any store of this cluster.
     /// </summary>
     /// <exception cref="ReplicaUnavailableException">The metadata have no leader.</exception>
     public async Task<string?> RequireLevelAsync(int level)
@@ -60,7 +60,7 @@ public sealed partial class ReplicaHost
         ? Metadata.CreateChannelAsync(name.Value, maxChannels, _services.Options.Replicas)
         : CreateInAccountAsync(name, maxChannels);
 
-    /// <summary>Older servers would hold the channels of one account against another, and come to other metadata.</summary>
+    /// <summary>Needs the streams level: older servers would count one account's channels against another's, and their metadata would diverge.</summary>
     private async Task<MetadataResult> CreateInAccountAsync(ChannelName name, int maxChannels)
     {
         if (await RequireLevelAsync(FormatLevels.Streams) is { } obstacle)
@@ -84,7 +84,7 @@ public sealed partial class ReplicaHost
         return Note(stream.Name, quota, await Metadata.CreateStreamAsync(stream, quota));
     }
 
-    /// <summary>Has a stream go on with other settings, and with as many replicas as they say.</summary>
+    /// <summary>Changes a stream's settings, including its number of replicas.</summary>
     internal async Task<MetadataResult> UpdateStreamAsync(StreamSettings stream)
     {
         await Metadata.PassBarrierAsync();
@@ -96,7 +96,7 @@ public sealed partial class ReplicaHost
 
         if (await RequireLevelAsync(FormatLevels.Resizing) is { } obstacle)
         {
-            // Programs say at each start what they have said before. That it was not heeded then is no reason to refuse it during an upgrade.
+            // Programs resend their configuration at each start. Do not refuse it during an upgrade just because its replica count was ignored before.
             return placement.Stream is { } known && known.Config.AsSpan().SequenceEqual(stream.Config)
                 ? await Metadata.UpdateStreamAsync(stream)
                 : MetadataResult.Refused(obstacle);
@@ -117,7 +117,7 @@ public sealed partial class ReplicaHost
         return result;
     }
 
-    /// <summary>Another silo has said something about levels.</summary>
+    /// <summary>Reacts to a change in the format levels that the silos report.</summary>
     private void FollowLevel()
     {
         if (_services.Level.Wanted > _services.Level.Required)
@@ -130,7 +130,7 @@ public sealed partial class ReplicaHost
         }
     }
 
-    /// <summary>Closes the store to servers that do not know a level, and has the others hear of it with the next heartbeat.</summary>
+    /// <summary>Closes the store to servers that do not know a level. The other silos learn of it with the next heartbeat.</summary>
     private void RequireInStore(int level)
     {
         if (Interlocked.Exchange(ref _isRequiring, 1) != 0)

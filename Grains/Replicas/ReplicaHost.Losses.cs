@@ -7,15 +7,15 @@ namespace Bayou.Grains.Replicas;
 /// <summary>Handling of a database that has lost messages that were acknowledged.</summary>
 public sealed partial class ReplicaHost
 {
-    /// <summary>Channels that are named in one line of the log.</summary>
+    /// <summary>Maximum number of channels named in one log line.</summary>
     private const int MaxNamed = 100;
 
-    /// <summary>Channels that are seen to at once.</summary>
+    /// <summary>Number of channels handled at once.</summary>
     private const int MaxAtOnce = 8;
 
     /// <summary>
-    /// Sees to it that no sequence which a client may know is given to another message, and says once what is missing. After <see cref="ReadyAsync"/>, and
-    /// before anybody publishes.
+    /// Skips the sequences of lost messages, so that no sequence that a client may know is reused, and logs the loss once. Call it after
+    /// <see cref="ReadyAsync"/> and before any publish.
     /// </summary>
     public async Task LeaveOutLostAsync(CancellationToken cancellation)
     {

@@ -15,7 +15,7 @@ namespace Bayou.Grains.Replicas;
 /// <summary>Frames from other silos, and changes of the peers.</summary>
 public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
 {
-    /// <summary>A new leader of the metadata accuses no silo for so long: links that broke need a moment to come back.</summary>
+    /// <summary>How long a new metadata leader waits before it declares any silo dead: broken links need a moment to come back.</summary>
     private static readonly TimeSpan HearingTime = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan LateReportPause = TimeSpan.FromMinutes(1);
@@ -51,7 +51,7 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
     /// <summary>Frames between silos about subscriptions.</summary>
     internal SubscriptionLink Subscriptions { get; }
 
-    /// <summary>This process, as the others know it.</summary>
+    /// <summary>This process's silo number and start, by which the other silos know it.</summary>
     internal (SiloNumber Silo, SiloStart Start) Life => (_services.Peers.Current.Own, _services.Peers.Current.Start);
 
     /// <summary>Whether a process is known to have ended: its silo was restarted, or has no place in the cluster any more. Any thread.</summary>
@@ -64,24 +64,24 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
     }
 
     /// <summary>
-    /// Whether this silo leads the metadata, and has not heard a peer for so long that its grains should go to others. The leader alone decides: two silos
-    /// that cannot reach each other would else declare each other dead in turn. Any thread.
+    /// Whether this silo leads the metadata, and has not heard from a peer for so long that the peer's grains should move to other silos. Only the leader
+    /// decides: otherwise two silos that cannot reach each other would declare each other dead in turn. Any thread.
     /// </summary>
     internal bool HasGivenUp(string peer) => ReachesMajority && Metadata.IsLeading && _services.Now - Metadata.Replica.LeadingSince >= HearingTime.Ticks
         && _services.Liveness.SilenceOf(_services.Peers.Current.NumberOf(peer)) >= _services.Options.GiveUpAfter;
 
-    /// <summary>The servers of the cluster that this one does not hear, by their names. Any thread.</summary>
+    /// <summary>The names of the cluster's servers that this server does not hear from. Any thread.</summary>
     public IReadOnlyList<string> AbsentPeers => _services.Peers.Current is var known
         ? [.. known.Silos.Where(silo => silo.Key != known.Own && !_services.Liveness.IsAlive(silo.Key))
             .Select(static silo => silo.Value.Name).Order(StringComparer.Ordinal)]
         : [];
 
-    /// <summary>The same for an operator. Any thread.</summary>
+    /// <summary>Describes the servers that are down, for an operator. Any thread.</summary>
     public string DescribeAbsent() => !IsFormed ? "this server does not belong to a cluster yet"
         : AbsentPeers is not { Count: > 0 } absent ? "no server is down"
         : $"{absent.Count} of {_services.Peers.Current.Silos.Count} servers {(absent.Count == 1 ? "is" : "are")} down: {string.Join(", ", absent)}";
 
-    /// <summary>Whether a silo was heard of, and is not any more. Any thread.</summary>
+    /// <summary>Whether a silo was heard from, but has fallen silent. Any thread.</summary>
     internal bool IsDead(SiloNumber silo) => silo != _services.Peers.Current.Own && _services.Liveness.IsDead(silo);
 
     void IFrameReceiver.OnSiloStarted(SiloNumber silo, HeardStart heard)
@@ -147,7 +147,7 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
         }
     }
 
-    /// <summary>Something was heard that the leader of the metadata may have to write down.</summary>
+    /// <summary>Tells the metadata replica of news from a silo, which it may have to record if it leads.</summary>
     private void TellMetadata() => _workers[0].Post(new WorkerAction(_ =>
     {
         if (IsFormed)

@@ -16,9 +16,9 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Replicas;
 
 /// <summary>
-/// Every replica of this silo on one store: brings the silo into a cluster, opens replicas, and lets them hear of each other and
-/// of time. Grains ask it for the replica behind them; it knows nothing of grains. The same code runs in the server and in the
-/// simulation, which differ in their <see cref="ReplicaEnvironment"/>.
+/// Hosts all replicas of this silo on one store: brings the silo into a cluster, opens replicas, and feeds them peer messages and ticks. Grains ask the host
+/// for their replica; the host knows nothing of grains. The same code runs in the server and in the simulation, which differ in their
+/// <see cref="ReplicaEnvironment"/>.
 /// </summary>
 public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 {
@@ -58,7 +58,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     private bool _isStarted;
     private int _isOutdated;
 
-    /// <summary>Something was erased that old files still hold.</summary>
+    /// <summary>Whether old files still hold erased messages.</summary>
     private bool _hasErased;
     private volatile bool _isDisposed;
 
@@ -128,8 +128,8 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     public ChannelReplica? FindChannel(ChannelName name) => _channels.Find(name);
 
     /// <summary>
-    /// Whether a channel of this name exists, by the metadata as of now. False if there is none; where there is one, this silo does not
-    /// lead it, or else it would have been found: <see cref="ReplicaUnavailableException"/>.
+    /// Checks the current metadata for a channel that was not found here. False if the channel does not exist. If it does, this silo does not lead it, and the
+    /// call throws <see cref="ReplicaUnavailableException"/>.
     /// </summary>
     public async Task<bool> LocateAsync(ChannelName name)
     {
@@ -138,14 +138,13 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     }
 
     /// <summary>
-    /// From here on this silo can serve what it leads, and others may give it channels to lead. Until then, and once it was told to
-    /// hand over, it gets none.
+    /// Declares this silo ready to serve as a leader, so that others may hand channels to it. It gets none before this call, or after it was told to hand over.
     /// </summary>
     public void AcceptLeaders() => _balance.Accept();
 
     /// <summary>
-    /// Raised, on a worker and maybe again, when this silo was to leave its cluster and has nothing left that others need, or has left it
-    /// without knowing. Handlers must not block.
+    /// Raised on a worker, possibly more than once, when this leaving silo holds nothing that others need, or learns that it was already removed. Handlers must
+    /// not block.
     /// </summary>
     public event Action? Vacated;
 
@@ -155,7 +154,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     /// </summary>
     public event Action<OutdatedDataException>? Outdated;
 
-    /// <summary>The room of accounts for messages; null where no account has limits.</summary>
+    /// <summary>Tracks the storage that accounts have left; null if no account has limits.</summary>
     internal StorageRooms? Rooms { get; init; }
 
     /// <summary>Services for the replicas of this silo.</summary>
@@ -167,7 +166,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     /// <summary>The node's name in its cluster.</summary>
     internal string Name => _cluster.Name;
 
-    /// <summary>A server that belongs to no cluster but its own.</summary>
+    /// <summary>Whether this is a standalone server.</summary>
     internal bool IsAlone => _cluster.Name == ClusterSettings.Alone.Name && _cluster.Neighbours is null;
 
     /// <summary>Where the channels are. Any thread.</summary>
@@ -195,7 +194,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 
     Task<bool> IChannelPorts.TryForwardAsync(SubscriptionId subscription, AckBatch acks) => Subscriptions.TryForwardAsync(subscription, acks);
 
-    /// <summary>Starts the journal and the clock, and begins to look for the cluster or to go on in it.</summary>
+    /// <summary>Starts the journal and the clock, and begins to look for the cluster or to resume in it.</summary>
     public void Start()
     {
         _store.CheckpointDue += OnCheckpointDue;
@@ -217,8 +216,8 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until the silo belongs to a cluster whose metadata has a leader, and has opened its channels. What only this silo
-    /// holds is applied to its end then.
+    /// Waits until the silo belongs to a cluster whose metadata has a leader, and has opened its channels. By then, channels whose only voter is on this silo
+    /// have applied their whole log.
     /// </summary>
     public async Task ReadyAsync(CancellationToken cancellation = default)
     {
@@ -234,7 +233,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
             }
             catch (ReplicaUnavailableException)
             {
-                // No majority of the metadata's voters is there yet, or it changed its leader under way.
+                // No majority of the metadata's voters is up yet, or the leader changed during the call.
                 cancellation.ThrowIfCancellationRequested();
             }
         }
@@ -255,7 +254,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 
     private async Task ApplyAllAsync(Replica replica, CancellationToken cancellation)
     {
-        // A channel that has ended meanwhile needs nothing any more. One whose last entries give it other voters is no longer this silo's alone.
+        // Stop if the channel has ended meanwhile, or if its last entries have added other voters.
         while (!replica.IsRetired && replica.Membership.Voters.Count == 1)
         {
             try
@@ -267,7 +266,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
                 when (replica.IsRetired
                     || exception.Reason is ReplicaUnavailability.Unknown or ReplicaUnavailability.NoQuorum or ReplicaUnavailability.NotLeader)
             {
-                // It is its own majority: that it does not lead yet means that many others elect themselves at the same time.
+                // The replica is its own majority. If it does not lead yet, many other groups are electing themselves at the same time.
                 await Task.Delay(_services.Options.Tick, _services.Time, cancellation);
             }
         }
@@ -330,13 +329,13 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         await (Subscriptions.Server?.CloseAsync() ?? Task.CompletedTask);
     }
 
-    /// <summary>Has another silo lead a group that is led here. True once this silo does not lead it, false if it goes on leading.</summary>
+    /// <summary>Transfers the leadership of a group to another silo. True once this silo no longer leads the group, false if it still does.</summary>
     internal Task<bool> TransferAsync(GroupId group, SiloNumber target) => _handOver.TransferAsync(WorkerOf(group), group, target);
 
     /// <summary>Takes a last checkpoint. The store stays open: the code that opened it has to close it.</summary>
     public async ValueTask DisposeAsync()
     {
-        // A container that knows it under two names disposes of it twice.
+        // A container that has this service under two types disposes of it twice.
         if (_isDisposed)
         {
             return;
@@ -392,7 +391,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     {
         foreach (var silo in machine.Silos.Present)
         {
-            // Before anybody is listened to who was not known before.
+            // Record the start before accepting frames from a silo that was unknown until now.
             _services.Liveness.Raise(silo, machine.Silos.All[silo].Start);
         }
 
@@ -462,9 +461,9 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     }
 
     /// <summary>
-    /// On the journal's thread, after a batch was synced. Where that thread has the time it answers by itself, which is the short way for
-    /// those who publish one message at a time: what they send next, having been answered together, goes into the next batch together.
-    /// Under load it goes on writing and others answer.
+    /// On the journal's thread, after a batch was synced. If that thread has time, it runs the workers itself. This is the fast path for clients that publish
+    /// one message at a time: they are answered together, so their next messages share the next batch. Under load the thread goes on writing, and other threads
+    /// answer.
     /// </summary>
     private void OnBatchCompleted(bool mayLinger)
     {
@@ -486,10 +485,12 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         }
     }
 
-    /// <summary>A segment is damaged: the group is woken to mend it from another replica.</summary>
+    /// <summary>Wakes a group whose segment is damaged, so that it repairs the segment from another replica.</summary>
     private void OnFaultFound(GroupId group) => WorkerOf(group).Post(new WorkerAction(worker => worker.Find(group)?.Wake()));
 
-    /// <summary>A group has new files in the place of others: the next checkpoint has to hold it. What was erased is gone once that is taken.</summary>
+    /// <summary>
+    /// Compaction has replaced a group's files, so the next checkpoint has to include the group. Erased messages are gone once that checkpoint is taken.
+    /// </summary>
     private void OnCompacted(GroupId group, bool isErasure) => WorkerOf(group).Post(new WorkerAction(worker =>
     {
         if (worker.Find(group) is { IsGivenUp: false })

@@ -10,26 +10,26 @@ using Orleans.Storage;
 namespace Bayou.Grains.Sessions;
 
 /// <summary>
-/// Subscriptions by wildcard. The session subscribes on each channel that matches, and goes on doing so as channels come into being. A channel knows
-/// a request that it had before by the ack secret, so whatever may not have come to its end is simply done again.
+/// Wildcard subscriptions. The session subscribes on each matching channel, including channels created later. A channel recognises a repeated request by its
+/// ack secret, so any step that may not have completed is simply repeated.
 /// </summary>
 public sealed partial class ClientGrain
 {
-    /// <summary>The session is written as a whole with each change.</summary>
+    /// <summary>Limits wildcard subscriptions per session, since the whole session is written with each change.</summary>
     private const int MaxWildcards = 100;
 
-    /// <summary>Pause before channels are joined that could not be.</summary>
+    /// <summary>Pause before retrying channels that could not be joined.</summary>
     private static readonly TimeSpan JoinPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Members, by ack secret, whose client does not know yet that it is subscribed. Without a word they begin after ten seconds.</summary>
+    /// <summary>Members, by ack secret, whose client does not know yet that it is subscribed. They start by themselves after ten seconds.</summary>
     private readonly Dictionary<ulong, List<SubscribeResult>> _untold = [];
 
-    /// <summary>Subscriptions that ended while channels were joined for them, and that may still be on some.</summary>
+    /// <summary>Subscriptions that ended while they were joining channels, and may still have members on some.</summary>
     private readonly List<WildcardSubscription> _abandoned = [];
 
     private readonly CancellationTokenSource _disposed = new();
 
-    /// <summary>Completed when there is something to mend although no channel has come into being.</summary>
+    /// <summary>Completed to wake the follow loop when there is something to clean up, although no channel was created.</summary>
     private TaskCompletionSource _unsettled = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isFollowing;
 
@@ -43,7 +43,7 @@ public sealed partial class ClientGrain
                 return SubscribeResult.Refused(Refusals.UnknownClient);
             }
 
-            // The very same request may have come before, and its answer got lost with a silo.
+            // This may be a retry of a request whose answer was lost with a silo.
             var error = State.Wildcards.ContainsKey(request.AckSecret) ? null : await RememberAsync(new() { Pattern = pattern, Request = request });
             if (error is null)
             {
@@ -55,7 +55,7 @@ public sealed partial class ClientGrain
                 }
                 catch (Exception)
                 {
-                    // Its client is refused, and it may be on some channels already.
+                    // The client is refused, but the subscription may already be on some channels and needs cleaning up.
                     _unsettled.TrySetResult();
                     throw;
                 }
@@ -104,7 +104,7 @@ public sealed partial class ClientGrain
         }
     }
 
-    /// <summary>Takes a subscription into the session; null, or the error text for the client.</summary>
+    /// <summary>Adds a subscription to the session; null, or the error text for the client.</summary>
     private async Task<string?> RememberAsync(WildcardSubscription wildcard)
     {
         if (SubscriptionChanges.HasInvalidName(wildcard.Request))
@@ -122,7 +122,7 @@ public sealed partial class ClientGrain
             return Refusals.TooManySubscriptions;
         }
 
-        // Who comes back to a durable goes on with the channels that it had.
+        // A resumed durable keeps the channels that it had, even beyond the limit.
         var matches = await channels.MatchAsync(wildcard.Pattern);
         var begunAt = wildcard.DurableKey is { } known ? await durables.ResumeAsync(known) : null;
         if (begunAt is null && matches.Excess > 0)
@@ -141,7 +141,8 @@ public sealed partial class ClientGrain
     }
 
     /// <summary>
-    /// Makes room for a durable: one of the same name is in its way unless it is to be replaced, or has never begun, so that its client was refused.
+    /// Makes room for a durable; false if one of the same name is in the way. The old one is closed if durables may be replaced, or if it never began because
+    /// its client was refused.
     /// </summary>
     private async Task<bool> TryReplaceAsync(WildcardSubscription wildcard)
     {
@@ -160,7 +161,7 @@ public sealed partial class ClientGrain
         return true;
     }
 
-    /// <summary>Subscribes on the channels that there are, or on none if one of them refuses; null, or the error text for the client.</summary>
+    /// <summary>Subscribes on all existing channels that match, or on none if one of them refuses; null, or the error text for the client.</summary>
     private async Task<string?> BeginAsync(WildcardSubscription wildcard)
     {
         var joined = await JoinAsync(wildcard);
@@ -170,12 +171,12 @@ public sealed partial class ClientGrain
             return null;
         }
 
-        // A durable stays on the others, as if it had been closed there.
+        // A durable stays on the other channels, as if it had been closed there.
         await LeaveAsync(wildcard, remove: false);
         return joined.Refusals[0].Error;
     }
 
-    /// <summary>Subscribes on the channels that match and are new to a subscription. That takes as long as the slowest of them.</summary>
+    /// <summary>Subscribes on the matching channels that the subscription has not joined yet. Takes as long as the slowest channel.</summary>
     private async Task<Joined> JoinAsync(WildcardSubscription wildcard)
     {
         var matches = await channels.MatchAsync(wildcard.Pattern, new GroupId(wildcard.JoinedTo ?? 0));
@@ -189,7 +190,7 @@ public sealed partial class ClientGrain
         return new Joined(matches, [.. answers.Where(static answer => answer.Error is not null).Select(static answer => (answer.Value, answer.Error!))]);
     }
 
-    /// <summary>Remembers how far a subscription has come.</summary>
+    /// <summary>Records up to which group a subscription has joined channels.</summary>
     private async Task NoteAsync(WildcardSubscription wildcard, Joined joined)
     {
         State.Wildcards[wildcard.Request.AckSecret] = wildcard with { JoinedTo = joined.Matches.Newest.Value };
@@ -199,7 +200,7 @@ public sealed partial class ClientGrain
         }
     }
 
-    /// <summary>Null, or why the channel refuses.</summary>
+    /// <summary>Subscribes on one channel; null, or the channel's refusal.</summary>
     private async Task<string?> JoinAsync(SubscribeRequest request, string channel)
     {
         var member = await channels.SubscribeAsync(channel, request);
@@ -231,7 +232,7 @@ public sealed partial class ClientGrain
         }
     }
 
-    /// <summary>Ends a subscription on every channel; one that it is not on says so, which is as good.</summary>
+    /// <summary>Ends a subscription on every matching channel. Refusals from channels that it never joined are ignored.</summary>
     private async Task LeaveChannelsAsync(WildcardSubscription wildcard, bool remove)
     {
         var request = new UnsubscribeRequest { Client = Id, Inbox = wildcard.AckInbox.ToString(), Remove = remove };
@@ -260,7 +261,7 @@ public sealed partial class ClientGrain
         }
     }
 
-    /// <summary>Joins channels as they come into being, for as long as there is a subscription by wildcard.</summary>
+    /// <summary>Joins channels as they are created, for as long as the session has a wildcard subscription.</summary>
     private async Task FollowChannelsAsync()
     {
         var stopping = _disposed.Token;
@@ -283,11 +284,11 @@ public sealed partial class ClientGrain
             }
             catch (Exception) when (stopping.IsCancellationRequested)
             {
-                // The session's next activation goes on.
+                // The session's next activation continues this work.
             }
             catch (InconsistentStateException)
             {
-                // It is there already, and this one is not the session's any more.
+                // Another activation already owns the session.
                 DeactivateOnIdle();
                 break;
             }
@@ -304,7 +305,7 @@ public sealed partial class ClientGrain
     }
 
     /// <summary>
-    /// For one subscription after the other. One that cannot join a channel, which may have no leader for a long time, must not hold up the others.
+    /// Joins new channels for each subscription in turn. One that cannot join a channel, which may have no leader for a long time, must not hold up the others.
     /// </summary>
     private async Task JoinArrivalsAsync()
     {
@@ -342,7 +343,7 @@ public sealed partial class ClientGrain
 
         try
         {
-            // The client may do other things meanwhile.
+            // No lock is held, so the client may do other things meanwhile.
             var joined = await JoinAsync(wildcard);
             foreach (var (channel, error) in joined.Refusals)
             {
@@ -360,7 +361,7 @@ public sealed partial class ClientGrain
         }
     }
 
-    /// <summary>A subscription that has begun; null if there is none any more.</summary>
+    /// <summary>Finds a subscription that has begun, and ends one that never did; null if the subscription is gone.</summary>
     private async Task<WildcardSubscription?> FindBegunAsync(ulong secret)
     {
         await _changing.WaitAsync();
@@ -381,7 +382,7 @@ public sealed partial class ClientGrain
         }
     }
 
-    /// <summary>New channels were joined, unless the subscription has ended meanwhile.</summary>
+    /// <summary>Records that new channels were joined, unless the subscription has ended meanwhile.</summary>
     private async Task SettleAsync(WildcardSubscription wildcard, Joined joined)
     {
         await _changing.WaitAsync();
@@ -399,8 +400,8 @@ public sealed partial class ClientGrain
     }
 
     /// <summary>Result of joining new channels.</summary>
-    /// <param name="Matches">Which they were.</param>
-    /// <param name="Refusals">Those that refused, and why.</param>
+    /// <param name="Matches">The channels that matched.</param>
+    /// <param name="Refusals">The channels that refused, and why.</param>
     private sealed record Joined(WildcardChannels.Matches Matches, IReadOnlyList<(string Channel, string Error)> Refusals);
 
     [LoggerMessage(2111, LogLevel.Warning, "[Client:{Client}] Wildcard subscription failed to join new channels, retrying")]

@@ -34,12 +34,12 @@ public sealed partial class ClientGrain(
 
     private readonly SemaphoreSlim _changing = new(1, 1);
 
-    /// <summary>Channels of the session that did not exist at a heartbeat, and since when that is known.</summary>
+    /// <summary>Channels of the session that were missing at a heartbeat, with the time when that was first noticed.</summary>
     private Dictionary<string, long> _missing = [];
     private IGrainTimer? _heartbeat;
     private int _failedHeartbeats;
 
-    /// <summary>Health of the client that the channels were told last; null where some may not know, as after the loss of this grain's silo.</summary>
+    /// <summary>The client's health as last reported to the channels; null if some may not know it, as after the loss of this grain's silo.</summary>
     private bool? _toldHealth;
     private ulong _lastEpoch;
     private bool _asking;
@@ -69,7 +69,7 @@ public sealed partial class ClientGrain(
         {
             if (State.IsOpen && State.HeartbeatInbox == request.HeartbeatInbox && State.ConnIdHex == (request.ConnId.Hex ?? string.Empty))
             {
-                // The very same request came before, and its answer got lost with a silo.
+                // This is a retry of a request whose answer was lost with a silo.
                 return new ConnectResult(new SessionEpoch(State.Epoch), Error: null);
             }
 
@@ -100,7 +100,7 @@ public sealed partial class ClientGrain(
                 session.WriteStateAsync(),
                 request.ConnId.IsNone ? Task.CompletedTask : grains.GetGrain<IConnIdGrain>(State.ConnIdHex).SetAsync(Id));
 
-            // No channel knows the session yet, and each takes new subscribers for healthy.
+            // No channel knows the session yet, and channels assume that new subscribers are healthy.
             _toldHealth = true;
             StartHeartbeats();
             LogConnected(Id, State.HeartbeatInbox);
@@ -173,8 +173,8 @@ public sealed partial class ClientGrain(
     }
 
     /// <summary>
-    /// Whether a new client need not wait for the one that is there. It must be there itself: a request that comes late, whose sender has given it up,
-    /// must not end the session that the sender has had since.
+    /// Whether a new client may replace the old one without probing it. The new client must answer a probe itself: a late request that its sender has abandoned
+    /// must not end the session that the sender has opened since.
     /// </summary>
     private async Task<bool> HasPriorityAsync(ConnectRequest newcomer) =>
         options.DuplicateClients == DuplicateClients.Replace && await AskAsync(newcomer.HeartbeatInbox, DuplicateCheckTimeout) == RequestOutcome.Replied;
@@ -233,14 +233,14 @@ public sealed partial class ClientGrain(
         _failedHeartbeats = 0;
         await TellHealthAsync(answers: true);
 
-        // A gateway that told its client that it is subscribed may be lost since, and have said nothing of it here.
+        // A gateway may have been lost after it confirmed a subscription to its client, but before it started the subscription here.
         await Task.WhenAll(_untold.Keys.ToList().Select(StartAsync));
         await ForgetDeletedChannelsAsync();
     }
 
     /// <summary>
-    /// A client may live for months and use a new channel for each job. A channel has to be missing for longer than a request may take: it is added here before
-    /// the subscription creates it.
+    /// Drops deleted channels from the session, since a client may live for months and use a new channel for each job. A channel has to be missing for longer
+    /// than a request may take, because it is added here before the subscription creates it.
     /// </summary>
     private async Task ForgetDeletedChannelsAsync()
     {
@@ -276,8 +276,8 @@ public sealed partial class ClientGrain(
     }
 
     /// <summary>
-    /// Tells every channel, with every heartbeat until all have heard it: one that was not told that the client is back would never send
-    /// it anything again. That it does not answer is said again each time, since a channel may have another leader by now.
+    /// Reports the client's health to all its channels. Recovery is repeated with every heartbeat until all channels have heard it: a channel that missed it
+    /// would never deliver to the client again. Failure is repeated each time, since a channel may have a new leader by now.
     /// </summary>
     private async Task TellHealthAsync(bool answers)
     {
@@ -320,7 +320,7 @@ public sealed partial class ClientGrain(
             _isEnding = false;
             if (State.IsOpen)
             {
-                // Something failed on the way: heartbeats go on, and with them the next try to end a client that does not answer.
+                // Ending the session failed. Resume the heartbeats, which will try again to end a client that does not answer.
                 StartHeartbeats();
             }
             else
@@ -343,7 +343,7 @@ public sealed partial class ClientGrain(
     /// <summary>Nothing is kept of a client id without a session, so epochs follow the clock and not a counter.</summary>
     private ulong NextEpoch() => Math.Max(_lastEpoch + 1, (ulong)time.GetUtcNow().ToUnixTimeMilliseconds());
 
-    /// <summary>The loss of a gateway says nothing about the client: another one asks.</summary>
+    /// <summary>Sends a probe to a client's inbox. The loss of a gateway says nothing about the client, so another gateway is tried.</summary>
     private async Task<RequestOutcome> AskAsync(string inbox, TimeSpan timeout)
     {
         for (var attempt = 0; attempt < MaxGatewaysAsked && await gateways.FindAsync() is { } gateway; attempt++)

@@ -8,8 +8,8 @@ using Bayou.Replication;
 namespace Bayou.Grains.Sessions;
 
 /// <summary>
-/// Keeps the gateways that renewed their lease. Volatile: after a move gateways are back with their next renewal, and until the
-/// last lease of its predecessor has run out the list says that it may be incomplete.
+/// Keeps the gateways that renewed their lease, in memory only. After the grain moves, gateways reappear with their next renewal. Until the last lease from the
+/// previous activation has expired, the list is marked as possibly incomplete.
 /// </summary>
 [KeepAlive]
 public sealed class GatewayRegistryGrain(ReplicaHost host, SessionDirectory sessions, TimeProvider time) : Grain, IGatewayRegistryGrain
@@ -55,7 +55,7 @@ public sealed class GatewayRegistryGrain(ReplicaHost host, SessionDirectory sess
     public async Task<Dictionary<string, string>> ListAdoptedInboxesAsync() =>
         (await sessions.ListAdoptedInboxesAsync()).ToDictionary(static pair => pair.Key, static pair => pair.Value.ToString());
 
-    /// <summary>How long gateways may hold leases that are not listed. None do where a server is alone: its gateway ends with it.</summary>
+    /// <summary>How much longer unlisted gateways may hold leases. Zero on a standalone server, whose gateway ends with it.</summary>
     private TimeSpan CompleteIn()
     {
         var age = time.GetElapsedTime(_begun);

@@ -7,12 +7,11 @@ namespace Bayou.Grains.Sessions;
 public sealed class SessionDirectory(ISessionRows rows, IGrainStorageSerializer serializer)
 {
     /// <summary>
-    /// Writes a session and reads it, and keeps nothing. Orleans' way of doing that takes more than a tenth of a second the first time, for which the first
-    /// client would wait.
+    /// Warms up Orleans' serializer with a dummy session. Its first use takes more than a tenth of a second, for which the first client would wait.
     /// </summary>
     public void Rehearse() => Rehearse(serializer);
 
-    /// <summary>The same with any serializer, before there is a silo.</summary>
+    /// <summary>Warms up the given serializer, before there is a silo.</summary>
     public static void Rehearse(IGrainStorageSerializer serializer) =>
         serializer.Deserialize<SessionState>(serializer.Serialize(new SessionState { Channels = ["rehearsal"] }));
 
@@ -31,7 +30,7 @@ public sealed class SessionDirectory(ISessionRows rows, IGrainStorageSerializer 
         return sessions;
     }
 
-    /// <summary>Where clients of imported sessions acknowledge, with the ack inbox that stands for it.</summary>
+    /// <summary>Maps the ack subjects that clients of imported sessions use to the ack inboxes that replace them here.</summary>
     public async Task<IReadOnlyDictionary<string, AckInbox>> ListAdoptedInboxesAsync()
     {
         var adopted = new Dictionary<string, AckInbox>(StringComparer.Ordinal);

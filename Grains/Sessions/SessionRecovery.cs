@@ -14,7 +14,7 @@ public sealed partial class SessionRecovery(
     /// <summary>Grain calls under way at a time.</summary>
     private const int Parallelism = 64;
 
-    /// <summary>Activates every session; how many there are, and how many subscriptions this silo's channels have.</summary>
+    /// <summary>Activates every session. Returns the number of sessions, and of subscriptions on this silo's channels.</summary>
     public async Task<(int Sessions, int Subscriptions)> ResumeAsync()
     {
         var clients = (await sessions.ListAsync()).Keys;
@@ -26,9 +26,7 @@ public sealed partial class SessionRecovery(
         return (clients.Count, counts.Sum());
     }
 
-    /// <summary>
-    /// Resumes what was on silos that are lost, until cancelled. One silo does it for all: the one that leads the metadata.
-    /// </summary>
+    /// <summary>Resumes the sessions of lost silos, until cancelled. The silo that leads the metadata does this for the whole cluster.</summary>
     public async Task WatchAsync(CancellationToken cancellation)
     {
         var dead = new HashSet<SiloAddress>();
@@ -59,8 +57,8 @@ public sealed partial class SessionRecovery(
         }
         catch (Exception exception)
         {
-            // Whatever it was: the next loss must be heard of all the same.
-            // Sessions that were not reached wake with the next thing that their clients do, or with the next change of the membership.
+            // Catch everything, so that the next loss is still noticed. Sessions that were not reached wake with their client's next request, or with the next
+            // change of the membership.
             LogNotResumed(exception);
         }
     }

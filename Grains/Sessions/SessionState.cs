@@ -27,15 +27,13 @@ public sealed class SessionState
     /// <summary>Channels on which the session has, or had, subscriptions.</summary>
     [Id(7)] public HashSet<string> Channels { get; set; } = [];
 
-    /// <summary>
-    /// ConnID of an imported session: where its client acknowledges, as another server told it, and the ack inbox of this one that stands for it.
-    /// </summary>
+    /// <summary>For an imported session: maps the ack subjects that the other server gave the client to the ack inboxes that replace them here.</summary>
     [Id(8)] public Dictionary<string, string> AckInboxes { get; set; } = [];
 
     /// <summary>The name or key that its client logged in with; empty for none, and where a session was imported.</summary>
     [Id(9)] public string User { get; set; } = string.Empty;
 
-    /// <summary>Its subscriptions by wildcard, by ack secret.</summary>
+    /// <summary>The session's wildcard subscriptions, by ack secret.</summary>
     [Id(10)] public Dictionary<ulong, WildcardSubscription> Wildcards { get; set; } = [];
 
     public ConnId ConnId => new(ConnIdHex);

@@ -7,12 +7,12 @@ using Bayou.Records;
 namespace Bayou.Grains.Sessions;
 
 /// <summary>
-/// Finds and calls channels for the subscriptions by wildcard of this silo's sessions. A channel that comes into being is news to all of them at once, so
-/// they take turns: whatever else the silo does must go on.
+/// Finds and calls channels for the wildcard subscriptions of this silo's sessions. A new channel wakes all of them at once, so their calls are throttled to
+/// let the silo's other work go on.
 /// </summary>
 public sealed class WildcardChannels(ReplicaHost host, IGrainFactory grains, TimeProvider time) : IDisposable
 {
-    /// <summary>Channels that one subscription takes in. Its client waits ten seconds for all of them.</summary>
+    /// <summary>Maximum number of channels per wildcard subscription. Its client waits ten seconds for all of them.</summary>
     public const int MaxCount = 1000;
 
     /// <summary>Calls under way at a time: enough to share the syncs of the disk.</summary>
@@ -25,7 +25,7 @@ public sealed class WildcardChannels(ReplicaHost host, IGrainFactory grains, Tim
     /// <summary>Completed with the newest group once there is one that came after <paramref name="known"/>.</summary>
     internal Task<GroupId> WaitForNewAsync(GroupId known, CancellationToken cancellation) => host.Registry.Arrivals.WaitForAsync(known, cancellation);
 
-    /// <summary>The channels that a pattern takes in and whose groups came after <paramref name="known"/>, as of now.</summary>
+    /// <summary>The channels that currently match a pattern and whose groups came after <paramref name="known"/>.</summary>
     internal async Task<Matches> MatchAsync(string pattern, GroupId known = default)
     {
         await host.Metadata.PassBarrierAsync();
@@ -37,7 +37,7 @@ public sealed class WildcardChannels(ReplicaHost host, IGrainFactory grains, Tim
         });
     }
 
-    /// <summary>Those of these channels that do not exist now.</summary>
+    /// <summary>Returns the given channels that do not exist now.</summary>
     internal async Task<IEnumerable<string>> FindMissingAsync(IReadOnlyCollection<string> channels)
     {
         var missing = channels.Where(channel => host.Registry.PlacementOf(new ChannelName(channel)) is null);
@@ -57,7 +57,7 @@ public sealed class WildcardChannels(ReplicaHost host, IGrainFactory grains, Tim
     internal Task<string?> UnsubscribeAsync(string channel, UnsubscribeRequest request) =>
         CallAsync(() => grains.GetChannel(channel).UnsubscribeAsync(request));
 
-    /// <summary>Lets a member receive.</summary>
+    /// <summary>Starts delivery to a member.</summary>
     internal Task StartAsync(SubscribeResult member) => AckInbox.TryParse(member.AckInbox, out var inbox)
         ? CallAsync(async () =>
         {
@@ -80,8 +80,8 @@ public sealed class WildcardChannels(ReplicaHost host, IGrainFactory grains, Tim
     }
 
     /// <summary>Channels that match.</summary>
-    /// <param name="Newest">The newest group of all when they were looked up.</param>
-    /// <param name="Channels">Their names by group, the oldest first.</param>
-    /// <param name="Excess">How many of them, the last ones, are more than a subscription takes in.</param>
+    /// <param name="Newest">The cluster's newest group at the time of the lookup.</param>
+    /// <param name="Channels">The channels' names by group, oldest first.</param>
+    /// <param name="Excess">How many of the last channels exceed the limit per subscription.</param>
     internal sealed record Matches(GroupId Newest, IReadOnlyList<KeyValuePair<GroupId, string>> Channels, int Excess);
 }

@@ -14,7 +14,7 @@ namespace Bayou.Grains.Sessions;
 /// </summary>
 public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory sessions, TimeProvider time, ILogger<WildcardDurables> logger)
 {
-    /// <summary>How many there may be. They outlive their clients, and are read through one by one.</summary>
+    /// <summary>Maximum number of wildcard durables. They outlive their clients, and their rows are scanned one by one.</summary>
     private const int MaxCount = 10_000;
 
     private const string RowPrefix = "wildcard/";
@@ -25,7 +25,10 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
     internal static List<string> KeysIn(MetadataStateMachine metadata) =>
         [.. metadata.Rows.Keys.Where(static key => key.StartsWith(RowPrefix, StringComparison.Ordinal)).Select(static key => key[RowPrefix.Length..])];
 
-    /// <summary>The row of a durable from a backup. Groups have other numbers then; a channel that does not know the durable was created after it.</summary>
+    /// <summary>
+    /// The row for a durable restored from a backup. Groups get new numbers in a restore, so the row begins at 0: a channel that does not know the durable was
+    /// created after it.
+    /// </summary>
     internal static PutRow Restore(string durable, DateTimeOffset takenAt) =>
         new() { Key = RowPrefix + durable, Value = ByteString.CopyFrom(ValueOf(begunAt: 0, DayOf(takenAt))) };
 
@@ -46,7 +49,7 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
         return begunAt;
     }
 
-    /// <summary>A durable begins; false if there are too many that are in use.</summary>
+    /// <summary>Records a new durable; false if too many are in use.</summary>
     public async Task<bool> TryBeginAsync(string durable, ulong newest)
     {
         if (!await TryMakeRoomAsync())
@@ -54,12 +57,12 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
             return false;
         }
 
-        // Where another member of its group was faster, the row is there, and says nearly the same.
+        // If another member of the queue group was faster, its row stays, and holds nearly the same values.
         await host.Metadata.PutRowAsync(RowPrefix + durable, expectedVersion: 0, ValueOf(newest, Today));
         return true;
     }
 
-    /// <summary>Forgets a durable that was unsubscribed, unless another member of its group is there.</summary>
+    /// <summary>Forgets a durable that was unsubscribed, unless another member of its queue group still uses it.</summary>
     public async Task EndAsync(string durable)
     {
         if (await host.Metadata.ReadRowAsync(RowPrefix + durable) is { } row && !(await ListUsedAsync()).Contains(durable))
@@ -68,7 +71,7 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
         }
     }
 
-    /// <summary>Where there are too many, the one goes whose clients have been away for the longest time.</summary>
+    /// <summary>At the limit, removes the durable that has been offline longest; false if all are in use.</summary>
     private async Task<bool> TryMakeRoomAsync()
     {
         var rows = await host.Metadata.ListRowsAsync(RowPrefix);

@@ -5,21 +5,21 @@ using Bayou.Records;
 namespace Bayou.Grains.Sessions;
 
 /// <summary>
-/// A subscription to all channels that a pattern takes in, as its session remembers it. On each of them it is an ordinary one, with the same inbox
-/// and the same ack secret.
+/// A subscription to all channels that match a pattern, as its session stores it. On each channel it is an ordinary subscription, with the same inbox and the
+/// same ack secret.
 /// </summary>
 [GenerateSerializer, Alias("Bayou.WildcardSubscription")]
 public sealed record WildcardSubscription
 {
     [Id(0)] public required string Pattern { get; init; }
 
-    /// <summary>Whether the client asked for a queue group.</summary>
+    /// <summary>The client's subscribe request.</summary>
     [Id(1)] public required SubscribeRequest Request { get; init; }
 
-    /// <summary>The newest group when it began, or the durable did that it resumes.</summary>
+    /// <summary>The newest group when the subscription began, or when the durable that it resumes began.</summary>
     [Id(2)] public ulong BegunAt { get; init; }
 
-    /// <summary>Channels of groups up to this one were joined, if they match; null until those were that there were at the beginning.</summary>
+    /// <summary>Matching channels have been joined up to this group; null until the channels that existed at the start have been joined.</summary>
     [Id(3)] public ulong? JoinedTo { get; init; }
 
     internal bool IsQueueGroup => Request.QueueGroup.Length > 0;
@@ -27,15 +27,17 @@ public sealed record WildcardSubscription
     internal AckInbox AckInbox => AckInbox.OfWildcard(Request.AckSecret);
 
     /// <summary>
-    /// Key of a durable, or a durable queue group, among all; null for others. Neither client ids nor patterns have a slash, and the durable name of a group
-    /// has no colon.
+    /// Cluster-wide key of a durable or a durable queue group; null for other subscriptions. It is unambiguous: client ids and patterns have no slash, and a
+    /// group's durable name has no colon.
     /// </summary>
     internal string? DurableKey =>
         Request.DurableName.Length == 0 ? null
         : !IsQueueGroup ? $"{Request.Client.Value}/{Pattern}/{Request.DurableName}"
         : $"/{Pattern}/{Request.DurableName}:{Request.QueueGroup}";
 
-    /// <summary>Request to one of the channels. Nothing was missed yet of one that came into being later, so it begins with the first message.</summary>
+    /// <summary>
+    /// The request for one channel. On a channel created after the subscription began, it starts with the first message, so that none is missed.
+    /// </summary>
     internal SubscribeRequest RequestFor(GroupId channel) =>
         channel.Value <= BegunAt ? Request : Request with { StartPosition = StartPosition.First };
 }
