@@ -112,7 +112,7 @@ internal sealed class DeadRows(NpgsqlDataSource database, GroupId group, ulong f
         var (builder, hasDead) = (new RecordBatchBuilder(), false);
         foreach (var record in batch)
         {
-            if (record.Sequence < floor || dead.Contains(record.Sequence))
+            if (record.IsSkipped || record.Sequence < floor || dead.Contains(record.Sequence))
             {
                 hasDead |= !record.IsSkipped;
                 builder.AddSkipped();

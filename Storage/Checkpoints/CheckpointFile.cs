@@ -35,7 +35,6 @@ internal sealed class CheckpointFile(IDisk disk, Guid silo, Action<string> log)
     public CheckpointImage Read(Action<CheckpointGroup> add)
     {
         byte[]? newest = null;
-        byte[]? first = null;
         foreach (var path in Copies)
         {
             if (ReadCopy(path) is not { } bytes)
@@ -43,14 +42,15 @@ internal sealed class CheckpointFile(IDisk disk, Guid silo, Action<string> log)
                 _needsRepair = true;
                 log($"{path} is missing or damaged; the other copy is used and both are written anew.");
             }
-            else if (newest is null || NumberOf(bytes) > NumberOf(newest))
+            else
             {
-                newest = bytes;
-                _whole = path;
+                _needsRepair |= newest is not null && NumberOf(bytes) != NumberOf(newest);
+                if (newest is null || NumberOf(bytes) > NumberOf(newest))
+                {
+                    newest = bytes;
+                    _whole = path;
+                }
             }
-
-            first ??= newest;
-            _needsRepair |= newest is not null && NumberOf(first) != NumberOf(newest);
         }
 
         return newest is null

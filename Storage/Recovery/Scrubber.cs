@@ -105,7 +105,16 @@ internal sealed class Scrubber(
 
     private bool HasFooter(SegmentKey key)
     {
-        _file ??= services.Disk.OpenUncached(key.Path);
+        try
+        {
+            _file ??= services.Disk.OpenUncached(key.Path);
+        }
+        catch (FileNotFoundException)
+        {
+            // The segment went between two steps of the pass. Its channel knows whether that is damage.
+            return false;
+        }
+
         var footer = new byte[Math.Clamp(_file.Length - _segment.Length, 0, int.MaxValue / 2)];
         return _file.Read(footer, _segment.Length) == footer.Length && SegmentFooter.TryRead(footer, key, _segment.Length) is not null;
     }

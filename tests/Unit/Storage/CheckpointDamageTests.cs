@@ -51,6 +51,17 @@ public sealed class CheckpointDamageTests : IDisposable
         }
     }
 
+    /// <summary>A crash between the two writes leaves an older copy, which would be of no use once the start has given up its journal.</summary>
+    [Theory]
+    [InlineData("CHECKPOINT.a")]
+    [InlineData("CHECKPOINT.b")]
+    public void OlderCopy_IsBroughtUpToDateByTheStart(string file)
+    {
+        Spoil(file, "older");
+        Open(_disk).Dispose();
+        Assert.Equal(ReadFile(_disk, "CHECKPOINT.a"), ReadFile(_disk, "CHECKPOINT.b"));
+    }
+
     [Theory]
     [MemberData(nameof(BothCopies))]
     public void BothCopies_AreAnErrorWithEitherPolicy(string file, string damage)
