@@ -48,11 +48,4 @@ internal sealed class ReplicaLog(MemoryLog entries, Func<Snapshot?> capture) : I
 
         entries.Compact(Math.Min(index - 1, last));
     }
-
-    /// <summary>Drops all applied entries from memory.</summary>
-    public void CompactAll(ulong applied)
-    {
-        _retainedBytes = 0;
-        entries.Compact(Math.Min(applied, entries.LastIndex));
-    }
 }

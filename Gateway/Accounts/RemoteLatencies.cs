@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using Bayou.Gateway.Connections;
@@ -17,7 +18,7 @@ internal sealed class RemoteLatencies(AccountTable accounts) : IInternalSubscrib
     private const string Subject = "$SYS.LATENCY.M2.";
 
     private readonly ConcurrentDictionary<string, ServiceMeasurement> _awaited = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<Account, RemoteRequests> _requests = new();
+    private readonly ConditionalWeakTable<Account, RemoteRequests> _requests = [];
     private int _isListening;
 
     /// <summary>Whether a reply subject belongs to a request that is timed at another server.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
@@ -25,7 +26,7 @@ internal sealed class CalloutClient(
 
     private readonly string _inbox = $"$SYS._INBOX.{ServerIdentity.NewName()}.";
     private readonly ConcurrentDictionary<string, TaskCompletionSource<byte[]>> _awaited = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, Lazy<InternalPublishers>> _accounts = new(StringComparer.Ordinal);
+    private readonly ConditionalWeakTable<Account, Lazy<InternalPublishers>> _accounts = [];
 
     public async Task<CalloutAnswer> AskAsync(CalloutQuestion question, ClientConnection client)
     {
@@ -79,7 +80,7 @@ internal sealed class CalloutClient(
     /// <summary>Sends a request; false if no subscriber received it.</summary>
     private bool Send(CalloutQuestion question, string replyTo, byte[] request)
     {
-        var replies = _accounts.GetOrAdd(question.Account, static (name, self) => new(() => self.Listen(name)), this).Value;
+        var replies = _accounts.GetOrAdd(accounts.GetOrAdd(question.Account), static (account, self) => new(() => self.Listen(account.Router)), this).Value;
         var publisher = replies.Rent();
         var outcome = publisher.Publish(new PublishedMessage
         {
@@ -93,9 +94,8 @@ internal sealed class CalloutClient(
         return outcome.ReceiverCount > 0;
     }
 
-    private InternalPublishers Listen(string account)
+    private InternalPublishers Listen(SubjectRouter router)
     {
-        var router = accounts.GetOrAdd(account).Router;
         router.Subscribe(Encoding.ASCII.GetBytes(_inbox + "*"), this, scope: InterestScope.Cluster);
         return new InternalPublishers(router);
     }

@@ -240,6 +240,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         "GATEWAYZ" => Get<AbsentFeatures>().BuildGatewayz(query),
         "JSZ" when _services.GetService<IJetStreamReports>() is { } jetStream => JsonElement.Parse(await jetStream.BuildAsync(query)),
         "JSZ" => Get<AbsentFeatures>().BuildJsz(query),
+        "HEALTHZ" when _services.GetService<IJetStreamReports>() is { LacksCluster: true } => new { Status = "unavailable" },
         "HEALTHZ" => new { Status = "ok" },
         _ => null,
     };
