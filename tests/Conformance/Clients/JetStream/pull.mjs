@@ -401,11 +401,12 @@ await check({
 
   async messages_that_go_while_they_are_out({ js, jsm }) {
     const name = await stream({ js, jsm }, 6);
-    const reader = await consumer({ js, jsm }, name, { ack_wait: seconds(1) });
-    await fetch(reader, 3);
+    const reader = await consumer({ js, jsm }, name);
+    const held = await fetch(reader, 3);
     await jsm.streams.deleteMessage(name, 2);
     await jsm.streams.deleteMessage(name, 4);
     assert.deepEqual(sequences(await fetch(reader, 2)), [5, 6]);
+    held.forEach((message) => message.nak());
     assert.deepEqual(sequences(await fetch(reader, 2, { expires: 5000 })), [1, 3]);
     await jsm.streams.purge(name);
     await until(async () => (await reader.info()).num_ack_pending === 0, "nothing pending");
