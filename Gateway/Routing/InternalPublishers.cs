@@ -7,6 +7,9 @@ namespace Bayou.Gateway.Routing;
 /// <summary>A pool of <see cref="InternalPublisher"/>s, through which the server sends its own messages from any thread.</summary>
 public sealed class InternalPublishers(SubjectRouter router)
 {
+    /// <summary>Most publishers that are kept for later. One turn of a consumer can write to so many pull requests before it flushes.</summary>
+    private const int MaxIdle = 1024;
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Not a <c>ConcurrentBag</c>: threads that used a bag would keep it alive, and with it a deleted account.</summary>
@@ -77,5 +80,11 @@ public sealed class InternalPublishers(SubjectRouter router)
     /// <summary>Rents a publisher for the caller's exclusive use, until it is returned.</summary>
     public InternalPublisher Rent() => _idle.TryDequeue(out var publisher) ? publisher : router.CreatePublisher();
 
-    public void Return(InternalPublisher publisher) => _idle.Enqueue(publisher);
+    public void Return(InternalPublisher publisher)
+    {
+        if (_idle.Count < MaxIdle)
+        {
+            _idle.Enqueue(publisher);
+        }
+    }
 }

@@ -20,6 +20,9 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
         // The 1,024 matches that an account keeps of the last subjects, with those subjects.
         ("Routing.MatchResult", 2 * 1024), ("System.Byte[]", 2 * 1024), ("Subscription[]", 2 * 1024), ("Routes.RouteConnection[]", 2 * 1024),
 
+        // Each protocol keeps as many publishers as it has needed at once, up to 1,024. Here 50 clients work at a time.
+        ("Routing.InternalPublisher", 2 * 64), ("Routing.MessageDispatcher", 2 * 64),
+
         // Pools of Orleans and .NET, which grow to the most calls that were ever under way at once.
         ("Orleans.Serialization.Invocation.ResponseCompletionSource", 1000), ("Orleans.Networking.Shared.MemoryPool", 5000), ("CallbackNode", 5000),
         ("Pipelines.BufferSegment", 1000),

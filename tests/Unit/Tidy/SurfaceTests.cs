@@ -19,7 +19,7 @@ public sealed class SurfaceTests
         "ClientConnection", "ConnectOptions", "Connection", "ConnectionPermissions", "ConnectionReader", "IOpenRequests",
 
         // Accounts and users.
-        "Account", "AccountNames", "AccountTable", "GatewayUser", "Secret", "StorageLimits",
+        "Account", "AccountOptions", "AccountTable", "GatewayUser", "Secret", "StorageLimits", "UserPermissions",
 
         // The server and its settings.
         "ClientGate", "ClusterOptions", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment", "ServerIdentity",
