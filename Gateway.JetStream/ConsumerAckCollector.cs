@@ -20,7 +20,8 @@ internal sealed partial class ConsumerAckCollector(Func<ValueTask<StreamSettings
     /// Adds a client's ack. <paramref name="onTaken"/> is called once the consumer has the ack or, if <paramref name="isConfirmed"/>, once the ack is in the
     /// channel's log. Its argument is false if there is no such consumer, and null if the outcome is unknown.
     /// </summary>
-    public void Add(in ConsumerAck ack, StreamingConnection client, Action<bool?>? onTaken = null, bool isConfirmed = false)
+    /// <returns>True for the first ack of a batch: the caller must see to it that <see cref="Send"/> is called.</returns>
+    public bool Add(in ConsumerAck ack, StreamingConnection client, Action<bool?>? onTaken = null, bool isConfirmed = false)
     {
         client.OnRequestIssued();
         lock (_gate)
@@ -32,6 +33,8 @@ internal sealed partial class ConsumerAckCollector(Func<ValueTask<StreamSettings
             {
                 _awaiting.Add(onTaken);
             }
+
+            return _acks.Count == 1;
         }
     }
 

@@ -219,6 +219,9 @@ internal sealed partial class JetStreamApi
         private readonly RecentlyUsed<(string Stream, string Consumer), ConsumerAckCollector> _collectors = new(api._time);
         private readonly ConcurrentQueue<ConsumerAckCollector> _touched = new();
 
+        /// <summary>The consumer of the last ack, until a read ends. Acks come in rows for one consumer, which then need no lookup.</summary>
+        private volatile Target? _last;
+
         public void OnMessage(in PublishedMessage message)
         {
             var client = api.ClientOf(message);
@@ -233,7 +236,6 @@ internal sealed partial class JetStreamApi
             }
 
             var body = AckBody.Parse(message.Payload);
-            var (stream, consumer) = (Encoding.UTF8.GetString(ack.Stream), Encoding.UTF8.GetString(ack.Consumer));
             if (body.Kind == AckKind.Unknown)
             {
                 Confirm(client, replyTo, isOwn ? true : null);
@@ -247,34 +249,42 @@ internal sealed partial class JetStreamApi
                 AckKind.Terminate => AckMeaning.Ended,
                 _ => AckMeaning.Done,
             };
-            var collector = _collectors.GetOrAdd((stream, consumer), static (key, self) => self.Create(key.Stream, key.Consumer), this);
+            var target = _last is { } last && ack.Consumer.SequenceEqual(last.Consumer) && ack.Stream.SequenceEqual(last.Stream)
+                ? last
+                : _last = Find(ack.Stream, ack.Consumer);
             var said = new ConsumerAck(ack.Numbers.StreamSequence, meaning, body.Delay ?? default, ack.Numbers.DeliveryCount);
-            if (replyTo is null)
+            var isFirst = replyTo is null ? target.Collector.Add(said, client)
+                : body.Kind == AckKind.Next ? AddAndPull(target, said, client, replyTo, isOwn, body.Argument.ToArray())
+                : AddAndConfirm(target, said, client, replyTo, isOwn);
+            if (isFirst)
             {
-                collector.Add(said, client);
+                _touched.Enqueue(target.Collector);
             }
-            else if (body.Kind == AckKind.Next)
-            {
-                // Pull only after the ack is taken: a pull that overtook its ack could deliver the same message again.
-                var request = body.Argument.ToArray();
-                collector.Add(said, client, isTaken => _ = !isOwn && isTaken != true ? null : api.AnswerAsync(
-                    client, replyTo, () => api.HandleAsync($"{ApiSubject.Prefix}CONSUMER.MSG.NEXT.{stream}.{consumer}", request, replyTo)));
-            }
-            else
-            {
-                collector.Add(said, client, isTaken => Confirm(client, replyTo, isOwn || isTaken == true ? isTaken : null), isConfirmed: true);
-            }
-
-            _touched.Enqueue(collector);
         }
 
         public void OnReadCompleted(Connection publisher)
         {
+            _last = null;
             while (_touched.TryDequeue(out var collector))
             {
                 collector.Send();
             }
         }
+
+        private Target Find(ReadOnlySpan<byte> stream, ReadOnlySpan<byte> consumer) => new(stream.ToArray(), consumer.ToArray(), _collectors.GetOrAdd(
+            (Encoding.UTF8.GetString(stream), Encoding.UTF8.GetString(consumer)), static (key, self) => self.Create(key.Stream, key.Consumer), this));
+
+        /// <summary>The pull waits for the ack: if it overtook that, it would bring the same message again.</summary>
+        private bool AddAndPull(Target target, in ConsumerAck ack, StreamingConnection client, string replyTo, bool isOwn, byte[] request)
+        {
+            var subject = $"{ApiSubject.ConsumerPrefix}MSG.NEXT.{Encoding.UTF8.GetString(target.Stream)}.{Encoding.UTF8.GetString(target.Consumer)}";
+            return target.Collector.Add(
+                ack, client,
+                isTaken => _ = !isOwn && isTaken != true ? null : api.AnswerAsync(client, replyTo, () => api.HandleAsync(subject, request, replyTo)));
+        }
+
+        private bool AddAndConfirm(Target target, in ConsumerAck ack, StreamingConnection client, string replyTo, bool isOwn) =>
+            target.Collector.Add(ack, client, isTaken => Confirm(client, replyTo, isOwn || isTaken == true ? isTaken : null), isConfirmed: true);
 
         private ConsumerAckCollector Create(string stream, string consumer) =>
             new(() => api.Streams.FindAsync(stream), consumer, api._channels, api._logger);
@@ -287,5 +297,8 @@ internal sealed partial class JetStreamApi
                 _ = api.AnswerAsync(client, replyTo, () => Task.FromResult<Answer?>(taken ? new Answer(default, []) : Answer.Status("503")));
             }
         }
+
+        /// <summary>A consumer by the names in its ack subjects, with the collector of its acks.</summary>
+        private sealed record Target(byte[] Stream, byte[] Consumer, ConsumerAckCollector Collector);
     }
 }

@@ -177,15 +177,16 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     {
         RequireRunning();
         KeepInUse();
+        var (now, time) = (Now, UnixTime.ToNanoseconds(Time.GetUtcNow()));
         foreach (var ack in acks)
         {
-            Note(ack);
+            Note(ack, time);
             if (ack.Sequence > _plan.LastSent && ack.Sequence <= Math.Min(_plan.MaybeSent, Channel.LastSequence) && Settings.Acks != ConsumerAcks.None)
             {
                 Inherit(ack.Sequence);
             }
 
-            if (_plan.Take(ack, Now) is { } done)
+            if (_plan.Take(ack, now) is { } done)
             {
                 Acknowledge(done);
             }
@@ -418,9 +419,10 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
             return false;
         }
 
+        // The clock is read once in a turn, not for each message.
+        _lastDeliveryTime = bytes > 0 ? _lastDeliveryTime : UnixTime.ToNanoseconds(Time.GetUtcNow());
         bytes += SizeOf(record);
         _pace?.OnSent(StoredAt(record), SizeOf(record), now);
-        _lastDeliveryTime = UnixTime.ToNanoseconds(Time.GetUtcNow());
         if (_plan.Send(sequence, now))
         {
             Progress?.Acknowledge(new SequenceRange(sequence, sequence));
@@ -453,11 +455,11 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>Size of a message, including subject, headers and a fixed overhead.</summary>
     private static int SizeOf(in Record message) => message.Subject.Length + message.Headers.Length + message.Payload.Length + 64;
 
-    private void Note(in ConsumerAck ack)
+    private void Note(in ConsumerAck ack, long time)
     {
         if (ack.Meaning is AckMeaning.Done or AckMeaning.Ended)
         {
-            _lastAckTime = UnixTime.ToNanoseconds(Time.GetUtcNow());
+            _lastAckTime = time;
         }
 
         if (ack.Meaning == AckMeaning.Done && Settings is { SampledAcks: > 0, Acks: ConsumerAcks.Explicit }
