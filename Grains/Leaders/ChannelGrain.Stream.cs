@@ -67,7 +67,7 @@ public sealed partial class ChannelGrain : IStreamGrain
     });
 
     public Task<StoredMessage?> ReadAsync(MessageQuery query) =>
-        AskStreamAsync(async channel => (StoredMessage?)await MessageLookup.FindAsync(channel, query));
+        AskStreamAsync(async channel => (StoredMessage?)await MessageLookup.FindAsync(channel, query), underLease: true);
 
     public Task<StreamExcerpt?> CopyAsync(ExcerptRequest request) => AskStreamAsync(async channel =>
     {
