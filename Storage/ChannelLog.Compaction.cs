@@ -205,6 +205,7 @@ public sealed partial class ChannelLog
             _services.Condemned.Add(old.Key);
         }
 
+        WantIndexes();
         return replaced.Sum(static segment => segment.Length);
     }
 

@@ -147,6 +147,8 @@ public sealed partial class ChannelLog
             (_import, _isInstalling) = (null, false);
             CondemnUnnamed();
             RemoveStaged();
+            _knowsIndexes = false;
+            WantIndexes();
         }
 
         if (manifest.Orders.Count > 0)

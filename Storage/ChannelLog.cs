@@ -333,6 +333,8 @@ public sealed partial class ChannelLog : IChannelLog, ITail
         {
             SealDamaged(active, damage);
         }
+
+        WantIndexes();
     }
 
     private void WriteTail()

@@ -66,16 +66,20 @@ public sealed partial class SiloStore
         new Scrubber(_segments, () => [group], DescribeToScrub, OpenLog, static () => default).Step(long.MaxValue);
 
     /// <summary>
-    /// Carries out the channels' compaction orders, reading and writing about <paramref name="byteBudget"/> bytes. One call at a time; the caller sets the
-    /// pace. <see cref="CompactionDue"/> announces new work, and work may also be pending after a start.
+    /// Carries out the channels' compaction orders, reading and writing about <paramref name="byteBudget"/> bytes; when they are done or have to wait, indexes
+    /// one segment. One call at a time; the caller sets the pace. <see cref="CompactionDue"/> announces new work, and work may also be pending after a start.
     /// </summary>
     public CompactionStep Compact(long byteBudget)
     {
+        CompactionStep step;
+
         // A quarantine must not move the folder away during a step.
         using (Change())
         {
-            return _compactor.Step(byteBudget);
+            step = _compactor.Step(byteBudget);
         }
+
+        return step.Bytes < byteBudget && _indexer.Step() is > 0 and var indexed ? new CompactionStep(step.Bytes + indexed, IsDone: false) : step;
     }
 
     /// <summary>Brings the files in line with the recovered state, finishing the removals and moves decided before the silo stopped.</summary>

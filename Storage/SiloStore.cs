@@ -28,6 +28,7 @@ public sealed partial class SiloStore : ISiloStore
     private readonly ConcurrentDictionary<GroupId, Lazy<ChannelLog>> _logs = [];
     private readonly Scrubber _scrubber;
     private readonly Compactor _compactor;
+    private readonly Indexer _indexer;
 
     /// <summary>Held while the checkpoint, or the files that it names, are changed.</summary>
     private readonly Lock _changing = new();
@@ -111,6 +112,12 @@ public sealed partial class SiloStore : ISiloStore
             _compactor.Add(group);
         }
 
+        _indexer = new Indexer(_segments);
+        _segments.IndexWanted = log =>
+        {
+            _indexer.Add(log);
+            CompactionDue?.Invoke();
+        };
         _segments.Ordered = group =>
         {
             _compactor.Add(group);

@@ -74,6 +74,11 @@ public sealed partial class ChannelReplica
         };
         var isNew = _stream is null;
         _stream = stream;
+        if (isNew)
+        {
+            _log.Files?.KeepIndexes(segment => StreamTail.Index(stream, _log, segment));
+        }
+
         if (_tail is { } tail)
         {
             tail.Limits = _streamLimits;

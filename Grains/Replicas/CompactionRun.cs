@@ -4,7 +4,7 @@ using Bayou.Storage;
 namespace Bayou.Grains.Replicas;
 
 /// <summary>
-/// Reclaims the space of deleted messages whenever a channel's log has decided to, outside the workers and at a limited rate. One run at a time.
+/// Reclaims the space of deleted messages and indexes sealed segments, outside the workers and at a limited rate. One run at a time.
 /// </summary>
 /// <param name="store">The store to compact.</param>
 /// <param name="services">Provides the scheduler and the clock.</param>

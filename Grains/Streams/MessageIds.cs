@@ -47,17 +47,20 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
     /// <summary>When the newest message with an id was stored, in Unix nanoseconds.</summary>
     public long NewestTimestamp { get; private set; }
 
+    /// <summary>The hash of an id. The indexes of segments hold these, so it must not change.</summary>
+    public static UInt128 HashOf(ReadOnlySpan<byte> id) => XxHash128.HashToUInt128(id);
+
     /// <summary>The newest message of an id; false if there is none in the window.</summary>
     public bool TryFind(ReadOnlySpan<byte> id, out ulong sequence)
     {
-        var slot = _slots.Length == 0 ? 0 : _slots[SlotOf(XxHash128.HashToUInt128(id))];
+        var slot = _slots.Length == 0 ? 0 : _slots[SlotOf(HashOf(id))];
         sequence = slot == 0 ? 0 : EntryOf(slot).Sequence;
         return slot != 0 || _older?.TryFind(id, out sequence) == true;
     }
 
     public void Add(ReadOnlySpan<byte> id, ulong sequence, long timestamp)
     {
-        Load(id, sequence, timestamp);
+        Load(HashOf(id), sequence, timestamp);
         if (_count > _slots.Length / 2)
         {
             BuildTable();
@@ -70,7 +73,7 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
 
     /// <summary>Adds an id during a bulk load, several times as fast as <c>Add</c>. It can be found only after <see cref="BuildTable"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    public void Load(ReadOnlySpan<byte> id, ulong sequence, long timestamp)
+    public void Load(UInt128 hash, ulong sequence, long timestamp)
     {
         if (Count >= capacity)
         {
@@ -90,7 +93,7 @@ internal sealed class MessageIds(int capacity = MessageIds.MaxCount)
             _blocks[block] = grown;
         }
 
-        _blocks[block][index] = new Entry(XxHash128.HashToUInt128(id), sequence, timestamp);
+        _blocks[block][index] = new Entry(hash, sequence, timestamp);
         (_count, NewestTimestamp) = (_count + 1, timestamp);
     }
 

@@ -10,11 +10,15 @@ namespace Bayou.Grains.Streams;
 
 /// <summary>
 /// How a new leader reads its stream from the log, in two steps. The ids of the duplicate window are at the end of the log and quick to read: an early tail has
-/// only these, and accepts the publishes that need nothing more. Reading the subjects needs every message; the full tail then takes over from the early one.
+/// only these, and accepts the publishes that need nothing more. The subjects are those of the whole log; the full tail then takes over from the early one.
+/// Both steps read a sealed segment's <see cref="SegmentIndex"/> instead of its messages, where it has one.
 /// </summary>
 internal sealed partial class StreamTail
 {
     private const ulong ManyIds = 200_000;
+
+    /// <summary>Messages that are sorted at a time for an index: few enough to stay in the processor's cache.</summary>
+    private const int SortedPerIndex = 1 << 15;
 
     /// <summary>Subjects that went over their message limit while the stream was being read.</summary>
     private readonly Queue<byte[]> _overfull = new();
@@ -72,41 +76,108 @@ internal sealed partial class StreamTail
     }
 
     /// <summary>
-    /// Reads every message of the channel once; on any one thread. <paramref name="onRemoved"/> gets the sequence and size of each message that is removed but
-    /// still on the disk.
+    /// Learns the subject of every message of the channel; on any one thread. <paramref name="onRemoved"/> gets the sequence and size of each message that is
+    /// removed but still on the disk.
     /// </summary>
     public static StreamTail ReadSubjects(
         StreamSettings settings, IChannelLog log, ulong first, ulong last, Func<ulong, bool> isRemoved, Action<ulong, uint> onRemoved)
     {
         var tail = new StreamTail(settings);
+        var subjects = new SubjectLoader(tail._subjects.AddRange);
         using var reader = log.OpenScan();
-        var subjects = new SubjectLoader(tail._subjects);
-        reader.Seek(first);
-        while (reader.NextSequence <= last && reader.TryRead(out var batch))
+        foreach (var range in SegmentIndex.Split(log, first, last, SegmentIndex.SubjectsPart))
+        {
+            if (range.Index is { } index)
+            {
+                SegmentIndex.ReadSubjects(index.Span, AddSubject, AddSource);
+                continue;
+            }
+
+            reader.Seek(range.First);
+            while (reader.NextSequence <= range.Last && reader.TryRead(out var batch))
+            {
+                foreach (var record in batch)
+                {
+                    if (record.Sequence < range.First || record.Sequence > range.Last || record.IsSkipped)
+                    {
+                        continue;
+                    }
+
+                    tail.NoteSource(batch, record, record.Sequence);
+                    var size = tail.SizeOf(record, record.Sequence, record.Timestamp);
+                    if (Stays(record.Sequence, size))
+                    {
+                        subjects.Add(tail.SubjectOf(record), record.Sequence, size);
+                    }
+                }
+            }
+
+            subjects.Flush();
+        }
+
+        tail._uncheckedBehind = tail.FindExcess(1).Count > 0 ? [] : null;
+        return tail;
+
+        bool Stays(ulong sequence, uint size)
+        {
+            var stays = !isRemoved(sequence);
+            if (!stays)
+            {
+                onRemoved(sequence, size);
+            }
+
+            return stays;
+        }
+
+        void AddSubject(ReadOnlySpan<byte> subject, Span<(ulong Sequence, uint Size)> messages)
+        {
+            var count = 0;
+            foreach (var message in messages)
+            {
+                if (message.Sequence >= first && message.Sequence <= last && Stays(message.Sequence, message.Size))
+                {
+                    messages[count++] = message;
+                }
+            }
+
+            tail._subjects.AddRange(subject, messages[..count]);
+        }
+
+        void AddSource(string source, ulong origin, ulong own)
+        {
+            if (settings.Sources.Length > 0 && own >= first && own <= last)
+            {
+                tail.Sources[source] = (origin, own);
+            }
+        }
+    }
+
+    /// <summary>Makes the index of a sealed segment. Of the settings only the stream's name counts, so an index outlives their changes. Any thread.</summary>
+    public static ReadOnlyMemory<byte>[] Index(StreamSettings settings, IChannelLog log, SegmentInfo segment)
+    {
+        var (tail, index) = (new StreamTail(settings), new SegmentIndex());
+        var subjects = new SubjectLoader(index.AddSubject, SortedPerIndex);
+        using var reader = log.OpenTrimmed(long.MaxValue);
+        reader.Seek(segment.First);
+        while (reader.NextSequence <= segment.Last && reader.TryRead(out var batch) && batch.BaseSequence <= segment.Last)
         {
             foreach (var record in batch)
             {
-                if (record.Sequence < first || record.Sequence > last || record.IsSkipped)
+                if (!record.MessageId.IsEmpty)
                 {
-                    continue;
+                    index.AddId(MessageIds.HashOf(record.MessageId), record.Sequence, batch.Timestamp);
                 }
 
-                tail.NoteSource(batch, record, record.Sequence);
-                var size = tail.SizeOf(record, record.Sequence, record.Timestamp);
-                if (isRemoved(record.Sequence))
+                if (!record.IsSkipped)
                 {
-                    onRemoved(record.Sequence, size);
-                }
-                else
-                {
-                    subjects.Add(tail.SubjectOf(record), record.Sequence, size);
+                    tail.NoteSource(batch, record, record.Sequence, isCopy: true);
+                    subjects.Add(tail.SubjectOf(record), record.Sequence, tail.SizeOf(record, record.Sequence, record.Timestamp));
                 }
             }
         }
 
         subjects.Flush();
-        tail._uncheckedBehind = tail.FindExcess(1).Count > 0 ? [] : null;
-        return tail;
+        return index.Finish(tail.Sources);
     }
 
     /// <summary>As an early tail: whether a batch can be judged and stored without knowing the subjects of the messages before it.</summary>
@@ -156,14 +227,23 @@ internal sealed partial class StreamTail
     {
         var ids = new MessageIds(maxIds);
         using var reader = log.OpenTrimmed(since);
-        reader.Seek(first);
-        while (reader.NextSequence <= last && reader.TryRead(out var batch))
+        foreach (var range in SegmentIndex.Split(log, first, last, SegmentIndex.IdsPart))
         {
-            foreach (var record in batch)
+            if (range.Index is { } index)
             {
-                if (batch.Timestamp >= since && !record.MessageId.IsEmpty && record.Sequence >= first && record.Sequence <= last)
+                SegmentIndex.ReadIds(index.Span, range.First, range.Last, since, ids);
+                continue;
+            }
+
+            reader.Seek(range.First);
+            while (reader.NextSequence <= range.Last && reader.TryRead(out var batch))
+            {
+                foreach (var record in batch)
                 {
-                    ids.Load(record.MessageId, record.Sequence, batch.Timestamp);
+                    if (batch.Timestamp >= since && !record.MessageId.IsEmpty && record.Sequence >= range.First && record.Sequence <= range.Last)
+                    {
+                        ids.Load(MessageIds.HashOf(record.MessageId), record.Sequence, batch.Timestamp);
+                    }
                 }
             }
         }

@@ -35,6 +35,10 @@ internal static class QuarantineFolder
             {
                 disk.Rename(key.Path, $"{folder}/{name}");
             }
+            else if (SegmentKey.IsIndex(name))
+            {
+                disk.Delete($"{SegmentKey.FolderOf(group)}/{name}");
+            }
         }
 
         disk.SyncDirectory(folder);

@@ -27,6 +27,9 @@ internal sealed class ChannelSegment(SegmentKey key)
     /// <summary>Index of the frames of a segment that is not sealed; null until needed.</summary>
     public SparseIndex? Index { get; set; }
 
+    /// <summary>Whether the <see cref="IndexFile"/> of a sealed segment is believed to be there.</summary>
+    public bool HasIndex { get; set; }
+
     /// <summary>Accounted size (see <see cref="Records.Accounting"/>) of the deleted messages, as far as it is known.</summary>
     public double DeadBytes { get; set; }
 

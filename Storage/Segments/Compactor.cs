@@ -10,9 +10,6 @@ namespace Bayou.Storage.Segments;
 /// <param name="open">The log of a group.</param>
 internal sealed class Compactor(SegmentServices services, Func<GroupId, ChannelLog> open)
 {
-    /// <summary>Compaction pauses while the disk has room for fewer than this many segments.</summary>
-    private const int SpareSegments = 4;
-
     private readonly Lock _gate = new();
     private readonly Queue<GroupId> _groups = [];
     private ChannelLog? _log;
@@ -33,7 +30,7 @@ internal sealed class Compactor(SegmentServices services, Func<GroupId, ChannelL
     /// <summary>Reads and writes about the given number of bytes; one call at a time.</summary>
     public CompactionStep Step(long byteBudget)
     {
-        if (services.Disk.FreeBytes < SpareSegments * services.Options.SegmentBytes)
+        if (!services.HasSpareRoom)
         {
             return new CompactionStep(0, IsDone: false);
         }

@@ -73,6 +73,7 @@ internal sealed class CondemnedFiles(IDisk disk)
                 else
                 {
                     bytes += ended.Contains(key.Group) ? Math.Max(0, disk.LengthOf(key.Path)) : 0;
+                    disk.Delete(key.IndexPath);
                     disk.Delete(key.Path);
 
                     // A late reader may have opened it again. A new file of this name must not be given that handle.

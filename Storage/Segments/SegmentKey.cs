@@ -8,8 +8,11 @@ internal readonly record struct SegmentKey(GroupId Group, ulong First, ulong Gen
 {
     public const string RootFolder = "seg";
     private const string Suffix = ".seg";
+    private const string IndexSuffix = ".idx";
 
     public string Path => $"{FolderOf(Group)}/{Name}";
+
+    public string IndexPath => Path[..^Suffix.Length] + IndexSuffix;
 
     /// <summary>Path of the file in which an import gathers the segment before moving it into place.</summary>
     public string StagedPath => $"{StagedFolderOf(Group)}/{Name}";
@@ -26,6 +29,8 @@ internal readonly record struct SegmentKey(GroupId Group, ulong First, ulong Gen
     public static string StagedFolderOf(GroupId group) => $"{StagedRoot}/{group.Value:x16}";
 
     public const string StagedRoot = "import";
+
+    public static bool IsIndex(string name) => name.EndsWith(IndexSuffix, StringComparison.Ordinal);
 
     /// <summary>Parses a segment's file name; false for other files.</summary>
     public static bool TryParse(GroupId group, string name, out SegmentKey key)

@@ -9,6 +9,14 @@ namespace Bayou.Storage.Segments;
 /// <param name="FaultFound">Told when damage was found, under the channel's lock.</param>
 internal sealed record SegmentServices(IDisk Disk, StorageOptions Options, DamagePolicy Policy, Action<GroupId> FaultFound)
 {
+    private const int SpareSegments = 4;
+
+    /// <summary>Whether the disk has room for work that can wait: compactions and indexes.</summary>
+    public bool HasSpareRoom => Disk.FreeBytes >= SpareSegments * Options.SegmentBytes;
+
+    /// <summary>Told when a channel may have a sealed segment without an index, under the channel's lock.</summary>
+    public Action<ChannelLog> IndexWanted { get; set; } = static _ => { };
+
     /// <summary>Told when a channel has a <see cref="CompactionOrder"/>.</summary>
     public Action<GroupId> Ordered { get; set; } = static _ => { };
 

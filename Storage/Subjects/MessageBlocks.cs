@@ -33,18 +33,26 @@ internal sealed class MessageBlocks
     public ReadOnlySpan<byte> this[int block] =>
         _first + block < _older.Count ? _older[_first + block] : _newest.AsSpan(0, _newestLength);
 
-    public void Add(ulong sequence, uint size)
-    {
-        if (_newestLength > _blockBytes)
-        {
-            _older.Add(_newest.AsSpan(0, _newestLength).ToArray());
-            _newestLength = 0;
-        }
+    public void Add(ulong sequence, uint size) => AddRange([(sequence, size)]);
 
+    /// <summary>Adds newer messages, oldest first. Each change copies the newest list, so it takes as many messages at once as are sure to fit.</summary>
+    public void AddRange(ReadOnlySpan<(ulong Sequence, uint Size)> messages)
+    {
         Span<byte> list = stackalloc byte[_newest.Length];
-        _newestLength = MessageList.Add(_newest.AsSpan(0, _newestLength), sequence, size, list);
-        list[.._newestLength].CopyTo(_newest);
-        Count++;
+        Count += messages.Length;
+        while (!messages.IsEmpty)
+        {
+            if (_newestLength > _blockBytes)
+            {
+                _older.Add(_newest.AsSpan(0, _newestLength).ToArray());
+                _newestLength = 0;
+            }
+
+            var count = Math.Clamp((_blockBytes - _newestLength) / MessageList.MaxGrowth, 1, messages.Length);
+            _newestLength = MessageList.Add(_newest.AsSpan(0, _newestLength), messages[..count], list);
+            list[.._newestLength].CopyTo(_newest);
+            messages = messages[count..];
+        }
     }
 
     public bool Remove(ulong sequence, out uint size)

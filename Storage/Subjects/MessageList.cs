@@ -32,10 +32,19 @@ internal static class MessageList
     }
 
     /// <summary>Writes the list with a new newest message added. Returns the new length.</summary>
-    public static int Add(ReadOnlySpan<byte> list, ulong sequence, uint size, Span<byte> target)
+    public static int Add(ReadOnlySpan<byte> list, ulong sequence, uint size, Span<byte> target) => Add(list, [(sequence, size)], target);
+
+    /// <summary>The same for one or more messages, oldest first.</summary>
+    public static int Add(ReadOnlySpan<byte> list, ReadOnlySpan<(ulong Sequence, uint Size)> messages, Span<byte> target)
     {
-        var length = Varint.Write(target, sequence);
-        length += Varint.Write(target[length..], size);
+        var (length, sequence) = (0, 0UL);
+        for (var i = messages.Length - 1; i >= 0; i--)
+        {
+            length += Varint.Write(target[length..], length == 0 ? messages[i].Sequence : sequence - messages[i].Sequence);
+            length += Varint.Write(target[length..], messages[i].Size);
+            sequence = messages[i].Sequence;
+        }
+
         if (list.IsEmpty)
         {
             return length;

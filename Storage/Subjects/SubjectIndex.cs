@@ -73,23 +73,19 @@ public sealed class SubjectIndex
     }
 
     /// <summary>Adds several messages of one subject, oldest first.</summary>
-    internal void Add(ReadOnlySpan<byte> subject, ReadOnlySpan<(ulong Sequence, uint Size)> messages)
+    public void AddRange(ReadOnlySpan<byte> subject, ReadOnlySpan<(ulong Sequence, uint Size)> messages)
     {
-        MessageBlocks? blocks = null;
         for (var i = 0; i < messages.Length; i++)
         {
-            // The last message takes the normal path, which updates the newest sequence of its page and branch.
-            if (blocks is not null && i < messages.Length - 1)
-            {
-                blocks.Add(messages[i].Sequence, messages[i].Size);
-                MessageCount++;
-                continue;
-            }
-
             Add(subject, messages[i].Sequence, messages[i].Size);
-            if (i % 8 == 0 && messages.Length - i > 8 && Find(subject) is var at)
+            if (i % 8 == 0 && messages.Length - i > 8 && Find(subject) is var at
+                && BlocksOf(Branches[at.Branch].Content[at.Page].Content.ValueOf(at.Entry)) is { } blocks)
             {
-                blocks = BlocksOf(Branches[at.Branch].Content[at.Page].Content.ValueOf(at.Entry));
+                // The last message takes the normal path, which updates the newest sequence of its page and branch.
+                var middle = messages[(i + 1)..^1];
+                blocks.AddRange(middle);
+                MessageCount += middle.Length;
+                i += middle.Length;
             }
         }
     }

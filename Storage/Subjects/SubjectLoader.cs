@@ -8,9 +8,9 @@ namespace Bayou.Storage.Subjects;
 /// Loads the messages of a whole log into an index. Many messages at a time are grouped by subject and sorted, so that the pages are filled one after the
 /// other. In publish order, nearly every message would need a page that is no longer in the processor's cache.
 /// </summary>
-/// <param name="index">The index.</param>
+/// <param name="add">Takes messages of one subject, oldest first, as <see cref="SubjectIndex.AddRange"/> does.</param>
 /// <param name="capacity">Number of messages sorted at a time.</param>
-public sealed class SubjectLoader(SubjectIndex index, int capacity = 1 << 17)
+public sealed class SubjectLoader(Action<ReadOnlySpan<byte>, ReadOnlySpan<(ulong Sequence, uint Size)>> add, int capacity = 1 << 17)
 {
     private readonly List<Subject> _subjects = [];
     private readonly List<Message> _messages = [];
@@ -78,7 +78,7 @@ public sealed class SubjectLoader(SubjectIndex index, int capacity = 1 << 17)
             }
 
             _ofSubject.Reverse();
-            index.Add(NameOf(subject), CollectionsMarshal.AsSpan(_ofSubject));
+            add(NameOf(subject), CollectionsMarshal.AsSpan(_ofSubject));
         }
 
         _subjects.Clear();

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Bayou.Storage.Subjects;
 
 /// <summary>Numbers in as few bytes as they need: seven bits in each, the lowest first, and a set highest bit where another one follows.</summary>
-internal static class Varint
+public static class Varint
 {
     public const int MaxBytes = 10;
 

@@ -52,7 +52,7 @@ internal static class SubjectRates
         Time("add", Keys, i => index.Add(keys[i], ++sequence, 128));
         var once = GC.GetTotalMemory(forceFullCollection: true) - before;
         Print("memory", $"{(double)once / Keys:N1} bytes/key");
-        var loader = new SubjectLoader(new SubjectIndex());
+        var loader = new SubjectLoader(new SubjectIndex().AddRange);
         Time("load", Keys, i => loader.Add(keys[i], (ulong)i + 1, 128));
 
         keys.Shuffle();

@@ -71,7 +71,7 @@ public sealed class SubjectIndexTests
     {
         var (model, random) = (new Model(), new Random(1));
         var loaded = new SubjectIndex(pageBytes: 100, pagesOfBranch: 4);
-        var loader = new SubjectLoader(loaded, capacity: 1000);
+        var loader = new SubjectLoader(loaded.AddRange, capacity: 1000);
         for (var i = 0; i < 2500; i++)
         {
             var subject = $"a.{random.Next(1 + random.Next(1 + random.Next(40)))}";
@@ -89,7 +89,7 @@ public sealed class SubjectIndexTests
         {
             var model = new Model();
             var loaded = new SubjectIndex(pageBytes: 100, pagesOfBranch: 4);
-            var loader = new SubjectLoader(loaded, capacity: 30);
+            var loader = new SubjectLoader(loaded.AddRange, capacity: 30);
             for (var i = 0; i < subjects.Length; i++)
             {
                 model.Add(subjects[i], (uint)i, new SubjectIndex());

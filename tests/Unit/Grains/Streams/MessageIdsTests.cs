@@ -40,7 +40,7 @@ public sealed class MessageIdsTests
         var ids = new MessageIds(capacity: 9_000);
         for (var id = 1; id <= 10_000; id++)
         {
-            ids.Load(BitConverter.GetBytes(id), (ulong)id, timestamp: 1);
+            ids.Load(MessageIds.HashOf(BitConverter.GetBytes(id)), (ulong)id, timestamp: 1);
         }
 
         ids.BuildTable();

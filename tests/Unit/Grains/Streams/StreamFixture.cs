@@ -9,6 +9,7 @@ using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
+using Xunit;
 using static Bayou.Unit.Storage.StoreFixture;
 
 namespace Bayou.Unit.Grains.Streams;
@@ -28,8 +29,13 @@ internal sealed class StreamFixture : IDisposable
     {
         _store = Open(_disk);
         _log = _store.OpenLog(Orders);
+        _log.KeepIndexes(segment => StreamTail.Index(settings, _log, segment));
         _tail = Lead(settings);
     }
+
+    public MemoryDisk Disk => _disk;
+
+    public IReadOnlyList<SegmentInfo> Segments => _log.Describe().Segments;
 
     public ChannelStateMachine Machine { get; } = new("*ORDERS");
 
@@ -72,6 +78,24 @@ internal sealed class StreamFixture : IDisposable
         _tail.Early = StreamTail.ReadIdsAsync(settings, _log, last, now, PoolScheduler.Instance, maxIds).GetAwaiter().GetResult();
         return () => _tail.Begin(StreamTail.ReadSubjects(settings, _log, first, last, Machine.Removed.Contains, static (_, _) => { }));
     }
+
+    /// <summary>Lets the store do a piece of its background work, compactions and indexes; true if there is no more.</summary>
+    public bool Step() => _store.Compact(1 << 20).IsDone;
+
+    public void Settle() => Assert.Contains(Enumerable.Range(0, 1000), _ => Step());
+
+    /// <summary>The entry that trims the stream, made at a time when the ids before it may have been forgotten.</summary>
+    public Trim TakeBelow(ulong first, long now)
+    {
+        Stream.HasIdsBefore(first, now);
+        return _tail.TakeBelow(first)!;
+    }
+
+    /// <summary>Compacts the first segment without the messages that are removed.</summary>
+    public void CompactFirst() => _log.Compact(++_index, Segments[0].First, Segments[0].Last, Machine.FirstSequence, Machine.Removed, isErasure: false);
+
+    /// <summary>Deletes the files that were given up.</summary>
+    public void Checkpoint() => CheckIn(_store, _index);
 
     public InterestRetention KeepByInterest() => Stream.Interest = new InterestRetention(Machine, Stream, _log.OpenReader());
 
