@@ -3,6 +3,7 @@ namespace Bayou.Gateway.Routing;
 /// <summary>
 /// The matches of the last few hundred subjects that one publisher used. Owned by one thread of control, so that a repeated
 /// subject costs one hash and one comparison and touches nothing shared but the tree's generation number.
+/// Subjects that are used once, like reply inboxes and ack subjects, share the newest match that <see cref="MatchResult.HoldsFor"/> them.
 /// </summary>
 internal sealed class MatchCache(bool isOfClient)
 {
@@ -10,6 +11,7 @@ internal sealed class MatchCache(bool isOfClient)
     private const int MaxSlotCount = 512;
 
     // Most connections never publish, so this starts with nothing and grows only when two subjects want the same slot.
+    // The slots for hashes are a power of two. One more, the last, has the match that is shared.
     private Slot[] _slots = [];
 
     public bool IsEmpty => _slots.Length == 0;
@@ -24,12 +26,17 @@ internal sealed class MatchCache(bool isOfClient)
         }
 
         var hash = SubjectHash.Compute(subject);
-        ref var slot = ref slots[hash & (uint)(slots.Length - 1)];
+        ref var slot = ref SlotOf(slots, hash);
         var generation = tree.Generation;
         var isCurrent = slot.Generation == generation && slot.Result is not null;
         if (isCurrent && slot.Hash == hash && subject.SequenceEqual(slot.Result!.Subject))
         {
             return slot.Result;
+        }
+
+        if (slots[^1] is { Result: { } shared } last && last.Generation == generation && shared.HoldsFor(subject))
+        {
+            return shared;
         }
 
         var fresh = new Slot { Hash = hash, Generation = generation, Result = isOfClient ? tree.MatchPublished(subject) : tree.Match(subject) };
@@ -38,21 +45,28 @@ internal sealed class MatchCache(bool isOfClient)
             slots = Grow(tree, slots);
         }
 
-        slots[hash & (uint)(slots.Length - 1)] = fresh;
+        SlotOf(slots, hash) = fresh;
+        if (fresh.Result.OpenBytes > 0 && fresh.Result.Generation == generation && !(isOfClient && tree.HasMappings))
+        {
+            slots[^1] = fresh;
+        }
+
         return fresh.Result;
     }
 
     /// <summary>Forgets all matches. Any thread.</summary>
     public void Clear() => _slots = [];
 
+    private static ref Slot SlotOf(Slot[] slots, uint hash) => ref slots[hash & (uint)(slots.Length - 2)];
+
     private Slot[] Grow(SubjectTree tree, Slot[] old)
     {
-        var slots = new Slot[Math.Max(MinSlotCount, old.Length * 2)];
-        foreach (var slot in old)
+        var slots = new Slot[Math.Max(MinSlotCount, (old.Length - 1) * 2) + 1];
+        foreach (var slot in old.AsSpan(0, Math.Max(0, old.Length - 1)))
         {
             if (slot.Result is not null)
             {
-                slots[slot.Hash & (uint)(slots.Length - 1)] = slot;
+                SlotOf(slots, slot.Hash) = slot;
             }
         }
 

@@ -14,16 +14,20 @@ internal sealed class MatchCollector
     private byte[] _subject = [];
     private bool _hasSubscriber;
     private bool _isAwaited;
+    private int _openBytes;
 
     /// <summary>Forgets the last match.</summary>
     public void Begin(byte[] subject)
     {
-        (_subject, _hasSubscriber, _isAwaited) = (subject, false, false);
+        (_subject, _hasSubscriber, _isAwaited, _openBytes) = (subject, false, false, subject.Length);
         _plain.Clear();
         _internals.Clear();
         _routes.Clear();
         _queueGroups.Clear();
     }
+
+    /// <summary>Notes that a token was looked up by its text, and how many bytes of tokens follow it.</summary>
+    public void NoteLookup(int followingBytes) => _openBytes = Math.Min(_openBytes, followingBytes);
 
     public void AddPlain(List<ClientSubscription> subscriptions)
     {
@@ -74,8 +78,11 @@ internal sealed class MatchCollector
         }
     }
 
-    public MatchResult ToResult()
+    public MatchResult ToResult(long generation)
     {
+        // Predicates and the permissions of routes look at the whole subject.
+        var isOpen = MatchResult.CanBeOpen(_subject.AsSpan(^_openBytes..)) && !_internals.Exists(static own => own.Predicate is not null)
+            && !_routes.Exists(static route => route.Rules is not null);
         _internals.RemoveAll(own => own.Predicate is { } predicate && !predicate(_subject));
         _routes.RemoveAll(IsHidden);
         foreach ((_, var remotes) in _queueGroups.Values)
@@ -89,7 +96,11 @@ internal sealed class MatchCollector
 
         QueueGroupMatch[] groups = [.. _queueGroups.Select(group => new QueueGroupMatch(
             group.Key, [.. group.Value.Members], [.. group.Value.Remotes], group.Value.Members.Exists(IsExact) || group.Value.Remotes.Exists(IsExact)))];
-        return new MatchResult(_subject, [.. _plain], groups, [.. _internals], [.. _routes], _hasSubscriber, _isAwaited);
+        return new MatchResult(_subject, [.. _plain], groups, [.. _internals], [.. _routes], _hasSubscriber, _isAwaited)
+        {
+            OpenBytes = isOpen ? _openBytes : 0,
+            Generation = generation,
+        };
     }
 
     /// <summary>All subscriptions of one list have the same subject or pattern.</summary>
@@ -103,6 +114,7 @@ internal sealed class MatchCollector
 
     private void NoteRemote(RouteSubscription subscription)
     {
+        _openBytes = subscription.Route.Rules is null ? _openBytes : 0;
         if (!IsHidden(subscription.Route))
         {
             Note(subscription);

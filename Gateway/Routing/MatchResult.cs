@@ -1,3 +1,4 @@
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routes;
 
 namespace Bayou.Gateway.Routing;
@@ -8,6 +9,12 @@ internal sealed class MatchResult(
     bool hasSubscriber = false, bool isAwaited = false)
 {
     public byte[] Subject { get; } = subject;
+
+    /// <summary>Bytes of the tokens at the end of <see cref="Subject"/> that only wildcards have looked at; 0 if the match depends on all tokens.</summary>
+    public int OpenBytes { get; init; }
+
+    /// <summary>The tree's generation for which <see cref="OpenBytes"/> holds. The match of the subject itself may outlive it in the tree's cache.</summary>
+    public long Generation { get; init; }
 
     /// <summary>Plain subscriptions; each gets a copy.</summary>
     public ClientSubscription[] Plain { get; } = plain;
@@ -43,6 +50,22 @@ internal sealed class MatchResult(
 
         return queueGroup.IsEmpty && hasSubscriber;
     }
+
+    /// <summary>Whether another subject has this match too: it has as many tokens, and differs only in the open ones.</summary>
+    public bool HoldsFor(ReadOnlySpan<byte> other)
+    {
+        var stem = Subject.AsSpan(..^OpenBytes);
+        if (!other.StartsWith(stem))
+        {
+            return false;
+        }
+
+        var rest = other[stem.Length..];
+        return rest.Count(SubjectRules.Separator) == Subject.AsSpan(stem.Length).Count(SubjectRules.Separator) && CanBeOpen(rest);
+    }
+
+    /// <summary>Whether tokens are all alike to wildcards. An empty token matches nothing, and a published wildcard equals a subscription's own.</summary>
+    public static bool CanBeOpen(ReadOnlySpan<byte> tokens) => !SubjectRules.HasEmptyToken(tokens) && !tokens.ContainsAny((byte)'*', (byte)'>');
 
     /// <summary>Whether the message may leave this server.</summary>
     public bool IsRelayed { get; } = routes.Length > 0 || Array.Exists(queueGroups, static group => group.Remotes.Length > 0);

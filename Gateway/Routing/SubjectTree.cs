@@ -110,6 +110,8 @@ internal sealed class SubjectTree
         }
     }
 
+    public bool HasMappings => _mappings is not null;
+
     /// <summary>Whether a mapping redirects clients' messages on this subject.</summary>
     public bool IsMapped(ReadOnlySpan<byte> subject) => _mappings?.Find(subject) is not null;
 
@@ -208,7 +210,7 @@ internal sealed class SubjectTree
 
         _collector.Begin(key);
         _root.Collect(subject, _collector);
-        return _collector.ToResult();
+        return _collector.ToResult(_generation);
     }
 
     private void OnChanged(Subscription subscription)

@@ -71,7 +71,13 @@ internal sealed class SubjectTreeNode
         var dot = rest.IndexOf(SubjectRules.Separator);
         var token = dot < 0 ? rest : rest[..dot];
         _partialWildcard?.Continue(rest, dot, collector);
-        if (_literals is not null && _literals.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(token, out var child))
+        if (_literals is null)
+        {
+            return;
+        }
+
+        collector.NoteLookup(dot < 0 ? 0 : rest.Length - dot - 1);
+        if (_literals.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(token, out var child))
         {
             child.Continue(rest, dot, collector);
         }

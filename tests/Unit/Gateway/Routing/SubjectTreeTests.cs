@@ -47,6 +47,43 @@ public sealed class SubjectTreeTests
     }
 
     [Fact]
+    public void PublishersCache_AnswersAsTheTree()
+    {
+        Gen.Select(Pattern.Array[1, 4], Subject.Array[10, 60], Gen.Bool).Sample(static (patterns, subjects, hasPredicate) =>
+        {
+            var (router, cache) = (new SubjectRouter(), new MatchCache(isOfClient: true));
+            using var client = new FakeClient(router);
+            if (hasPredicate)
+            {
+                router.Subscribe("b.>"u8, new Listener(), static subject => subject.EndsWith(".c"u8));
+            }
+
+            foreach (var (i, pattern) in patterns.Index())
+            {
+                client.Subscribe(pattern, $"s{i}");
+                foreach (var subject in subjects.Select(Encoding.ASCII.GetBytes))
+                {
+                    var (expected, actual) = (router.Tree.Match(subject), cache.Get(router.Tree, subject));
+                    Assert.Equal(expected.Plain.ToHashSet(), actual.Plain.ToHashSet());
+                    Assert.Equal(
+                        (expected.FanOut, expected.IsAwaited, expected.HasSubscriber([])), (actual.FanOut, actual.IsAwaited, actual.HasSubscriber([])));
+                }
+            }
+        }, iter: 500);
+    }
+
+    [Fact]
+    public void RepliesToOneInbox_AreMatchedOnce()
+    {
+        var (router, cache) = (new SubjectRouter(), new MatchCache(isOfClient: true));
+        using var client = new FakeClient(router);
+        var inbox = client.Subscribe("_INBOX.me.*");
+        client.Subscribe("_INBOX.other.*", "2");
+        Assert.All(Enumerable.Range(0, 1000), i => Assert.Equal([inbox], cache.Get(router.Tree, Encoding.ASCII.GetBytes($"_INBOX.me.{i}")).Plain));
+        Assert.Equal(1, router.Tree.GetStatistics().MatchCount);
+    }
+
+    [Fact]
     public void RemovedTwice_IsFalse()
     {
         var router = new SubjectRouter();
@@ -134,5 +171,16 @@ public sealed class SubjectTreeTests
         public void OnMessage(in PublishedMessage message) => throw new NotSupportedException("Nothing is published.");
 
         public void OnReadCompleted(Connection publisher) => throw new NotSupportedException("Nothing is published.");
+    }
+
+    private sealed class Listener : IInternalSubscriber
+    {
+        public void OnMessage(in PublishedMessage message)
+        {
+        }
+
+        public void OnReadCompleted(Connection publisher)
+        {
+        }
     }
 }
