@@ -51,7 +51,7 @@ public sealed record ReplicationOptions
     /// <summary>Time after which replicas compare their digests, for groups with fewer entries. Default one minute.</summary>
     public TimeSpan DigestInterval { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Bytes a second that compaction may read and write. Default 64 MiB.</summary>
+    /// <summary>Bytes a second that compaction and indexing may read and write. Default 64 MiB.</summary>
     public long CompactionRate { get; init; } = 64 << 20;
 
     /// <summary>Sleeping groups that one worker wakes in one tick when the silo that led them is lost. Default 50.</summary>

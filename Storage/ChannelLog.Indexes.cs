@@ -64,6 +64,16 @@ public sealed partial class ChannelLog
         }
     }
 
+    /// <summary>How many sealed segments wait for their index.</summary>
+    internal int CountUnindexed()
+    {
+        lock (_gate)
+        {
+            FindIndexes();
+            return _segments.Count(LacksIndex);
+        }
+    }
+
     /// <summary>Writes the index of the newest sealed segment that has none, and returns the segment's bytes; 0 if there is none. One call at a time.</summary>
     internal long IndexNext()
     {
@@ -71,8 +81,7 @@ public sealed partial class ChannelLog
         SegmentInfo info;
         lock (_gate)
         {
-            FindIndexes();
-            if ((segment = _segments.FindLast(static candidate => !candidate.HasIndex && CanIndex(candidate))) is null)
+            if ((segment = _segments.FindLast(LacksIndex)) is null)
             {
                 return 0;
             }
@@ -101,6 +110,8 @@ public sealed partial class ChannelLog
     }
 
     private static bool CanIndex(ChannelSegment segment) => segment is { IsSealed: true, Fault: null } && segment.Hash != 0;
+
+    private static bool LacksIndex(ChannelSegment segment) => !segment.HasIndex && CanIndex(segment);
 
     private void IndexAgain(ChannelSegment segment)
     {

@@ -79,7 +79,8 @@ public sealed partial class SiloStore
             step = _compactor.Step(byteBudget);
         }
 
-        return step.Bytes < byteBudget && _indexer.Step() is > 0 and var indexed ? new CompactionStep(step.Bytes + indexed, IsDone: false) : step;
+        var indexed = step.Bytes < byteBudget ? _indexer.Step() : default;
+        return new CompactionStep(step.Bytes + indexed.Bytes, step.IsDone && indexed.IsDone);
     }
 
     /// <summary>Brings the files in line with the recovered state, finishing the removals and moves decided before the silo stopped.</summary>

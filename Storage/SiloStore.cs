@@ -112,7 +112,7 @@ public sealed partial class SiloStore : ISiloStore
             _compactor.Add(group);
         }
 
-        _indexer = new Indexer(_segments);
+        _indexer = new Indexer(_segments, () => Statistics.Bytes);
         _segments.IndexWanted = log =>
         {
             _indexer.Add(log);

@@ -107,7 +107,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     {
         var hasOtherWaits = settings.AckWait != _settings.AckWait || !settings.Backoff.AsSpan().SequenceEqual(_settings.Backoff);
         var waiting = hasOtherWaits
-            ? _pending.Sequences.Where(sequence => _pending[sequence] is { IsCounted: false, DueAt: not IPendingEntry.Never })
+            ? _pending.Sequences.Where(sequence => _pending[sequence] is { IsCounted: false, DueAt: not DeliveryPump.Never })
                 .Select(sequence => (sequence, Begun: _pending[sequence].DueAt - WaitAfter(_pending[sequence].Deliveries))).ToList()
             : [];
         (_settings, _policy) = (settings, PolicyOf(settings));
@@ -160,7 +160,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public void Inherit(ulong sequence)
     {
         LastSent = sequence;
-        Keep(sequence, new Sent { Deliveries = 1, DueAt = IPendingEntry.Never });
+        Keep(sequence, new Sent { Deliveries = 1, DueAt = DeliveryPump.Never });
         _again.Add((0, sequence));
     }
 
@@ -287,7 +287,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     private void Wait(ulong sequence, long now, long wait)
     {
         ref var sent = ref _pending[sequence];
-        if (!Unsafe.IsNullRef(ref sent) && sent.DueAt != IPendingEntry.Never)
+        if (!Unsafe.IsNullRef(ref sent) && sent.DueAt != DeliveryPump.Never)
         {
             _pending.Schedule(sequence, ref sent, now + wait);
         }

@@ -507,7 +507,7 @@ public sealed class DeliveryPlan : IDeliveryProgress
     private struct InFlight() : IPendingEntry
     {
         /// <summary>Planned, waiting to be pushed: no ack wait runs.</summary>
-        public const long NotPushed = IPendingEntry.Never;
+        public const long NotPushed = DeliveryPump.Never;
 
         public PlannedMember? Owner;
         public uint RedeliveryCount;

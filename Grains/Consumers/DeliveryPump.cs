@@ -11,7 +11,7 @@ namespace Bayou.Grains.Consumers;
 internal abstract class DeliveryPump
 {
     /// <summary>A time that never comes.</summary>
-    protected const long Never = long.MaxValue;
+    internal const long Never = long.MaxValue;
 
     /// <summary>How often to ask the other replicas while they do not confirm that this silo leads.</summary>
     private const long LeasePause = 50 * TimeSpan.TicksPerMillisecond;

@@ -19,7 +19,7 @@ internal sealed class PendingMessages<TEntry>
     /// <summary>The pending sequences, in no order. Entries may be changed during an enumeration, but not added.</summary>
     public Dictionary<ulong, TEntry>.KeyCollection Sequences => _entries.Keys;
 
-    /// <summary>No message is due before this; <see cref="IPendingEntry.Never"/> if no wait runs.</summary>
+    /// <summary>No message is due before this; <see cref="DeliveryPump.Never"/> if no wait runs.</summary>
     public long NextDue => _due.Bound;
 
     /// <summary>The entry of a message; a null reference if the message is not pending.</summary>
@@ -34,7 +34,7 @@ internal sealed class PendingMessages<TEntry>
     {
         ref var kept = ref CollectionsMarshal.GetValueRefOrAddDefault(_entries, sequence, out var wasPending);
         (before, kept) = (kept, entry);
-        if (entry.DueAt != IPendingEntry.Never)
+        if (entry.DueAt != DeliveryPump.Never)
         {
             _due.Add(sequence, entry.DueAt);
         }
@@ -57,14 +57,14 @@ internal sealed class PendingMessages<TEntry>
     /// <summary>Takes the message that is due first, if any is due, and stops its wait. The message stays pending.</summary>
     public bool TryTakeDue(long now, out ulong sequence, out long dueAt)
     {
-        dueAt = IPendingEntry.Never;
+        dueAt = DeliveryPump.Never;
         if (!_due.TryTake(now, out sequence))
         {
             return false;
         }
 
         ref var entry = ref this[sequence];
-        (dueAt, entry.DueAt) = (entry.DueAt, IPendingEntry.Never);
+        (dueAt, entry.DueAt) = (entry.DueAt, DeliveryPump.Never);
         return true;
     }
 }
@@ -72,9 +72,9 @@ internal sealed class PendingMessages<TEntry>
 /// <summary>A plan's entry for a pending message.</summary>
 internal interface IPendingEntry
 {
-    /// <summary>The due time of a message whose wait does not run, because it has yet to be sent.</summary>
-    const long Never = long.MaxValue;
-
-    /// <summary>When the message's wait is over. <see cref="PendingMessages{TEntry}.Schedule"/> sets any other time than <see cref="Never"/>.</summary>
+    /// <summary>
+    /// When the message's wait is over; <see cref="DeliveryPump.Never"/> while the message has yet to be sent. Any other time is set by
+    /// <see cref="PendingMessages{TEntry}.Schedule"/>.
+    /// </summary>
     long DueAt { get; set; }
 }

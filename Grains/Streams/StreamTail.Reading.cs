@@ -118,6 +118,7 @@ internal sealed partial class StreamTail
         tail._uncheckedBehind = tail.FindExcess(1).Count > 0 ? [] : null;
         return tail;
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         bool Stays(ulong sequence, uint size)
         {
             var stays = !isRemoved(sequence);
@@ -129,6 +130,7 @@ internal sealed partial class StreamTail
             return stays;
         }
 
+        [MethodImpl(MethodImplOptions.AggressiveOptimization)]
         void AddSubject(ReadOnlySpan<byte> subject, Span<(ulong Sequence, uint Size)> messages)
         {
             var count = 0;

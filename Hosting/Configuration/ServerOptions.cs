@@ -64,7 +64,7 @@ internal sealed record ServerOptions
     /// </summary>
     public TimeSpan ScrubInterval { get; init; } = TimeSpan.FromDays(7);
 
-    /// <summary>Bytes a second that compaction may read and write (<c>bayou { compaction_rate }</c>). Default 64 MiB.</summary>
+    /// <summary>Bytes a second that compaction and indexing may read and write (<c>bayou { compaction_rate }</c>). Default 64 MiB.</summary>
     public long CompactionRate { get; init; } = 64 << 20;
 
     /// <summary>Where metrics are sent.</summary>

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Bayou.Storage.Subjects;
 
@@ -35,6 +36,7 @@ internal static class MessageList
     public static int Add(ReadOnlySpan<byte> list, ulong sequence, uint size, Span<byte> target) => Add(list, [(sequence, size)], target);
 
     /// <summary>The same for one or more messages, oldest first.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static int Add(ReadOnlySpan<byte> list, ReadOnlySpan<(ulong Sequence, uint Size)> messages, Span<byte> target)
     {
         var (length, sequence) = (0, 0UL);

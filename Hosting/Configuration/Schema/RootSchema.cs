@@ -45,7 +45,7 @@ internal static class RootSchema
             .Means("Time in which all data on disk are read and checked once, at 8 MiB/s at most; 0 turns it off.", "168h"),
         Option.Integer<ServerOptions>("compaction_rate", (o, value) => o with { CompactionRate = value })
             .Within(1 << 20, long.MaxValue)
-            .Means("Bytes a second that giving back the space of deleted messages may read and write.", "64MiB"),
+            .Means("Bytes a second that compacting and indexing segments may read and write.", "64MiB"),
         Option.Block<ServerOptions>("mirror", MirrorSchema.Keys, MirrorSchema.Read)
             .Means("[Copy the channels](MIGRATION.md#without-stopping-the-old-server) of a running streaming server."),
         Option.Block("telemetry", TelemetrySchema.Keys)

@@ -118,8 +118,20 @@ public sealed class SegmentIndexTests : IDisposable
     {
         Fill(seed: 6);
         _stream.Disk.FreeBytes = StoreFixture.Small.SegmentBytes;
-        _stream.Step();
+        Assert.All(Enumerable.Range(0, 20), _ => Assert.False(_stream.Step()));
         Assert.Empty(Files(".idx"));
+    }
+
+    [Fact]
+    public void BusyStore_IndexesOnlyAChannelThatIsFarBehind()
+    {
+        while (_stream.Segments.Count <= 30)
+        {
+            _stream.Publish([.. Enumerable.Repeat("orders.b", 50)]);
+            _stream.WriteJournal(bytes: 7000);
+            _stream.Step();
+            Assert.Equal(Math.Max(0, _stream.Segments.Count - 1 - 16), Files(".idx").Count);
+        }
     }
 
     /// <summary>Publishes, copies, skips and deletes at random, and returns the ids with their sequences.</summary>

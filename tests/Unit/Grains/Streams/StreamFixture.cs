@@ -24,6 +24,7 @@ internal sealed class StreamFixture : IDisposable
     private readonly ChannelLog _log;
     private LeaderTail _tail;
     private ulong _index;
+    private ulong _journalIndex;
 
     public StreamFixture(StreamSettings settings)
     {
@@ -81,6 +82,9 @@ internal sealed class StreamFixture : IDisposable
 
     /// <summary>Lets the store do a piece of its background work, compactions and indexes; true if there is no more.</summary>
     public bool Step() => _store.Compact(1 << 20).IsDone;
+
+    /// <summary>Writes to the journal, as another channel does.</summary>
+    public void WriteJournal(int bytes) => _store.Commit(Write(new GroupId(8), Entry(++_journalIndex, bytes: bytes)));
 
     public void Settle() => Assert.Contains(Enumerable.Range(0, 1000), _ => Step());
 
