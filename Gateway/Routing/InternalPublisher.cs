@@ -40,8 +40,12 @@ public sealed class InternalPublisher
     /// Queues a message for every receiver. Call <see cref="Flush"/> when there is nothing more to publish at the moment; until then receivers may not get it,
     /// even if other publishers send to them.
     /// </summary>
-    public PublishOutcome Publish(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> payload) =>
-        Publish(new PublishedMessage { Subject = subject, ReplyTo = replyTo, Payload = payload });
+    public PublishOutcome Publish(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> payload)
+    {
+        Span<byte> digits = stackalloc byte[MaxSizeDigits];
+        Utf8Formatter.TryFormat(payload.Length, digits, out var count);
+        return Send(new PublishedMessage { Subject = subject, ReplyTo = replyTo, Payload = payload, TotalSizeDigits = digits[..count] });
+    }
 
     /// <summary>Queues a message that may have headers or a stored subject. Call <c>Flush</c> afterwards.</summary>
     public PublishOutcome Publish(in PublishedMessage unmeasured)
@@ -49,10 +53,12 @@ public sealed class InternalPublisher
         Span<byte> digits = stackalloc byte[2 * MaxSizeDigits];
         Utf8Formatter.TryFormat(unmeasured.Headers.Length + unmeasured.Payload.Length, digits, out var totalCount);
         Utf8Formatter.TryFormat(unmeasured.Headers.Length, digits[totalCount..], out var headerCount);
-        var message = unmeasured.WithSizes(digits.Slice(totalCount, headerCount), digits[..totalCount]);
-        return _uplink is null ? _dispatcher.Dispatch(message) : _dispatcher.Send(message, _uplink.Connection);
+        return Send(unmeasured.WithSizes(digits.Slice(totalCount, headerCount), digits[..totalCount]));
     }
 
     /// <summary>Flushes every connection that got a message, once each.</summary>
     public void Flush() => _dispatcher.Flush();
+
+    private PublishOutcome Send(in PublishedMessage message) =>
+        _uplink is null ? _dispatcher.Dispatch(message) : _dispatcher.Send(message, _uplink.Connection);
 }

@@ -14,18 +14,29 @@ internal sealed class MatchCache(bool isOfClient)
     // The slots for hashes are a power of two. One more, the last, has the match that is shared.
     private Slot[] _slots = [];
 
+    /// <summary>Hash of the subject that was asked for last. Most publishers use one subject many times in a row, which then need not be hashed.</summary>
+    private uint _lastHash;
+
     public bool IsEmpty => _slots.Length == 0;
 
     /// <summary>The match of a subject, from this cache or else from the tree.</summary>
     public MatchResult Get(SubjectTree tree, ReadOnlySpan<byte> subject)
     {
         var slots = _slots;
-        if (slots.Length == 0)
-        {
-            slots = Grow(tree, slots);
-        }
+        return slots.Length > 0 && SlotOf(slots, _lastHash) is { Result: { } last } slot
+            && slot.Generation == tree.Generation && subject.SequenceEqual(last.Subject)
+            ? last
+            : Find(tree, slots.Length > 0 ? slots : Grow(tree, slots), subject);
+    }
 
-        var hash = SubjectHash.Compute(subject);
+    /// <summary>Forgets all matches. Any thread.</summary>
+    public void Clear() => _slots = [];
+
+    private static ref Slot SlotOf(Slot[] slots, uint hash) => ref slots[hash & (uint)(slots.Length - 2)];
+
+    private MatchResult Find(SubjectTree tree, Slot[] slots, ReadOnlySpan<byte> subject)
+    {
+        var hash = _lastHash = SubjectHash.Compute(subject);
         ref var slot = ref SlotOf(slots, hash);
         var generation = tree.Generation;
         var isCurrent = slot.Generation == generation && slot.Result is not null;
@@ -34,7 +45,7 @@ internal sealed class MatchCache(bool isOfClient)
             return slot.Result;
         }
 
-        if (slots[^1] is { Result: { } shared } last && last.Generation == generation && shared.HoldsFor(subject))
+        if (slots[^1] is { Result: { } shared } newest && newest.Generation == generation && shared.HoldsFor(subject))
         {
             return shared;
         }
@@ -53,11 +64,6 @@ internal sealed class MatchCache(bool isOfClient)
 
         return fresh.Result;
     }
-
-    /// <summary>Forgets all matches. Any thread.</summary>
-    public void Clear() => _slots = [];
-
-    private static ref Slot SlotOf(Slot[] slots, uint hash) => ref slots[hash & (uint)(slots.Length - 2)];
 
     private Slot[] Grow(SubjectTree tree, Slot[] old)
     {
