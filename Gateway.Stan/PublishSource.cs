@@ -15,6 +15,9 @@ internal sealed class PublishSource
     private SessionCache? _sessions;
     private int _removals;
 
+    /// <summary>The gateway was registered after this read's bytes had arrived. That holds for all its publishes, and saves each a look at the clock.</summary>
+    private bool _isRegistered;
+
     /// <summary>Publisher to the channel; set once <see cref="Matches"/> was true.</summary>
     public ChannelPublisher? Channel { get; private set; }
 
@@ -25,7 +28,10 @@ internal sealed class PublishSource
         && publish.ClientId.SequenceEqual(_names.AsSpan(0, _clientEnd))
         && publish.ConnId.SequenceEqual(_names.AsSpan(_clientEnd, _connIdEnd - _clientEnd))
         && !Channel!.IsForgotten
-        && sessions.HasKeptAll(_removals);
+        && (_isRegistered ? sessions.Removals == _removals : _isRegistered = sessions.HasKeptAll(_removals));
+
+    /// <summary>Has the gateway's registration checked again for the next read.</summary>
+    public void EndRead() => _isRegistered = false;
 
     /// <summary>Remembers a publish's sender and channel. The sender was looked up when the cache's removal counter was <paramref name="removals"/>.</summary>
     public void Take(in PubMsg publish, SessionCache sessions, int removals, ChannelPublisher channel)

@@ -92,6 +92,7 @@ internal sealed class PublishSubscriber(
         traffic.OnPublished(connection.PublishCount, connection.PublishBytes);
         connection.PublishCount = 0;
         connection.PublishBytes = 0;
+        connection.LastPublish.EndRead();
         connection.Publishes.SendTouched(backlog);
     }
 
