@@ -17,6 +17,24 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
     private readonly string _stream = UniqueName.Next("replicas");
 
     [Fact]
+    public async Task Every_server_of_a_cluster_without_a_name_tells_the_true_leader_and_its_followers()
+    {
+        var cluster = await nodes.GetAsync();
+        await using var connection = await ServerCluster.ConnectAsync(cluster.Nodes);
+        await StreamApi.CreateAsync(connection, _stream, replicas: 3);
+        await UntilAsync(connection, current: 2);
+        foreach (var node in cluster.Nodes)
+        {
+            await using var asker = await ServerCluster.ConnectAsync([node]);
+            var (leader, followers) = await InspectAsync(asker);
+            var named = followers.Select(static follower => follower.GetProperty("name").GetString()).Append(leader);
+            Assert.Equal(cluster.Nodes.Select(static one => one.Name).Order(StringComparer.Ordinal), named.Order(StringComparer.Ordinal));
+        }
+
+        using var deleted = await StreamApi.AskAsync(connection, "STREAM.DELETE." + _stream, request: null);
+    }
+
+    [Fact]
     public async Task Stream_that_is_given_three_replicas_says_who_has_them_and_outlives_its_first_server()
     {
         var cluster = await nodes.GetAsync();
