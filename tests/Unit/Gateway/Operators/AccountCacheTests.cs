@@ -21,10 +21,14 @@ public sealed class AccountCacheTests : IDisposable
     private readonly AccountCache _cache;
     private readonly OperatorAccounts _accounts;
 
+    /// <summary>The table holds its accounts weakly; in a server, the configuration and the clients keep them alive.</summary>
+    private readonly Account[] _alive;
+
     public AccountCacheTests()
     {
         (_table, _accounts) = (new AccountTable(new SubjectRouter(), _time), Load());
         _cache = new AccountCache(_table, _time);
+        _alive = [.. _keys.Select(key => _table.GetOrAdd(key.Public))];
     }
 
     [Fact]
@@ -54,7 +58,7 @@ public sealed class AccountCacheTests : IDisposable
     public void AccountWithClients_StaysWithThoseFromWhichItImports_AndSoDoesTheSystemAccount()
     {
         // The third one imports from the second one.
-        _table.GetOrAdd(Name(2)).TryEnter();
+        _alive[2].TryEnter();
         Find(Hour);
         _time.Advance(2 * Hour);
         Assert.Equal([Name(0)], Find(Hour));
@@ -71,8 +75,8 @@ public sealed class AccountCacheTests : IDisposable
     /// <summary>A client comes and goes.</summary>
     private void Use(int account)
     {
-        _table.GetOrAdd(Name(account)).TryEnter();
-        _table.GetOrAdd(Name(account)).Close();
+        _alive[account].TryEnter();
+        _alive[account].Close();
     }
 
     private IReadOnlyList<string> Find(TimeSpan time = default, int? limit = null) => _cache.FindUnused(
