@@ -9,7 +9,7 @@ using Bayou.Storage.Subjects;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// What a new leader needs to know about the messages of one sealed segment, in two parts. Numbers are <see cref="Varint"/>s, texts begin with their length,
+/// The facts that a new leader needs about the messages of one sealed segment, in two parts. Numbers are <see cref="Varint"/>s, texts begin with their length,
 /// and a sequence or time is the distance from the one before it, the first from 0.
 /// <code>
 /// subjects   subject, count, (sequence, size) × count; ...; 0; source, sequence there, sequence here; ...

@@ -78,7 +78,7 @@ public sealed class SegmentIndexTests : IDisposable
         disk.Delete(path);
         if (damage != "missing")
         {
-            byte[] other = damage switch
+            var other = damage switch
             {
                 "cut" => whole[..20],
                 "flipped" => [.. whole[..20], (byte)~whole[20], .. whole[21..]],
@@ -161,7 +161,7 @@ public sealed class SegmentIndexTests : IDisposable
 
     private List<string> Files(string suffix) => StoreFixture.Segments(_stream.Disk).FindAll(path => path.EndsWith(suffix, StringComparison.Ordinal));
 
-    /// <summary>What the leader knows: each subject with its messages and their sizes, and the position in each source.</summary>
+    /// <summary>Lists what the leader knows: each subject with its messages and their sizes, and the position in each source.</summary>
     private List<string> Knowledge()
     {
         var lines = _stream.Stream.Sources.Select(static source => $"{source.Key}: {source.Value}").ToList();
