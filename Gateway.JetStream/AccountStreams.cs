@@ -66,7 +66,7 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
 
     public async Task<StreamChange> UpdateAsync(StreamSettings stream) => Shown(await Streams.UpdateAsync(stream with { Name = KeyOf(stream.Name) }));
 
-    public Task DeleteAsync(string name) => LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name)));
+    public Task<StreamChange> DeleteAsync(string name) => LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name)));
 
     /// <inheritdoc cref="StreamCatalog.ReachAsync"/>
     public Task ReachAsync(string name, ulong? version, TimeSpan limit) => catalog.ReachAsync(KeyOf(name), version, limit);

@@ -189,7 +189,11 @@ internal sealed class StreamRequests(
             return ApiErrors.StreamMsgDeleteFailed("the stream is a channel of NATS Streaming, and is deleted by the server's administration");
         }
 
-        await account.DeleteAsync(stream.Name);
+        if (await account.DeleteAsync(stream.Name) is { Outcome: StreamOutcome.Unavailable } refused)
+        {
+            return ErrorOf(refused);
+        }
+
         await account.ReachAsync(stream.Name, version: null, CatalogPatience);
         advisories.Tell(AdvisoryAction.Delete, stream.Name);
         return new Done();

@@ -1,6 +1,7 @@
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
@@ -43,7 +44,12 @@ public sealed class StreamsGrain(
         var channel = new ChannelName(stream.Channel);
         if (host.Registry.PlacementOf(channel) is { } placement)
         {
-            await grains.GetChannel(stream.Channel).DeleteAsync(placement.Group.Value, withReceivers: true, dryRun: false);
+            var change = await grains.GetChannel(stream.Channel).DeleteAsync(placement.Group.Value, withReceivers: true, dryRun: false);
+            if (change.Outcome == ChannelChangeOutcome.InUse)
+            {
+                return new StreamChange(StreamOutcome.Unavailable, Reason: "the stream got a subscriber while it was being deleted");
+            }
+
             await WaitUntilAsync(() => host.Registry.PlacementOf(channel)?.Group != placement.Group);
         }
 

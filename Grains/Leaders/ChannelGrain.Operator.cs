@@ -59,9 +59,16 @@ public sealed partial class ChannelGrain
             await Subscriptions.RemoveAsync(holding.Number);
         }
 
-        // Clients cannot subscribe while this request runs, but they can still publish.
-        var next = await channel.QueryAsync(static machine => machine.NextNumber);
-        await channel.ProposeAsync(new ChannelCommand { End = new End { NextNumber = next, WithMessages = true } });
+        // Clients cannot subscribe while this request runs, but they can still publish. An ordered consumer that they have created before may be entered
+        // into the log meanwhile, which voids the end: it is proposed again then.
+        ulong next;
+        do
+        {
+            next = await channel.QueryAsync(static machine => machine.NextNumber);
+            await channel.ProposeAsync(new ChannelCommand { End = new End { NextNumber = next, WithMessages = true } });
+        }
+        while (await channel.QueryAsync(machine => !machine.IsEnded && machine.NextNumber != next));
+
         if (!await channel.QueryAsync(static machine => machine.IsEnded))
         {
             return change with { Outcome = ChannelChangeOutcome.InUse };

@@ -77,6 +77,20 @@ await check({
     await assert.rejects(js.publish(name, "gone"), /jetstream is not enabled/);
   },
 
+  // The server enters a reader of much into the stream's log in the background, while the deletion is under way.
+  async deleted_while_ordered_consumers_begin({ js, jsm }) {
+    for (let round = 0; round < 10; round++) {
+      const name = await stream({ js, jsm });
+      await Promise.all(range(1, 4).map(() => js.publish(`${name}.a`, new Uint8Array(500_000))));
+      const ordered = { ack_policy: "none", mem_storage: true, num_replicas: 1 };
+      const creations = range(1, 30).map((i) => jsm.consumers.add(name, { ...ordered, deliver_subject: `${name}-inbox.${i}` }));
+      await Promise.any(creations);
+      const [deletion] = await Promise.allSettled([jsm.streams.delete(name), ...creations]);
+      assert.deepEqual(deletion, { status: "fulfilled", value: true });
+      await refused(jsm.streams.info(name), 10059, "stream not found");
+    }
+  },
+
   async lists_and_names({ js, jsm }) {
     const root = unique("list");
     for (const i of range(1, 3)) await jsm.streams.add({ name: `${root}-${i}`, subjects: [`${root}.${i}.>`] });
