@@ -67,9 +67,15 @@ public sealed class PostgresServer : IAsyncDisposable
     {
         await ExecuteAsync($"ALTER SYSTEM SET {setting} = '{value}'");
         await ExecuteAsync("SELECT pg_reload_conf()");
-        while ((await ExecuteAsync($"SHOW {setting}")).Trim() != value)
+
+        // New sessions have the setting as soon as the others are told.
+        using var patience = new CancellationTokenSource(Patience.Long);
+        while ((await ExecuteAsync($"SHOW {setting}")).Trim() is var shown && shown != value)
         {
-            // New sessions have the setting as soon as the others are told.
+            if (patience.IsCancellationRequested)
+            {
+                throw new TimeoutException($"{setting} is still \"{shown}\".");
+            }
         }
 
         // The process for checkpoints handles what all processes share, and reads its settings first.
@@ -125,7 +131,8 @@ public sealed class PostgresServer : IAsyncDisposable
     private Task<string> QueryAsync(params string[] arguments) =>
         RunAsync("psql", ["-h", $"{_address}", "-p", $"{Port}", "-U", Superuser, .. arguments]);
 
-    private static Task<string> RunAsync(string program, params string[] arguments) => Programs.RunAsync([.. CommandOf(program), .. arguments]);
+    /// <summary>Runs in the root folder: its user may not be allowed into the current one, and would add a warning to the output.</summary>
+    private static Task<string> RunAsync(string program, params string[] arguments) => Programs.RunAsync([.. CommandOf(program), .. arguments], "/");
 
     private static string[] CommandOf(string program) =>
         [.. Environment.UserName == "root" ? ["runuser", "-u", Superuser, "--"] : Array.Empty<string>(), Path.Combine(Binaries!, program)];
