@@ -28,9 +28,9 @@ internal sealed class PublishSource
         && publish.ClientId.SequenceEqual(_names.AsSpan(0, _clientEnd))
         && publish.ConnId.SequenceEqual(_names.AsSpan(_clientEnd, _connIdEnd - _clientEnd))
         && !Channel!.IsForgotten
-        && (_isRegistered ? sessions.Removals == _removals : _isRegistered = sessions.HasKeptAll(_removals));
+        && IsSessionOpen(sessions);
 
-    /// <summary>Has the gateway's registration checked again for the next read.</summary>
+    /// <summary>Ends a read: the next publish checks the gateway's registration again.</summary>
     public void EndRead() => _isRegistered = false;
 
     /// <summary>Remembers a publish's sender and channel. The sender was looked up when the cache's removal counter was <paramref name="removals"/>.</summary>
@@ -48,5 +48,16 @@ internal sealed class PublishSource
         publish.ConnId.CopyTo(_names.AsSpan(_clientEnd));
         publish.Channel.CopyTo(_names.AsSpan(_connIdEnd));
         (_sessions, _removals, Channel) = (sessions, removals, channel);
+    }
+
+    private bool IsSessionOpen(SessionCache sessions)
+    {
+        if (_isRegistered)
+        {
+            return sessions.Removals == _removals;
+        }
+
+        _isRegistered = sessions.HasKeptAll(_removals);
+        return _isRegistered;
     }
 }

@@ -86,7 +86,7 @@ public sealed partial class ChannelLog
                 return 0;
             }
 
-            (segment.HasIndex, info) = (true, segment.ToInfo());
+            (segment.HasIndexFile, info) = (true, segment.ToInfo());
         }
 
         try
@@ -111,14 +111,14 @@ public sealed partial class ChannelLog
 
     private static bool CanIndex(ChannelSegment segment) => segment is { IsSealed: true, Fault: null } && segment.Hash != 0;
 
-    private static bool LacksIndex(ChannelSegment segment) => !segment.HasIndex && CanIndex(segment);
+    private static bool LacksIndex(ChannelSegment segment) => !segment.HasIndexFile && CanIndex(segment);
 
     private void IndexAgain(ChannelSegment segment)
     {
         lock (_gate)
         {
             FindIndexes();
-            segment.HasIndex = false;
+            segment.HasIndexFile = false;
             WantIndexes();
         }
     }
@@ -143,7 +143,7 @@ public sealed partial class ChannelLog
         _knowsIndexes = true;
         var folder = SegmentKey.FolderOf(Group);
         var paths = _services.Disk.List(folder).Where(SegmentKey.IsIndex).Select(name => $"{folder}/{name}").ToHashSet(StringComparer.Ordinal);
-        _segments.ForEach(segment => segment.HasIndex = paths.Remove(segment.Key.IndexPath));
+        _segments.ForEach(segment => segment.HasIndexFile = paths.Remove(segment.Key.IndexPath));
         foreach (var path in paths.Order(StringComparer.Ordinal))
         {
             _services.Disk.Delete(path);

@@ -2,7 +2,7 @@ namespace Bayou.Gateway.Routing;
 
 /// <summary>
 /// The matches of the last few hundred subjects that one publisher used. Owned by one thread of control, so that a repeated
-/// subject costs one hash and one comparison and touches nothing shared but the tree's generation number.
+/// subject costs a comparison, perhaps a hash, and touches nothing shared but the tree's generation number.
 /// Subjects that are used once, like reply inboxes and ack subjects, share the newest match that <see cref="MatchResult.HoldsFor"/> them.
 /// </summary>
 internal sealed class MatchCache(bool isOfClient)

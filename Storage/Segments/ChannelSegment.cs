@@ -28,7 +28,7 @@ internal sealed class ChannelSegment(SegmentKey key)
     public SparseIndex? Index { get; set; }
 
     /// <summary>Whether the <see cref="IndexFile"/> of a sealed segment is believed to be there.</summary>
-    public bool HasIndex { get; set; }
+    public bool HasIndexFile { get; set; }
 
     /// <summary>Accounted size (see <see cref="Records.Accounting"/>) of the deleted messages, as far as it is known.</summary>
     public double DeadBytes { get; set; }

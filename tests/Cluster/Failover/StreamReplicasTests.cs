@@ -23,14 +23,24 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
         await using var connection = await ServerCluster.ConnectAsync(cluster.Nodes);
         await StreamApi.CreateAsync(connection, _stream, replicas: 3);
         await UntilAsync(connection, current: 2);
-        foreach (var node in cluster.Nodes)
+
+        // The leadership may move between two questions, so all servers are asked again until they agree.
+        using var patience = new CancellationTokenSource(Patience.Long);
+        var leaders = new HashSet<string>(StringComparer.Ordinal);
+        while (leaders.Count != 1 && !patience.IsCancellationRequested)
         {
-            await using var asker = await ServerCluster.ConnectAsync([node]);
-            var (leader, followers) = await InspectAsync(asker);
-            var named = followers.Select(static follower => follower.GetProperty("name").GetString()).Append(leader);
-            Assert.Equal(cluster.Nodes.Select(static one => one.Name).Order(StringComparer.Ordinal), named.Order(StringComparer.Ordinal));
+            leaders.Clear();
+            foreach (var node in cluster.Nodes)
+            {
+                await using var asker = await ServerCluster.ConnectAsync([node]);
+                var (leader, followers) = await InspectAsync(asker);
+                var named = followers.Select(static follower => follower.GetProperty("name").GetString()).Append(leader);
+                Assert.Equal(cluster.Nodes.Select(static one => one.Name).Order(StringComparer.Ordinal), named.Order(StringComparer.Ordinal));
+                leaders.Add(leader);
+            }
         }
 
+        Assert.Single(leaders);
         using var deleted = await StreamApi.AskAsync(connection, "STREAM.DELETE." + _stream, request: null);
     }
 

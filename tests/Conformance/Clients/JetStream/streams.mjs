@@ -77,7 +77,7 @@ await check({
     await assert.rejects(js.publish(name, "gone"), /jetstream is not enabled/);
   },
 
-  // The server enters a reader of much into the stream's log in the background, while the deletion is under way.
+  // A consumer with much to read is entered into the stream's log in the background, so that can happen during the deletion.
   async deleted_while_ordered_consumers_begin({ js, jsm }) {
     for (let round = 0; round < 10; round++) {
       const name = await stream({ js, jsm });
