@@ -78,27 +78,42 @@ public sealed partial class ChannelPublisher(
     {
         lock (_gate)
         {
-            if (_isForgotten)
+            if (!Admits(sender, message.Cost))
             {
                 return false;
             }
 
-            _isUsed = true;
-
-            // The message's own cost is left out, so a sender with nothing else open may try the channel again, however large the message.
-            if (sender.OpenPublishes is { } open ? open.Bytes - message.Cost > backlog.ShareBytes && IsStuck : _closed.Count >= MaxClosedBatches)
+            if (_open.Length + message.Payload.Length > TargetBatchBytes)
             {
-                return false;
-            }
-
-            if (_open.Count > 0 && _open.Length + message.Payload.Length > TargetBatchBytes)
-            {
-                backlog.Add(_open.Cost);
-                _closed.Enqueue(_open);
-                _open = _idle.TryPop(out var idle) ? idle : new OpenBatch(cipher, channels.HasReplicas);
+                Close();
             }
 
             _open.Add(sender, message, ackInbox);
+            return true;
+        }
+    }
+
+    /// <summary>
+    /// As <see cref="TryAdd"/>, for messages that form a batch by themselves, which is one entry of the channel's log. <paramref name="writer"/> is called for
+    /// each of them; null for this publisher's own.
+    /// </summary>
+    public bool TryAddAlone(StreamingConnection sender, IReadOnlyList<HeldMessage> messages, ReadOnlySpan<byte> ackInbox, IPubAckWriter? writer = null)
+    {
+        lock (_gate)
+        {
+            if (!Admits(sender, messages.Sum(static held => held.Message.Cost)))
+            {
+                return false;
+            }
+
+            Close();
+            foreach (var held in messages)
+            {
+                _open.Add(sender, held.Message, ackInbox);
+            }
+
+            _open.Acks = writer;
+            Close();
             return true;
         }
     }
@@ -146,6 +161,24 @@ public sealed partial class ChannelPublisher(
                 _isUsed = false;
                 return _isForgotten |= isIdle;
             }
+        }
+    }
+
+    /// <summary>Under the gate. The cost of the new publishes is left out, so a sender with nothing else open may try the channel again.</summary>
+    private bool Admits(StreamingConnection sender, int cost)
+    {
+        _isUsed = true;
+        return !_isForgotten && !(sender.OpenPublishes is { } open ? open.Bytes - cost > backlog.ShareBytes && IsStuck : _closed.Count >= MaxClosedBatches);
+    }
+
+    /// <summary>Under the gate: closes the open batch, unless it is empty.</summary>
+    private void Close()
+    {
+        if (_open.Count > 0)
+        {
+            backlog.Add(_open.Cost);
+            _closed.Enqueue(_open);
+            _open = _idle.TryPop(out var idle) ? idle : new OpenBatch(cipher, channels.HasReplicas);
         }
     }
 
@@ -281,7 +314,7 @@ public sealed partial class ChannelPublisher(
             backlog.CountRefused(channel, batch.PublishCount, result.Error!);
         }
 
-        var next = result.FirstSequence;
+        var (next, writer) = (result.FirstSequence, batch.Acks ?? acks);
         ReadOnlySpan<PublishVerdict> verdicts = result.Verdicts;
         var position = 0;
         var place = 0;
@@ -294,21 +327,26 @@ public sealed partial class ChannelPublisher(
             if (sender.Departure is not null)
             {
                 batch.LeaveToOthers(i);
-                AnswerLate(new Answers(sender, publishes.ToArray(), count, next, error, place, refused.ToArray()));
+                AnswerLate(new Answers(sender, writer, publishes.ToArray(), count, next, error, place, refused.ToArray()));
             }
             else if (error is null && refused.IsEmpty && sender.SubscriptionsTo(channel) is { Length: > 0 } own)
             {
                 // Ack only after the sender's own subscriptions have got the message, as NATS Streaming does: programs rely on that order.
                 batch.LeaveToOthers(i);
-                var answers = new Answers(sender, publishes.ToArray(), count, next, error, place, []);
+                var answers = new Answers(sender, writer, publishes.ToArray(), count, next, error, place, []);
                 Follow(own, next + (ulong)count - 1, () => AnswerLate(answers));
             }
             else
             {
-                Write(publisher, publishes, next, error, place, refused);
+                Write(writer, publisher, publishes, next, error, place, refused);
             }
 
-            next += (ulong)(count - refused.Length);
+            next += (ulong)count;
+            foreach (var verdict in refused)
+            {
+                next -= verdict.IsStored ? 0UL : 1;
+            }
+
             place += count;
         }
     }
@@ -339,7 +377,7 @@ public sealed partial class ChannelPublisher(
         try
         {
             var publisher = replies.Rent();
-            Write(publisher, answers.Publishes, answers.First, answers.Error, answers.Place, answers.Refused);
+            Write(answers.Writer, publisher, answers.Publishes, answers.First, answers.Error, answers.Place, answers.Refused);
             publisher.Flush();
             replies.Return(publisher);
         }
@@ -360,20 +398,21 @@ public sealed partial class ChannelPublisher(
     }
 
     private void Write(
-        InternalPublisher publisher, ReadOnlySpan<byte> publishes, ulong sequence, PublishVerdict? error, int place, ReadOnlySpan<PublishVerdict> refused)
+        IPubAckWriter writer, InternalPublisher publisher, ReadOnlySpan<byte> publishes, ulong sequence, PublishVerdict? error, int place,
+        ReadOnlySpan<PublishVerdict> refused)
     {
         for (; OpenBatch.TryTakeAck(ref publishes, out var ackInbox, out var messageId); place++)
         {
             PublishVerdict? verdict = refused is [var next, ..] && next.Place == place ? next : null;
             if (!ackInbox.IsEmpty)
             {
-                acks.Write(publisher, channel, ackInbox, messageId, sequence, error ?? verdict);
+                writer.Write(publisher, channel, ackInbox, messageId, sequence, error ?? verdict);
             }
 
-            if (verdict is { Reason: var reason })
+            refused = verdict is null ? refused : refused[1..];
+            if (verdict is { IsStored: false, Reason: var reason })
             {
                 Count(reason, isTold: !ackInbox.IsEmpty);
-                refused = refused[1..];
             }
             else
             {
@@ -429,6 +468,7 @@ public sealed partial class ChannelPublisher(
 
     /// <summary>Deferred pub acks for one sender.</summary>
     /// <param name="Sender">The connection that published.</param>
+    /// <param name="Writer">Writes the acks.</param>
     /// <param name="Publishes">Ack inbox and message id of each publish, as <see cref="OpenBatch.TakeAcks"/> returns them.</param>
     /// <param name="Count">Number of publishes.</param>
     /// <param name="First">Sequence of the first stored message.</param>
@@ -436,7 +476,7 @@ public sealed partial class ChannelPublisher(
     /// <param name="Place">Index of the first publish in its batch.</param>
     /// <param name="Refused">Verdicts on the publishes that were not stored.</param>
     private sealed record Answers(
-        StreamingConnection Sender, byte[] Publishes, int Count, ulong First, PublishVerdict? Error, int Place, PublishVerdict[] Refused)
+        StreamingConnection Sender, IPubAckWriter Writer, byte[] Publishes, int Count, ulong First, PublishVerdict? Error, int Place, PublishVerdict[] Refused)
     {
         /// <summary>Whether the acks have already waited for their client to move to another server.</summary>
         public bool AreForwarded { get; init; }

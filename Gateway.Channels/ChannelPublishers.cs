@@ -22,6 +22,9 @@ public sealed class ChannelPublishers(
     /// </summary>
     private readonly RecentlyUsed<string, ChannelPublisher> _all = new(channels.Time) { MayGo = static publisher => publisher.TryForget() };
 
+    /// <inheritdoc cref="ChannelClient.Time"/>
+    public TimeProvider Time => channels.Time;
+
     /// <summary>Finds or creates the publisher for a channel. A channel that does not exist is created by its first message.</summary>
     public ChannelPublisher Find(ReadOnlySpan<byte> channel)
     {
@@ -58,15 +61,26 @@ public sealed class ChannelPublishers(
     {
         while (!publisher.TryAdd(sender, message, ackInbox))
         {
-            if (!publisher.IsForgotten)
+            if (!TryReplace(ref publisher, channel))
             {
                 return false;
             }
-
-            publisher = Find(channel);
         }
 
         return true;
+    }
+
+    /// <summary>The same for <see cref="ChannelPublisher.TryAddAlone"/>.</summary>
+    public bool TryAddAlone(
+        ref ChannelPublisher publisher, ReadOnlySpan<byte> channel, StreamingConnection sender, HeldMessage message, ReadOnlySpan<byte> ackInbox) =>
+        publisher.TryAddAlone(sender, [message], ackInbox)
+        || (TryReplace(ref publisher, channel) && TryAddAlone(ref publisher, channel, sender, message, ackInbox));
+
+    private bool TryReplace(ref ChannelPublisher publisher, ReadOnlySpan<byte> channel)
+    {
+        var isRetired = publisher.IsForgotten;
+        publisher = isRetired ? Find(channel) : publisher;
+        return isRetired;
     }
 
     private ChannelPublisher Create(string name) => new(new ChannelName(prefix + name), channels, backlog, replies, acks, Forget, logger, cipher);

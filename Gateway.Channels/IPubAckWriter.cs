@@ -13,7 +13,7 @@ public interface IPubAckWriter
     /// <param name="ackInbox">Subject for the ack; never empty.</param>
     /// <param name="messageId">The publisher's own id of the message.</param>
     /// <param name="sequence">The message's sequence; meaningless in a NATS Streaming channel that deduplicates messages.</param>
-    /// <param name="verdict">Why the message is not stored; null if it is.</param>
+    /// <param name="verdict">Why the message is not stored, or the value of its counter; null for any other stored message.</param>
     void Write(
         InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, PublishVerdict? verdict);
 }

@@ -23,3 +23,12 @@ public readonly ref struct IncomingMessage
     /// <summary>Approximate memory that the message takes until it is stored.</summary>
     public int Cost => OverheadBytes + Subject.Length + ReplyTo.Length + MessageId.Length + Headers.Length + Payload.Length;
 }
+
+/// <summary>A copy of an <see cref="IncomingMessage"/>, for a message that waits in the gateway.</summary>
+public sealed record HeldMessage(byte[] Subject, byte[] ReplyTo, byte[] MessageId, byte[] Headers, byte[] Payload)
+{
+    public IncomingMessage Message => new() { Subject = Subject, ReplyTo = ReplyTo, MessageId = MessageId, Headers = Headers, Payload = Payload };
+
+    public static HeldMessage Of(in IncomingMessage message) =>
+        new(message.Subject.ToArray(), message.ReplyTo.ToArray(), message.MessageId.ToArray(), message.Headers.ToArray(), message.Payload.ToArray());
+}

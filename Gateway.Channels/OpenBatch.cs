@@ -32,6 +32,9 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
     /// <summary>Set once the call was answered.</summary>
     public PublishResult? Result { get; set; }
 
+    /// <summary>Writes the acks of this batch in place of the publisher's writer; null for none.</summary>
+    public IPubAckWriter? Acks { get; set; }
+
     public void Add(StreamingConnection sender, in IncomingMessage message, ReadOnlySpan<byte> ackInbox)
     {
         _records.Add(message.Subject, message.ReplyTo, message.MessageId, message.Headers, message.Payload, cipher);
@@ -111,6 +114,7 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
         _ackBytes = 0;
         _sent = default;
         Result = null;
+        Acks = null;
     }
 
     private void AddAck(ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId)

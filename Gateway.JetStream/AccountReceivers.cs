@@ -16,6 +16,8 @@ internal sealed class AccountReceivers(Func<string, JetStreamApi> find) : IRecei
 
     public void Sample(ConsumerSettings consumer, in AcknowledgedDelivery delivery) => Find(ref consumer).Sample(consumer, delivery);
 
+    public void Advise(ConsumerSettings consumer, ConsumerEvent what, ConsumerPin? pin) => Find(ref consumer).Advise(consumer, what, pin);
+
     public void Republish(StreamSettings stream, ReadOnlySpan<byte> subject, in Record message, ulong previous) =>
         find(ChannelKey.Parse(stream.Name).Account).Receivers.Republish(AccountStreams.Shown(stream), subject, message, previous);
 

@@ -68,6 +68,15 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
 
     public Task<StreamChange> DeleteAsync(string name) => LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name)));
 
+    /// <summary>Makes sure that every server knows the features of current clients; returns the error if one does not.</summary>
+    public async Task<ApiError?> RequireCurrentLevelAsync() => catalog.Level < FormatLevels.CurrentJetStream
+        && await LeaderCalls.RetryAsync(time, () => Streams.RequireLevelAsync(FormatLevels.CurrentJetStream)) is { } obstacle
+        ? ApiErrors.ClusterNotAvail with { Description = obstacle }
+        : null;
+
+    /// <inheritdoc cref="IStreamsGrain.StepDownAsync"/>
+    public Task<string?> StepDownAsync(StreamSettings stream, string? successor) => Streams.StepDownAsync(stream.Channel, successor);
+
     /// <inheritdoc cref="StreamCatalog.ReachAsync"/>
     public Task ReachAsync(string name, ulong? version, TimeSpan limit) => catalog.ReachAsync(KeyOf(name), version, limit);
 

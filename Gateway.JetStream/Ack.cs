@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Text;
 using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.JetStream;
 
@@ -14,7 +15,7 @@ internal readonly record struct AckNumbers(ulong DeliveryCount, ulong StreamSequ
 
 /// <summary>
 /// The subject on which a client acknowledges a message, which also carries the message's metadata: <c>$JS.ACK.stream.consumer.deliveries.stream
-/// sequence.consumer sequence.timestamp.pending</c>.
+/// sequence.consumer sequence.timestamp.pending</c>. The long form has the domain and a hash of the account before the stream, and may have more at its end.
 /// </summary>
 internal readonly ref struct AckSubject
 {
@@ -55,11 +56,18 @@ internal readonly ref struct AckSubject
         }
 
         var rest = subject["$JS.ACK.".Length..];
+        var isLong = rest.Count(SubjectRules.Separator) >= 8;
+        if (isLong)
+        {
+            TakeToken(ref rest);
+            TakeToken(ref rest);
+        }
+
         var stream = TakeToken(ref rest);
         var consumer = TakeToken(ref rest);
         if (!TryTakeNumber(ref rest, out var deliveries) || !TryTakeNumber(ref rest, out var streamSequence)
             || !TryTakeNumber(ref rest, out var consumerSequence) || !TryTakeNumber(ref rest, out var timestamp)
-            || !TryTakeNumber(ref rest, out var pending) || !rest.IsEmpty)
+            || !TryTakeNumber(ref rest, out var pending) || !(isLong || rest.IsEmpty))
         {
             return false;
         }

@@ -36,6 +36,13 @@ internal static class ApiAnswer
     }
 }
 
+/// <summary>The message that answers a request.</summary>
+internal readonly record struct ApiReply(ReadOnlyMemory<byte> Headers, byte[] Body)
+{
+    /// <summary>A reply that consists of a NATS status line.</summary>
+    public static ApiReply Status(string status) => new(Encoding.ASCII.GetBytes($"NATS/1.0 {status}\r\n\r\n"), []);
+}
+
 /// <summary>The content of an error answer. It includes, with empty values, the fields that nats-server always writes for that kind of request.</summary>
 internal sealed record Refusal(ApiError Error)
 {
@@ -121,7 +128,11 @@ internal sealed record AccountLimitsInfo
     };
 }
 
-internal sealed record RequestCounts(long Total, long Errors);
+internal sealed record RequestCounts(long Total, long Errors)
+{
+    [JsonPropertyOrder(-1)]
+    public int Level { get; } = ServerIdentity.ApiLevel;
+}
 
 /// <summary>Counts API requests since this server started. An account's requests are added to <paramref name="server"/> too.</summary>
 internal sealed class ApiCounts(ApiCounts? server = null)

@@ -43,7 +43,7 @@ internal static class ApiErrors
     public static readonly ApiError MirrorInvalidSubjectFilter = new(400, 10151, "mirror subject filter is invalid");
     public static readonly ApiError MirrorOverlappingSubjectFilters = new(400, 10152, "mirror subject filters can not overlap");
     public static readonly ApiError InsufficientResources = new(503, 10023, "insufficient resources");
-    public static readonly ApiError InvalidJson = new(400, 10025, "invalid JSON");
+    public static readonly ApiError InvalidJson = InvalidJsonBecause("the body is malformed, or a field has a value of the wrong type");
     public static readonly ApiError MaximumConsumersLimit = new(400, 10026, "maximum consumers limit reached");
     public static readonly ApiError MaximumStreamsLimit = new(400, 10027, "maximum number of streams reached");
     public static readonly ApiError MemoryResourcesExceeded = new(500, 10028, "insufficient memory resources available");
@@ -104,6 +104,70 @@ internal static class ApiErrors
     public static readonly ApiError ConsumerEmptyFilter = new(400, 10139, "consumer filter in FilterSubjects cannot be empty");
     public static readonly ApiError ConsumerAlreadyExists = new(400, 10148, "consumer already exists");
     public static readonly ApiError ConsumerDoesNotExist = new(400, 10149, "consumer does not exist");
+    public static readonly ApiError ClusterRequired = new(503, 10010, "JetStream clustering support required");
+    public static readonly ApiError ConsumerPriorityPolicyWithoutGroup =
+        new(400, 10159, "Setting PriorityPolicy requires at least one PriorityGroup to be set");
+    public static readonly ApiError ConsumerInvalidPriorityGroup = new(400, 10160, "Provided priority group does not exist for this consumer");
+    public static readonly ApiError ConsumerEmptyGroupName = new(400, 10161, "Group name cannot be an empty string");
+    public static readonly ApiError ConsumerInvalidGroupName =
+        new(400, 10162, "Valid priority group name must match A-Z, a-z, 0-9, -_/=)+ and may not exceed 16 characters");
+    public static readonly ApiError StreamWrongLastSequenceConstant = new(400, 10164, "wrong last sequence");
+    public static readonly ApiError MessageTTLInvalid = new(400, 10165, "invalid per-message TTL");
+    public static readonly ApiError MessageTTLDisabled = new(400, 10166, "per-message TTL is disabled");
+    public static readonly ApiError MessageIncrDisabled = new(400, 10168, "message counters is disabled");
+    public static readonly ApiError MessageIncrMissing = new(400, 10169, "message counter increment is missing");
+    public static readonly ApiError MessageIncrPayload = new(400, 10170, "message counter has payload");
+    public static readonly ApiError MessageIncrInvalid = new(400, 10171, "message counter increment is invalid");
+    public static readonly ApiError MessageCounterBroken = new(400, 10172, "message counter is broken");
+    public static readonly ApiError MirrorWithCounters = new(400, 10173, "stream mirrors can not also calculate counters");
+    public static readonly ApiError AtomicPublishDisabled = new(400, 10174, "atomic publish is disabled");
+    public static readonly ApiError AtomicPublishMissingSeq = new(400, 10175, "atomic publish sequence is missing");
+    public static readonly ApiError AtomicPublishIncompleteBatch = new(400, 10176, "atomic publish batch is incomplete");
+    public static readonly ApiError ConsumerPushWithPriorityGroup = new(400, 10178, "priority groups can not be used with push consumers");
+    public static readonly ApiError AtomicPublishInvalidBatchID = new(400, 10179, "atomic publish batch ID is invalid");
+    public static readonly ApiError ConsumerAckWaitNegative = new(400, 10183, "consumer ack wait needs to be positive");
+    public static readonly ApiError ConsumerBackOffNegative = new(400, 10184, "consumer backoff needs to be positive");
+    public static readonly ApiError RequiredApiLevel = new(412, 10185, "JetStream minimum api level required");
+    public static readonly ApiError MirrorWithMsgSchedules = new(400, 10186, "stream mirrors can not also schedule messages");
+    public static readonly ApiError SourceWithMsgSchedules = new(400, 10187, "stream source can not also schedule messages");
+    public static readonly ApiError MessageSchedulesDisabled = new(400, 10188, "message schedules is disabled");
+    public static readonly ApiError MessageSchedulesPatternInvalid = new(400, 10189, "message schedules pattern is invalid");
+    public static readonly ApiError MessageSchedulesTargetInvalid = new(400, 10190, "message schedules target is invalid");
+    public static readonly ApiError MessageSchedulesTTLInvalid = new(400, 10191, "message schedules invalid per-message TTL");
+    public static readonly ApiError MessageSchedulesRollupInvalid = new(400, 10192, "message schedules invalid rollup");
+    public static readonly ApiError ConsumerPriorityGroupWithPolicyNone = new(400, 10196, "consumer can not have priority groups when policy is none");
+    public static readonly ApiError ConsumerPinnedTTLWithoutPriorityPolicyNone = new(400, 10197, "PinnedTTL cannot be set when PriorityPolicy is none");
+    public static readonly ApiError MirrorWithAtomicPublish = new(400, 10198, "stream mirrors can not also use atomic publishing");
+    public static readonly ApiError AtomicPublishInvalidBatchCommit = new(400, 10200, "atomic publish batch commit is invalid");
+    public static readonly ApiError AtomicPublishContainsDuplicateMessage = new(400, 10201, "atomic publish batch contains duplicate message id");
+    public static readonly ApiError MessageSchedulesSourceInvalid = new(400, 10203, "message schedules source is invalid");
+    public static readonly ApiError BatchPublishDisabled = new(400, 10205, "batch publish is disabled");
+    public static readonly ApiError BatchPublishInvalidPattern = new(400, 10206, "batch publish pattern is invalid");
+    public static readonly ApiError BatchPublishInvalidBatchID = new(400, 10207, "batch publish ID is invalid");
+    public static readonly ApiError BatchPublishUnknownBatchID = new(400, 10208, "batch publish ID unknown");
+    public static readonly ApiError MirrorWithBatchPublish = new(400, 10209, "stream mirrors can not also use batch publishing");
+    public static readonly ApiError AtomicPublishTooManyInflight = new(429, 10210, "atomic publish too many inflight");
+    public static readonly ApiError BatchPublishTooManyInflight = new(429, 10211, "batch publish too many inflight");
+    public static readonly ApiError MessageSchedulesSchedulerInvalid = new(400, 10212, "message schedules invalid scheduler");
+    public static readonly ApiError MirrorDurableConsumerCfgInvalid = new(400, 10213, "stream mirror consumer config is invalid");
+    public static readonly ApiError SourceDurableConsumerCfgInvalid = new(400, 10215, "stream source consumer config is invalid");
+    public static readonly ApiError SourceDurableConsumerDuplicateDetected = new(400, 10216, "duplicate stream source consumer detected");
+    public static readonly ApiError ConsumerAckFCRequiresPush = new(400, 10218, "flow control ack policy requires a push based consumer");
+    public static readonly ApiError ConsumerAckFCRequiresFC = new(400, 10219, "flow control ack policy requires flow control");
+    public static readonly ApiError ConsumerAckFCRequiresMaxAckPending = new(400, 10220, "flow control ack policy requires max ack pending");
+    public static readonly ApiError ConsumerAckFCRequiresNoAckWait = new(400, 10221, "flow control ack policy requires unset ack wait");
+    public static readonly ApiError ConsumerAckFCRequiresNoMaxDeliver = new(400, 10222, "flow control ack policy requires unset max deliver");
+    public static readonly ApiError MessageSchedulesTimeZoneInvalid = new(400, 10223, "message schedules time zone is invalid");
+
+    public static ApiError InvalidJsonBecause(string reason) => new(400, 10025, $"invalid JSON: {reason}");
+
+    public static ApiError Pedantic(string reason) => new(400, 10157, $"pedantic mode: {reason}");
+
+    public static ApiError AtomicPublishUnsupportedHeaderBatch(string header) => new(400, 10177, $"atomic publish unsupported header used: {header}");
+
+    public static ApiError AtomicPublishTooLargeBatch(string limit) => new(400, 10199, $"atomic publish batch is too large: {limit}");
+
+    public static ApiError ConsumerInvalidReset(string reason) => new(400, 10204, $"invalid reset: {reason}");
 
     public static ApiError ConsumerCreate(string reason) => new(500, 10012, reason);
 

@@ -7,8 +7,8 @@ using Bayou.Gateway.JetStream.Backups;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>
-/// The JSON of the API, read as nats-server's library does: names in any case, unknown fields ignored, and null like a missing field. Durations are
-/// nanoseconds, kept here in steps of 100.
+/// The JSON of the API, read as nats-server's library does: names in any case, unknown fields ignored (<see cref="UnknownFields"/> finds them), and
+/// null like a missing field. Durations are nanoseconds, kept here in steps of 100.
 /// </summary>
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
@@ -36,20 +36,29 @@ namespace Bayou.Gateway.JetStream;
 [JsonSerializable(typeof(RestoreResult))]
 [JsonSerializable(typeof(CreationTime))]
 [JsonSerializable(typeof(ArchivedChannel))]
+[JsonSerializable(typeof(StreamState))]
+[JsonSerializable(typeof(ArchiveConsumer))]
 [JsonSerializable(typeof(ConsumerConfig))]
 [JsonSerializable(typeof(ConsumerInfo))]
 [JsonSerializable(typeof(ConsumerNames))]
 [JsonSerializable(typeof(ConsumerList))]
 [JsonSerializable(typeof(ConsumerCreateRequest))]
+[JsonSerializable(typeof(PauseRequest))]
+[JsonSerializable(typeof(PauseResult))]
+[JsonSerializable(typeof(UnpinRequest))]
+[JsonSerializable(typeof(ResetRequest))]
+[JsonSerializable(typeof(StepDownRequest))]
 [JsonSerializable(typeof(PullRequest))]
 [JsonSerializable(typeof(NakOptions))]
 [JsonSerializable(typeof(AccountInfo))]
 [JsonSerializable(typeof(Done))]
 [JsonSerializable(typeof(Refusal))]
 [JsonSerializable(typeof(PubRefusal))]
+[JsonSerializable(typeof(DetailedPubAck))]
+[JsonSerializable(typeof(FlowMessage))]
 [JsonSerializable(typeof(AckMetric))]
 [JsonSerializable(typeof(MaxDeliveriesAdvisory))]
-[JsonSerializable(typeof(ActionAdvisory))]
+[JsonSerializable(typeof(Advisory))]
 [JsonSerializable(typeof(JetStreamReport))]
 internal sealed partial class ApiJson : JsonSerializerContext
 {

@@ -1,9 +1,10 @@
 using System.Text.Json.Serialization;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>
-/// Configuration of a consumer. Names, order and omissions in JSON are those of nats-server 2.10. In a client's request 0 stands for the default;
+/// Configuration of a consumer. Names, order and omissions in JSON are those of nats-server. In a client's request 0 stands for the default;
 /// <see cref="ConsumerRules"/> fills in the defaults before the configuration is stored.
 /// </summary>
 internal sealed record ConsumerConfig
@@ -96,7 +97,42 @@ internal sealed record ConsumerConfig
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Direct { get; init; }
 
-    public IReadOnlyDictionary<string, string>? Metadata { get; init => field = Optional.Of(value); }
+    [JsonIgnore]
+    public IReadOnlyDictionary<string, string>? Metadata { get; init => field = ApiLevels.Hide(value); }
+
+    [JsonPropertyName("metadata")]
+    public IReadOnlyDictionary<string, string>? GivenMetadata { get => IsShown ? ApiLevels.Show(Metadata, ApiLevel) : Metadata; init => Metadata = value; }
+
+    /// <summary>Nothing is delivered before this time. Once the consumer exists, only a request to pause changes it.</summary>
+    public DateTimeOffset? PauseUntil { get; init => field = value == DateTimeOffset.MinValue ? null : value?.ToUniversalTime(); }
+
+    public IReadOnlyList<string>? PriorityGroups { get; init => field = Optional.Of(value); }
+
+    /// <summary>A text, since clients say "none" in several ways; null for none.</summary>
+    public string? PriorityPolicy { get; init => field = value == "none" ? null : Optional.Of(value); }
+
+    /// <summary>Time without a pull request after which a pinned client loses its pin.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public TimeSpan PriorityTimeout { get; init; }
+
+    /// <summary>The priority policy; null if it is unknown.</summary>
+    [JsonIgnore]
+    public PullPriority? Priority => PriorityPolicy switch
+    {
+        null => PullPriority.None,
+        "overflow" => PullPriority.Overflow,
+        "pinned_client" => PullPriority.PinnedClient,
+        "prioritized" => PullPriority.Prioritized,
+        _ => null,
+    };
+
+    /// <inheritdoc cref="StreamConfig.IsShown"/>
+    [JsonIgnore]
+    public bool IsShown { get; set; }
+
+    /// <inheritdoc cref="StreamConfig.ApiLevel"/>
+    [JsonIgnore]
+    public int ApiLevel => AckPolicy == AckPolicy.FlowControl ? 4 : PauseUntil is not null || PriorityPolicy is not null ? 1 : 0;
 
     [JsonIgnore]
     public bool IsPush => DeliverSubject is not null;
@@ -133,6 +169,9 @@ internal enum AckPolicy
     /// <summary>An ack also acknowledges all earlier messages.</summary>
     All,
     Explicit,
+
+    /// <summary>The client's answer to a flow control request acknowledges all messages up to the sequence that it names.</summary>
+    FlowControl,
 }
 
 /// <summary>How fast stored messages are sent.</summary>

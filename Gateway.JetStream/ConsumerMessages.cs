@@ -43,9 +43,46 @@ internal sealed record ConsumerInfo
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool PushBound { get; init; }
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Paused { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public TimeSpan PauseRemaining { get; init; }
+
     /// <summary>When this description was made.</summary>
     [JsonPropertyName("ts")]
     public required DateTimeOffset Time { get; init; }
+
+    public IReadOnlyList<PriorityGroupInfo>? PriorityGroups { get; init; }
+
+    /// <summary>Only in the answer to <c>RESET</c>: the sequence at which the consumer goes on.</summary>
+    [JsonPropertyName("reset_seq")]
+    public ulong? ResetSequence { get; init; }
+}
+
+/// <summary>A priority group, with its pinned client if it has one.</summary>
+internal sealed record PriorityGroupInfo(string Group, string? PinnedClientId, [property: JsonPropertyName("pinned_ts")] DateTimeOffset? PinnedTime);
+
+/// <summary><c>CONSUMER.PAUSE</c>: no time, or one in the past, ends the pause.</summary>
+internal sealed record PauseRequest
+{
+    public DateTimeOffset? PauseUntil { get; init; }
+}
+
+internal sealed record PauseResult(
+    bool Paused, DateTimeOffset PauseUntil, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] TimeSpan PauseRemaining);
+
+/// <summary><c>CONSUMER.UNPIN</c>.</summary>
+internal sealed record UnpinRequest
+{
+    public string Group { get; init => field = value ?? ""; } = "";
+}
+
+/// <summary><c>CONSUMER.RESET</c>: to a sequence or, without one, to the ack floor.</summary>
+internal sealed record ResetRequest
+{
+    [JsonPropertyName("seq")]
+    public ulong Sequence { get; init; }
 }
 
 /// <summary>A position, as a consumer sequence and the matching stream sequence.</summary>
@@ -85,6 +122,9 @@ internal sealed record ConsumerCreateRequest
 
     [JsonConverter(typeof(ActionName))]
     public ConsumerAction Action { get; init; }
+
+    /// <summary>Values that would be corrected, or taken from limits, are refused instead.</summary>
+    public bool Pedantic { get; init; }
 
     /// <summary>Reads a body and applies the consumer name from the subject. Returns an error if the body is invalid or contradicts the subject.</summary>
     public static ApiError? Read(in ApiSubject subject, ReadOnlySpan<byte> body, out ConsumerCreateRequest request)

@@ -36,9 +36,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
             return refusal;
         }
 
-        var batch = (int)Math.Min(request.Batch, int.MaxValue);
-        var order = new PullOrder(inbox, batch, request.MaxBytes, request.Expires, !request.NoWait, request.IdleHeartbeat);
-        var isTaken = await channels.PullAsync(new ChannelName(channel), consumer, order);
+        var isTaken = await channels.PullAsync(new ChannelName(channel), consumer, request.ToOrder(inbox));
         return isTaken ? default(ReadOnlyMemory<byte>?) : Protocol.ServerWriter.NoResponders.ToArray();
     }
 
@@ -65,9 +63,85 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
                 advisories.Tell(AdvisoryAction.Delete, stream.Name, subject.Consumer);
                 return new Done();
             default:
-                throw new NotSupportedException($"{subject.Operation} is no request about a consumer.");
+                return await LeaderCalls.RetryAsync(time, () => grain().InspectConsumersAsync(subject.Consumer)) is [var consumer, ..]
+                    ? await SteerAsync(subject.Operation, stream, consumer.Settings, body)
+                    : ApiErrors.ConsumerNotFound;
         }
     }
+
+    private Task<object> SteerAsync(ApiOperation operation, StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body) => operation switch
+    {
+        ApiOperation.ConsumerPause => PauseAsync(stream, consumer, body),
+        ApiOperation.ConsumerUnpin => UnpinAsync(stream, consumer, body),
+        ApiOperation.ConsumerReset => ResetAsync(stream, consumer, body),
+        ApiOperation.ConsumerLeaderStepdown => streams.StepDownAsync(stream, body),
+        _ => throw new NotSupportedException($"{operation} is no request about a consumer."),
+    };
+
+    private async Task<object> PauseAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body)
+    {
+        if (!ApiJson.TryReadOptional<PauseRequest>(body.Span, out var request))
+        {
+            return ApiErrors.InvalidJson;
+        }
+
+        var config = SettingsCodec.ConfigOf(consumer) with { PauseUntil = request.PauseUntil };
+        if (await RequireLevelAsync(config) is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        var settings = SettingsCodec.ToSettings(config, consumer.Name, consumer.Stream, consumer.Created) with { IsVolatile = consumer.IsVolatile };
+        var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, ConsumerIntent.Update));
+        var remaining = PauseLeftOf(settings);
+        return change?.Outcome == ConsumerOutcome.Done
+            ? new PauseResult(remaining > TimeSpan.Zero, config.PauseUntil ?? default, remaining)
+            : ApiErrors.ConsumerNotFound;
+    }
+
+    private async Task<object> UnpinAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body) =>
+        !ApiJson.TryRead<UnpinRequest>(body.Span, out var request) ? ApiErrors.InvalidJson
+        : request.Group.Length == 0 ? ApiErrors.InvalidJsonBecause("consumer group not specified")
+        : !ConsumerRules.IsGroupName(request.Group) ? ApiErrors.ConsumerInvalidGroupName
+        : SettingsCodec.ConfigOf(consumer).PriorityGroups?.Contains(request.Group) != true ? ApiErrors.ConsumerInvalidPriorityGroup
+        : await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).UnpinAsync(consumer.Name)) == true ? new Done()
+        : ApiErrors.ConsumerNotFound;
+
+    private async Task<object> ResetAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body)
+    {
+        if (!ApiJson.TryReadOptional<ResetRequest>(body.Span, out var request))
+        {
+            return ApiErrors.InvalidJson;
+        }
+
+        if (request.Sequence > 0 && await FindWrongResetAsync(stream, SettingsCodec.ConfigOf(consumer), request.Sequence) is { } reason)
+        {
+            return ApiErrors.ConsumerInvalidReset(reason);
+        }
+
+        if (await streams.Account.RequireCurrentLevelAsync() is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ResetConsumerAsync(consumer.Name, request.Sequence));
+        return change?.Consumer is { } reset ? Describe(reset) with { ResetSequence = reset.LastDelivered + 1 } : ApiErrors.ConsumerNotFound;
+    }
+
+    /// <summary>A reset must not bring a consumer messages that its deliver policy leaves out.</summary>
+    private async Task<string?> FindWrongResetAsync(StreamSettings stream, ConsumerConfig config, ulong sequence) => config.DeliverPolicy switch
+    {
+        DeliverPolicy.All => null,
+        DeliverPolicy.ByStartSequence => sequence < config.StartSequence ? "below start seq" : null,
+        DeliverPolicy.ByStartTime => (await streams.ReadAsync(stream, new MessageGetRequest { Sequence = sequence, NextOf = ChannelPattern.All }))?.Timestamp
+            < UnixTime.ToNanoseconds(config.StartTime!.Value) ? "below start time" : null,
+        _ => "not allowed",
+    };
+
+    private async Task<ApiError?> RequireLevelAsync(ConsumerConfig config) => config.ApiLevel > 0 ? await streams.Account.RequireCurrentLevelAsync() : null;
+
+    private TimeSpan PauseLeftOf(ConsumerSettings consumer) =>
+        TimeSpan.FromTicks(Math.Max(0, consumer.PausedUntil - UnixTime.ToNanoseconds(time.GetUtcNow())) / TimeSpan.NanosecondsPerTick);
 
     private async Task<object> PutAsync(ApiSubject subject, StreamSettings stream, ReadOnlyMemory<byte> body)
     {
@@ -91,7 +165,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
     private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream, Dictionary<string, ConsumerConfig> known)
     {
         var limits = streams.Account.Narrow(streams.Limits, stream.Replicas);
-        if (ConsumerRules.Settle(request, SettingsCodec.ConfigOf(stream), known, limits, out var config) is { } refusal)
+        if ((ConsumerRules.Settle(request, SettingsCodec.ConfigOf(stream), known, limits, out var config) ?? await RequireLevelAsync(config)) is { } refusal)
         {
             return refusal;
         }
@@ -165,8 +239,8 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         Name = consumer.Settings.Name,
         Created = UnixTime.FromNanoseconds(consumer.Settings.Created),
         Config = SettingsCodec.ConfigOf(consumer.Settings) is { GivenName: null } unnamed
-            ? unnamed with { Name = consumer.Settings.Name }
-            : SettingsCodec.ConfigOf(consumer.Settings),
+            ? unnamed with { Name = consumer.Settings.Name, IsShown = true }
+            : SettingsCodec.ConfigOf(consumer.Settings) with { IsShown = true },
         Delivered = SequenceOf(consumer.DeliveryCount, consumer.LastDelivered, consumer.LastDeliveryTime),
         AckFloor = SequenceOf(consumer.AckFloorCount, consumer.IsBeforeFirstAck ? 0 : consumer.AckFloor, consumer.LastAckTime),
         Position = new(consumer.AckFloorCount, consumer.AckFloor, consumer.FirstGivenUp <= consumer.AckFloor ? consumer.FirstGivenUp : 0),
@@ -176,7 +250,12 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         PendingCount = consumer.PendingCount,
         PushBound = consumer.IsBound,
         Cluster = streams.DescribeCluster(consumer.Leader, consumer.Followers, consumer.Lags),
+        Paused = PauseLeftOf(consumer.Settings) > TimeSpan.Zero,
+        PauseRemaining = PauseLeftOf(consumer.Settings),
         Time = time.GetUtcNow(),
+        PriorityGroups = SettingsCodec.ConfigOf(consumer.Settings).PriorityGroups?.Select(group => consumer.Pin is { } pin && pin.Group == group
+            ? new PriorityGroupInfo(group, pin.Id, UnixTime.FromNanoseconds(pin.Since))
+            : new PriorityGroupInfo(group, PinnedClientId: null, PinnedTime: null)).ToList(),
     };
 
     private static SequenceInfo SequenceOf(ulong consumer, ulong stream, long lastActive) => new()

@@ -2,11 +2,12 @@ using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
 using static Bayou.Gateway.JetStream.ApiErrors;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Applies defaults to a consumer's configuration and finds its first error, in the words of nats-server 2.10.</summary>
+/// <summary>Applies defaults to a consumer's configuration and finds its first error, in the words of nats-server.</summary>
 internal static class ConsumerRules
 {
     private const int DefaultMaxWaiting = 512;
@@ -16,6 +17,8 @@ internal static class ConsumerRules
 
     private static readonly TimeSpan DefaultAckWait = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan DefaultInactiveThreshold = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DefaultPinTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan AckHeartbeat = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ShortestHeartbeat = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ShortestExpiry = TimeSpan.FromMilliseconds(1);
 
@@ -30,14 +33,14 @@ internal static class ConsumerRules
         JetStreamLimits limits,
         out ConsumerConfig stored)
     {
-        var config = WithDefaults(request.Config, stream, limits);
+        var current = request.Config.GivenName is { } name ? consumers.GetValueOrDefault(name) : null;
+        var config = WithDefaults(current is null ? request.Config : request.Config with { PauseUntil = current.PauseUntil }, stream, limits);
         stored = config;
-        if (Check(config, stream, limits) is { } error)
+        if (((request.Pedantic ? CheckPedantic(request.Config, stream, limits) : null) ?? Check(config, stream, limits)) is { } error)
         {
             return error;
         }
 
-        var current = config.GivenName is { } name ? consumers.GetValueOrDefault(name) : null;
         return (current, request.Action) switch
         {
             (null, ConsumerAction.Update) => ConsumerDoesNotExist,
@@ -57,15 +60,43 @@ internal static class ConsumerRules
         _ => null,
     };
 
+    /// <summary>Whether a text may be the name of a priority group.</summary>
+    public static bool IsGroupName(string name) => name.Length is > 0 and <= 16 && name.All(static c => char.IsAsciiLetterOrDigit(c) || "/_=-".Contains(c));
+
+    /// <summary>Refuses a pedantic request whose values would be corrected, or taken from a limit.</summary>
+    private static ApiError? CheckPedantic(ConsumerConfig config, StreamConfig stream, JetStreamLimits limits) => config switch
+    {
+        { MaxDeliveries: < -1 } => Pedantic("max_deliver must be set to -1"),
+        { MaxWaiting: < 0 } => Pedantic("max_waiting must not be negative"),
+        { MaxAckPending: < -1 } => Pedantic("max_ack_pending must be set to -1"),
+        { MaxRequestBatch: < 0 } => Pedantic("max_batch must not be negative"),
+        { MaxRequestExpires.Ticks: < 0 } => Pedantic("max_expires must not be negative"),
+        { MaxRequestBytes: < 0 } => Pedantic("max_bytes must not be negative"),
+        { IdleHeartbeat.Ticks: < 0 } => Pedantic("idle_heartbeat must not be negative"),
+        { InactiveThreshold.Ticks: < 0 } => Pedantic("inactive_threshold must not be negative"),
+        { PriorityTimeout.Ticks: < 0 } => Pedantic("priority_timeout must not be negative"),
+        { RedeliveryWaits: [var first, ..] } when first != (config.AckWait == TimeSpan.Zero ? DefaultAckWait : config.AckWait) =>
+            Pedantic("first backoff value has to equal batch AckWait"),
+        { MaxAckPending: 0 } when stream.ConsumerLimits.MaxAckPending > 0 => Pedantic("max_ack_pending must be set if it's configured in stream limits"),
+        { InactiveThreshold.Ticks: 0 } when stream.ConsumerLimits.InactiveThreshold > TimeSpan.Zero =>
+            Pedantic("inactive_threshold must be set if it's configured in stream limits"),
+        { IsPush: false, MaxRequestBatch: 0 } when limits.MaxRequestBatch > 0 => Pedantic("max_request_batch must be set if it's JetStream limits are set"),
+        { AckPolicy: AckPolicy.FlowControl, IsPush: true, FlowControl: false } => ConsumerAckFCRequiresFC,
+        { AckPolicy: AckPolicy.FlowControl, IsPush: true } when config.IdleHeartbeat != AckHeartbeat =>
+            StreamInvalidConfig("flow control ack policy heartbeat needs to be 1s"),
+        _ => null,
+    };
+
     private static ConsumerConfig WithDefaults(ConsumerConfig config, StreamConfig stream, JetStreamLimits limits)
     {
+        config = config.AckPolicy == AckPolicy.FlowControl ? config with { FlowControl = true, IdleHeartbeat = AckHeartbeat } : config;
         var hasAcks = config.AckPolicy != AckPolicy.None;
         var inactiveThreshold = config.InactiveThreshold == TimeSpan.Zero ? stream.ConsumerLimits.InactiveThreshold : config.InactiveThreshold;
         return config with
         {
             MaxWaiting = config is { IsPush: false, MaxWaiting: 0 } ? DefaultMaxWaiting : config.MaxWaiting,
             AckWait = config.RedeliveryWaits is [var first, ..] ? first
-                : config.AckWait == TimeSpan.Zero && hasAcks ? DefaultAckWait
+                : config is { AckWait.Ticks: 0, AckPolicy: AckPolicy.All or AckPolicy.Explicit } ? DefaultAckWait
                 : config.AckWait,
             MaxDeliveries = config.MaxDeliveries == 0 ? -1 : config.MaxDeliveries,
             MaxAckPending = config.MaxAckPending != 0 ? config.MaxAckPending
@@ -75,17 +106,43 @@ internal static class ConsumerRules
                 : DefaultMaxAckPending,
             MaxRequestBatch = config is { IsPush: false, MaxRequestBatch: 0 } ? limits.MaxRequestBatch : config.MaxRequestBatch,
             InactiveThreshold = config.DurableName is null && inactiveThreshold <= TimeSpan.Zero ? DefaultInactiveThreshold : inactiveThreshold,
+            PriorityTimeout = config is { Priority: PullPriority.PinnedClient, PriorityTimeout.Ticks: <= 0 } ? DefaultPinTimeout : config.PriorityTimeout,
         };
     }
 
     private static ApiError? Check(ConsumerConfig config, StreamConfig stream, JetStreamLimits limits) =>
         CheckReplicas(config, stream, limits)
+        ?? CheckAcks(config)
         ?? CheckTexts(config)
         ?? (config.IsPush ? CheckPush(config, stream) : CheckPull(config, stream, limits))
         ?? (limits.MaxAckPending > 0 && config.MaxAckPending > limits.MaxAckPending ? ConsumerMaxPendingAckExcess(limits.MaxAckPending) : null)
         ?? CheckLimits(config, stream.ConsumerLimits)
         ?? CheckFilters(config)
-        ?? (FindWrongStart(config) is { } reason ? ConsumerInvalidPolicy($"consumer delivery policy is deliver {reason}") : null);
+        ?? (FindWrongStart(config) is { } reason ? ConsumerInvalidPolicy($"consumer delivery policy is deliver {reason}") : null)
+        ?? CheckPriority(config);
+
+    private static ApiError? CheckAcks(ConsumerConfig config) => config switch
+    {
+        _ when config.RedeliveryWaits?.Any(static wait => wait < TimeSpan.Zero) == true => ConsumerBackOffNegative,
+        { AckWait.Ticks: < 0 } => ConsumerAckWaitNegative,
+        { AckPolicy: not AckPolicy.FlowControl } => null,
+        { IsPush: false } => ConsumerAckFCRequiresPush,
+        { MaxAckPending: <= 0 } => ConsumerAckFCRequiresMaxAckPending,
+        not { AckWait.Ticks: 0, RedeliveryWaits: null } => ConsumerAckFCRequiresNoAckWait,
+        { MaxDeliveries: > 0 } => ConsumerAckFCRequiresNoMaxDeliver,
+        _ => null,
+    };
+
+    private static ApiError? CheckPriority(ConsumerConfig config) => config switch
+    {
+        { Priority: null } => InvalidJsonBecause($"unknown priority policy: \"{config.PriorityPolicy}\""),
+        { Priority: PullPriority.None, PriorityGroups: not null } => ConsumerPriorityGroupWithPolicyNone,
+        { Priority: PullPriority.None } => config.PriorityTimeout > TimeSpan.Zero ? ConsumerPinnedTTLWithoutPriorityPolicyNone : null,
+        { IsPush: true } => ConsumerPushWithPriorityGroup,
+        { PriorityGroups: null } => ConsumerPriorityPolicyWithoutGroup,
+        _ when config.PriorityGroups.Contains("") => ConsumerEmptyGroupName,
+        _ => config.PriorityGroups.All(IsGroupName) ? null : ConsumerInvalidGroupName,
+    };
 
     private static ApiError? CheckReplicas(ConsumerConfig config, StreamConfig stream, JetStreamLimits limits) => config switch
     {
@@ -170,7 +227,7 @@ internal static class ConsumerRules
     private static ApiError? CheckWorkQueue(ConsumerConfig config, StreamConfig stream, IReadOnlyDictionary<string, ConsumerConfig> consumers) => config switch
     {
         _ when stream.Retention != RetentionPolicy.WorkQueue || config.Direct => null,
-        { AckPolicy: not AckPolicy.Explicit } => ConsumerWQRequiresExplicitAck,
+        { AckPolicy: AckPolicy.None or AckPolicy.All } => ConsumerWQRequiresExplicitAck,
         { Filters: [] } when consumers.Count > 0 => ConsumerWQMultipleUnfiltered,
         _ when CheckShare(config, stream, consumers) is { } error => error,
         { DeliverPolicy: not DeliverPolicy.All } => ConsumerWQConsumerNotDeliverAll,
@@ -188,6 +245,7 @@ internal static class ConsumerRules
     private static string? FindForbiddenChange(ConsumerConfig current, ConsumerConfig changed) => changed switch
     {
         _ when changed.DeliverPolicy != current.DeliverPolicy => "deliver policy can not be updated",
+        _ when changed.MemoryStorage != current.MemoryStorage => "storage type can not be updated",
         _ when changed.StartSequence != current.StartSequence => "start sequence can not be updated",
         _ when changed.StartTime != current.StartTime => "start time can not be updated",
         _ when changed.AckPolicy != current.AckPolicy => "ack policy can not be updated",

@@ -23,13 +23,15 @@ internal sealed partial class JetStreamApi
     private readonly ILogger _logger;
     private readonly string? _domain;
     private readonly StreamingConnection _server = new();
+    private readonly bool _isStrict;
+    private readonly DirectGets _gets;
     private readonly StreamSnapshots _snapshots;
     private readonly StreamRestores _restores;
     private InternalSubscription[] _refusals = [];
 
     public JetStreamApi(
         Account account, StreamCatalog catalog, GatewayOptions options, ServerIdentity identity, IGrainFactory grains, ChannelClient channels,
-        StoredMessages stored, ApiCounts counts, TimeProvider time, ILogger logger)
+        StoredMessages stored, ApiCounts counts, CurrentSettings settings, TimeProvider time, ILogger logger)
     {
         _router = account.Router;
         _channels = channels;
@@ -38,12 +40,19 @@ internal sealed partial class JetStreamApi
         _domain = options.JetStream.Domain;
         Counts = new ApiCounts(counts);
         Replies = new InternalPublishers(_router);
-        Receivers = new JetStreamReceivers(_router, stored, _domain, time);
-        var advisories = new Advisories(Replies, _domain, time);
+        _isStrict = options.JetStream.IsStrict;
+        Advisories = new Advisories(Replies, account.Name, _domain, time);
+        Receivers = new JetStreamReceivers(_router, stored, _domain, time)
+        {
+            Advisories = Advisories,
+            Place = options.JetStream.HasLongAckSubjects ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}." : "",
+            Acknowledge = AcknowledgeUpTo,
+        };
         Streams = new StreamRequests(
             new AccountStreams(account, catalog, grains, time), grains, channels, stored, options.JetStream, identity.Name, options.Cluster?.Name, time,
-            advisories, Counts);
-        Consumers = new ConsumerRequests(Streams, grains, channels, time, advisories);
+            Advisories, Counts);
+        Consumers = new ConsumerRequests(Streams, grains, channels, time, Advisories);
+        _gets = new DirectGets(Streams, grains, stored, Replies, settings, time);
         _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, time);
         _restores = new StreamRestores(Streams, grains, stored, Replies, time, logger);
     }
@@ -56,6 +65,8 @@ internal sealed partial class JetStreamApi
     public JetStreamReceivers Receivers { get; }
 
     public InternalPublishers Replies { get; }
+
+    public Advisories Advisories { get; }
 
     /// <summary>Counts the account's API requests.</summary>
     public ApiCounts Counts { get; }
@@ -85,7 +96,7 @@ internal sealed partial class JetStreamApi
     private StreamingConnection ClientOf(in PublishedMessage message) => message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : _server;
 
     /// <summary>Sends an answer when it is ready. If this server has sent the client away meanwhile, the answer follows it to its new server.</summary>
-    private async Task AnswerAsync(StreamingConnection client, string replyTo, Func<Task<Answer?>> find)
+    private async Task AnswerAsync(StreamingConnection client, string replyTo, Func<Task<ApiReply?>> find)
     {
         client.OnRequestIssued();
         try
@@ -109,30 +120,34 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>Handles a client's request. Returns null if the reply is sent separately: by the consumer for a pull, or by the snapshot sender.</summary>
-    private async Task<Answer?> HandleAsync(string subject, byte[] body, string replyTo)
+    private async Task<ApiReply?> HandleAsync(string subject, byte[] body, string replyTo, bool needsHigherLevel = false)
     {
         try
         {
             if (ApiSubject.Parse(subject) is not { } request)
             {
-                return Answer.Status("503");
+                return ApiReply.Status("503");
             }
 
             switch (request.Operation)
             {
                 case ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet when !Streams.Account.AreAllowed:
-                    return Answer.Status("503");
+                    return ApiReply.Status("503");
                 case var operation when !Streams.Account.AreAllowed:
                     return Count(ApiAnswer.Refuse(operation, ApiErrors.NotEnabledForAccount));
+                case ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet when needsHigherLevel:
+                    return ApiReply.Status("412 Required Api Level");
+                case var operation when (needsHigherLevel ? ApiErrors.RequiredApiLevel : _isStrict ? UnknownFields.Check(operation, body) : null) is { } error:
+                    return Count(ApiAnswer.Refuse(operation, error));
                 case ApiOperation.ConsumerMsgNext:
-                    return await Consumers.PullAsync(request.Stream, request.Consumer, body, replyTo) is { } status ? new Answer(status, []) : null;
+                    return await Consumers.PullAsync(request.Stream, request.Consumer, body, replyTo) is { } status ? new ApiReply(status, []) : null;
                 case ApiOperation.StreamSnapshot:
                     await _snapshots.HandleAsync(request.Stream, body, answer => Replies.SendWithHeaders(replyTo, headers: [], Counts.Count(answer)));
                     return null;
                 case ApiOperation.StreamRestore:
                     return Count(await _restores.HandleAsync(request.Stream, body));
                 case ApiOperation.DirectGet:
-                    return await GetDirectAsync(request, body);
+                    return await _gets.HandleAsync(request, body, replyTo);
                 case var _ when subject.StartsWith(ApiSubject.ConsumerPrefix, StringComparison.Ordinal):
                     return Count(await Consumers.HandleAsync(request, body));
                 default:
@@ -147,51 +162,25 @@ internal sealed partial class JetStreamApi
         }
     }
 
-    private async Task<Answer?> HandleEarlyAsync(Task<bool> held, string subject, byte[] body, string replyTo) =>
-        await held ? await HandleAsync(subject, body, replyTo)
+    private async Task<ApiReply?> HandleEarlyAsync(Task<bool> held, string subject, byte[] body, string replyTo, bool needsHigherLevel) =>
+        await held ? await HandleAsync(subject, body, replyTo, needsHigherLevel)
         : ApiSubject.Parse(subject)?.Operation is { } operation and not (ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet)
             ? Count(ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail))
-            : Answer.Status("503");
+            : ApiReply.Status("503");
 
-    /// <summary>Answers a direct get with the message itself, plus headers that say where it is stored.</summary>
-    private async Task<Answer> GetDirectAsync(ApiSubject subject, byte[] body)
+    private void AcknowledgeUpTo(ConsumerSettings consumer, ulong sequence)
     {
-        var request = new MessageGetRequest { LastOf = subject.Filter };
-        if (await Streams.FindAsync(subject.Stream) is not { } stream || !SettingsCodec.ConfigOf(stream).AllowDirect)
-        {
-            return Answer.Status("503");
-        }
-
-        if (subject.Filter.Length == 0 && FindProblem(body, out request) is { } problem)
-        {
-            return Answer.Status(problem);
-        }
-
-        return await Streams.ReadAsync(stream, request) is { } message
-            ? new Answer(PlaceHeaders.Add(message.Headers, stream.Name, message.Subject, message.Sequence, message.Timestamp), message.Payload)
-            : Answer.Status("404 Message Not Found");
+        var collector = CollectAcks(consumer.Stream, consumer.Name);
+        collector.Add(new ConsumerAck(sequence), _server);
+        collector.Send();
     }
 
-    private static string? FindProblem(byte[] body, out MessageGetRequest request)
-    {
-        var isRead = ApiJson.TryReadOptional<MessageGetRequest>(body, out var read);
-        request = read ?? new MessageGetRequest();
-        return !isRead ? "408 Malformed Request"
-            : request == new MessageGetRequest() ? "408 Empty Request"
-            : request.Check() is not null ? "408 Bad Request"
-            : null;
-    }
+    private ConsumerAckCollector CollectAcks(string stream, string consumer) => new(() => Streams.FindAsync(stream), consumer, _channels, _logger);
 
-    private Answer Count(byte[] answer) => new(default, Counts.Count(answer));
+    private ApiReply Count(byte[] answer) => new(default, Counts.Count(answer));
 
     [LoggerMessage(3203, LogLevel.Warning, "JetStream request on {Subject} failed without an answer")]
     private partial void LogRequestFailed(Exception exception, string subject);
-
-    private readonly record struct Answer(ReadOnlyMemory<byte> Headers, byte[] Body)
-    {
-        /// <summary>An answer that consists of a NATS status line.</summary>
-        public static Answer Status(string status) => new(Encoding.ASCII.GetBytes($"NATS/1.0 {status}\r\n\r\n"), []);
-    }
 
     /// <summary>Takes API requests, and answers each as soon as it can.</summary>
     private sealed class Requests(JetStreamApi api, int prefixLength, Func<int, Task<bool>>? hold = null) : IInternalSubscriber
@@ -202,8 +191,10 @@ internal sealed partial class JetStreamApi
             {
                 var subject = ApiSubject.Prefix + Encoding.UTF8.GetString(message.Subject[prefixLength..]);
                 var (body, replyTo) = (message.Payload.ToArray(), Encoding.UTF8.GetString(message.ReplyTo));
-                _ = api.AnswerAsync(api.ClientOf(message), replyTo, () =>
-                    hold is null ? api.HandleAsync(subject, body, replyTo) : api.HandleEarlyAsync(hold(body.Length), subject, body, replyTo));
+                var needsHigherLevel = ApiLevels.AreTooLow(message.Headers);
+                _ = api.AnswerAsync(api.ClientOf(message), replyTo, () => hold is null
+                    ? api.HandleAsync(subject, body, replyTo, needsHigherLevel)
+                    : api.HandleEarlyAsync(hold(body.Length), subject, body, replyTo, needsHigherLevel));
             }
         }
 
@@ -272,7 +263,7 @@ internal sealed partial class JetStreamApi
         }
 
         private Target Find(ReadOnlySpan<byte> stream, ReadOnlySpan<byte> consumer) => new(stream.ToArray(), consumer.ToArray(), _collectors.GetOrAdd(
-            (Encoding.UTF8.GetString(stream), Encoding.UTF8.GetString(consumer)), static (key, self) => self.Create(key.Stream, key.Consumer), this));
+            (Encoding.UTF8.GetString(stream), Encoding.UTF8.GetString(consumer)), static (key, api) => api.CollectAcks(key.Stream, key.Consumer), api));
 
         /// <summary>The pull waits for the ack: if it overtook that, it would bring the same message again.</summary>
         private bool AddAndPull(Target target, in ConsumerAck ack, StreamingConnection client, string replyTo, bool isOwn, byte[] request)
@@ -286,15 +277,12 @@ internal sealed partial class JetStreamApi
         private bool AddAndConfirm(Target target, in ConsumerAck ack, StreamingConnection client, string replyTo, bool isOwn) =>
             target.Collector.Add(ack, client, isTaken => Confirm(client, replyTo, isOwn || isTaken == true ? isTaken : null), isConfirmed: true);
 
-        private ConsumerAckCollector Create(string stream, string consumer) =>
-            new(() => api.Streams.FindAsync(stream), consumer, api._channels, api._logger);
-
         /// <summary>Replies to an ack. If the outcome is unknown there is no reply, and the client times out.</summary>
         private void Confirm(StreamingConnection client, string? replyTo, bool? isTaken)
         {
             if (replyTo is not null && isTaken is { } taken)
             {
-                _ = api.AnswerAsync(client, replyTo, () => Task.FromResult<Answer?>(taken ? new Answer(default, []) : Answer.Status("503")));
+                _ = api.AnswerAsync(client, replyTo, () => Task.FromResult<ApiReply?>(taken ? new ApiReply(default, []) : ApiReply.Status("503")));
             }
         }
 

@@ -35,28 +35,30 @@ public sealed class JetStreamGateway : IDisposable
 
     internal JetStreamGateway(
         GatewayOptions options, StreamingOptions streaming, ServerIdentity identity, AccountTable accounts, IGrainFactory grains, ChannelClient channels,
-        StreamingService service, PublishBacklog backlog, ClientGate gate, TimeProvider time, ILogger<JetStreamGateway> logger, PayloadCipher? cipher)
+        StreamingService service, PublishBacklog backlog, ClientGate gate, TimeProvider time, ILogger<JetStreamGateway> logger, PayloadCipher? cipher,
+        CurrentSettings settings)
     {
         var stored = new StoredMessages(cipher, () => _catalog!.WantLevel(FormatLevels.EncryptedHeaders));
-        var counts = new ApiCounts();
+        var (counts, batches) = (new ApiCounts(), new BatchRoom(options.JetStream.Limits.Batch, time));
         (_accounts, _service, _time, _roomBytes) = (accounts, service, time, streaming.StartBufferBytes);
         _hasStandbys = streaming.FaultToleranceGroup.Length > 0;
         _catalog = new StreamCatalog(accounts, grains, Listen, _hasStandbys ? InterestScope.Cluster : InterestScope.ThisServer, gate, time, logger);
-        _open = account => new JetStreamApi(account, _catalog, options, identity, grains, channels, stored, counts, time, logger);
+        _open = account => new JetStreamApi(account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger);
         Receivers = new AccountReceivers(Find);
         Page = new JetStreamPage(Find, _catalog, grains, options.JetStream, counts, identity, () => _needsCluster && !service.IsServing, time);
 
         StreamPublisher Listen(StreamSettings stream)
         {
-            var replies = Find(ChannelKey.Parse(stream.Name).Account).Replies;
+            var api = Find(ChannelKey.Parse(stream.Name).Account);
             return new StreamPublisher(
                 AccountStreams.Shown(stream),
                 options.JetStream.Domain,
-                isSilent: SettingsCodec.ConfigOf(stream).NoAck,
-                acks => new ChannelPublisher(new ChannelName(stream.Channel), channels, backlog, replies, acks, static _ => { }, logger, cipher),
+                acks => new ChannelPublisher(new ChannelName(stream.Channel), channels, backlog, api.Replies, acks, static _ => { }, logger, cipher),
                 stored,
                 backlog,
-                replies);
+                api.Replies,
+                batches,
+                api.Advisories);
         }
     }
 

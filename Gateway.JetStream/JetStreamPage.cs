@@ -19,7 +19,7 @@ internal sealed class JetStreamPage(
 
     public bool LacksCluster => lacksCluster();
 
-    private JetStreamLimitsReport Limits => new(options.MaxMemoryBytes ?? -1, options.MaxFileBytes ?? -1, options.StoreDirectory);
+    private JetStreamLimitsReport Limits => new(options.MaxMemoryBytes ?? -1, options.MaxFileBytes ?? -1, options.StoreDirectory, options.IsStrict);
 
     private JetStreamTotals Totals => new() { Accounts = catalog.AccountCount, Api = counts.Current };
 
@@ -171,7 +171,7 @@ internal sealed record JetStreamReport : JetStreamTotals
 internal sealed record JetStreamSummary(JetStreamLimitsReport Config, JetStreamTotals Stats);
 
 /// <summary>Negative for no limit.</summary>
-internal sealed record JetStreamLimitsReport(long MaxMemory, long MaxStorage, string? StoreDir);
+internal sealed record JetStreamLimitsReport(long MaxMemory, long MaxStorage, string? StoreDir, bool Strict);
 
 internal sealed record JetStreamAccount : JetStreamTotals
 {

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Connections;
@@ -30,6 +31,17 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     public const int Protocol = 1;
 
     public int Number => Protocol;
+
+    /// <summary>Announces changes of pauses and pins; null for no announcements.</summary>
+    public Advisories? Advisories { get; init; }
+
+    /// <summary>Tokens that the subjects of acks and flow control have before the stream's name, each with its dot.</summary>
+    public string Place { get; init; } = "";
+
+    /// <summary>Acknowledges a consumer's messages up to a sequence, for a client that has answered flow control.</summary>
+    public Action<ConsumerSettings, ulong> Acknowledge { get; init; } = static (_, _) => { };
+
+    public void Advise(ConsumerSettings consumer, ConsumerEvent what, ConsumerPin? pin) => Advisories?.Tell(consumer, what, pin);
 
     public IReceiverWriter Open(ChannelName channel, ConsumerSettings consumer, string inbox) => new Writer(this, channel, consumer, inbox);
 
@@ -112,9 +124,13 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         private readonly SubjectRouter _router;
         private readonly InternalSubscription _subscription;
 
-        public Question(SubjectRouter router, string subject)
+        /// <summary>Gets the last stream sequence that the client says it has; 0 if it does not say.</summary>
+        private readonly Action<ulong> _onAnswer;
+
+        public Question(SubjectRouter router, string subject, Action<ulong> onAnswer)
         {
             Subject = subject;
+            _onAnswer = onAnswer;
             _router = router;
             _subscription = router.Subscribe(Encoding.UTF8.GetBytes(subject), this, scope: InterestScope.Cluster);
         }
@@ -123,7 +139,16 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
         public Task Answered => _answered.Task;
 
-        public void OnMessage(in PublishedMessage message) => _answered.TrySetResult();
+        /// <summary>Whether the wait has ended without an answer.</summary>
+        public bool IsLost { get; private set; }
+
+        public void OnMessage(in PublishedMessage message)
+        {
+            if (_answered.TrySetResult())
+            {
+                _onAnswer(Utf8Parser.TryParse(HeaderBlock.Find(message.Headers, "Nats-Last-Stream"u8), out ulong last, out _) ? last : 0);
+            }
+        }
 
         public void OnReadCompleted(Connection publisher)
         {
@@ -133,7 +158,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         /// <summary>Stops waiting for the answer.</summary>
         public void End()
         {
-            _answered.TrySetResult();
+            IsLost = _answered.TrySetResult();
             _router.Unsubscribe(_subscription);
         }
     }
@@ -142,7 +167,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
     {
         private readonly byte[] _inbox = Encoding.UTF8.GetBytes(inbox);
         private readonly MessageSubjects _subjects = new(channel.Value);
-        private readonly byte[] _acks = AckSubject.PrefixOf(consumer.Stream, consumer.Name);
+        private readonly byte[] _acks = AckSubject.PrefixOf(receivers.Place + consumer.Stream, consumer.Name);
         private readonly ConsumerConfig _config = SettingsCodec.ConfigOf(consumer);
         private byte[]? _group;
         private InternalPublisher? _publisher;
@@ -150,6 +175,10 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
         private long _window = FirstWindowBytes;
         private long _unanswered;
         private Question? _question;
+
+        /// <summary>Messages written since the last flow control request. Begins at 1, since an earlier leader may have sent some.</summary>
+        private long _unaskedCount = 1;
+        private bool _isIdle;
 
         public bool IsHeard
         {
@@ -161,6 +190,10 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
                 return isHeard;
             }
         }
+
+        /// <summary>Whether acks are due from a client that acknowledges by flow control: before the consumer runs out of room, and when it is idle.</summary>
+        private bool AreAcksDue => _config.AckPolicy == AckPolicy.FlowControl && _question is not { Answered.IsCompleted: false }
+            && (2 * _unaskedCount > consumer.MaxPending || (_isIdle && (_unaskedCount > 0 || _question is { IsLost: true })));
 
         private InternalPublisher Publisher => _publisher ??= receivers._replies.Rent();
 
@@ -180,7 +213,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
                 Subject = _inbox,
                 StoredSubject = _subjects.Of(message),
                 ReplyTo = reply,
-                Headers = _config.HeadersOnly ? HeadersOf(headers.Bytes, payload.Bytes.Length) : headers.Bytes,
+                Headers = HeadersOf(headers.Bytes, payload.Bytes.Length, numbers.PinId),
                 Payload = _config.HeadersOnly ? [] : payload.Bytes,
             });
             if (outcome.ReceiverCount == 0)
@@ -189,6 +222,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
             }
 
             _mostPending = outcome.MostPending ?? _mostPending;
+            _unaskedCount++;
             _unanswered += headers.Bytes.Length + payload.Bytes.Length;
             return true;
         }
@@ -200,12 +234,13 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
             using var headers = receivers._stored.OpenHeaders(message.Headers);
             using var payload = receivers._stored.OpenPayload(message);
             return _subjects.Of(message).Length + WriteReply(reply, message, numbers).Length
-                + (_config.HeadersOnly ? HeadersOf(headers.Bytes, payload.Bytes.Length).Length : headers.Bytes.Length + payload.Bytes.Length);
+                + HeadersOf(headers.Bytes, payload.Bytes.Length, numbers.PinId).Length + (_config.HeadersOnly ? 0 : payload.Bytes.Length);
         }
 
         /// <summary>Sends an idle heartbeat. If a flow control request is unanswered it may have been lost, so the heartbeat names its reply subject.</summary>
         public void Beat(ulong number, ulong sequence)
         {
+            _isIdle = true;
             Span<byte> status = stackalloc byte[ConsumerStatus.MaxBytes];
             TellStatus(_question is { Answered.IsCompleted: false } question
                 ? ConsumerStatus.Stalled(number, sequence, question.Subject)
@@ -222,6 +257,8 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
                 ReceiverNotice.BatchCompleted => status[..ConsumerStatus.WriteBatchCompleted(status, pendingMessages, pendingBytes)],
                 ReceiverNotice.MessageTooLarge => status[..ConsumerStatus.WriteMessageTooLarge(status, pendingMessages, pendingBytes)],
                 ReceiverNotice.ServerShutdown => status[..ConsumerStatus.WriteServerShutdown(status, pendingMessages, pendingBytes)],
+                ReceiverNotice.PinLost => status[..ConsumerStatus.WritePinLost(status, pendingMessages, pendingBytes)],
+                ReceiverNotice.PinMismatch => ConsumerStatus.PinMismatch,
                 ReceiverNotice.ConsumerDeleted => ConsumerStatus.ConsumerDeleted,
                 ReceiverNotice.LeadershipChange => ConsumerStatus.LeadershipChange,
                 _ => ConsumerStatus.ExceededMaxWaiting,
@@ -230,7 +267,8 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
         public ValueTask FlushAsync()
         {
-            var question = consumer.HasFlowControl && _unanswered >= _window ? Ask() : null;
+            var question = consumer.HasFlowControl && (_unanswered >= _window || AreAcksDue) ? Ask() : null;
+            _isIdle = false;
             if (_publisher is { } publisher)
             {
                 publisher.Flush();
@@ -259,21 +297,32 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
                 target, _acks, new AckNumbers(numbers.Deliveries, message.Sequence, numbers.Number, message.Timestamp, numbers.Pending))];
         }
 
-        private static byte[] HeadersOf(ReadOnlySpan<byte> own, int payloadLength)
+        private ReadOnlySpan<byte> HeadersOf(ReadOnlySpan<byte> own, int payloadLength, string? pinId) => !_config.HeadersOnly && pinId is null
+            ? own
+            : HeaderBlock.Rewrite(
+                own,
+                (_config.HeadersOnly ? string.Create(CultureInfo.InvariantCulture, $"Nats-Msg-Size: {payloadLength}\r\n") : "")
+                    + (pinId is null ? "" : $"Nats-Pin-Id: {pinId}\r\n"),
+                pinId is null ? [] : ["Nats-Pin-Id:"]);
+
+        private void OnAnswer(ulong last)
         {
-            var headers = own.IsEmpty ? "NATS/1.0\r\n\r\n"u8 : own;
-            return [.. headers[..^2], .. Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"Nats-Msg-Size: {payloadLength}\r\n\r\n"))];
+            if (last > 0 && _config.AckPolicy == AckPolicy.FlowControl)
+            {
+                receivers.Acknowledge(consumer, last);
+            }
         }
 
         private Question Ask()
         {
-            _question = new Question(receivers._router, string.Create(
-                CultureInfo.InvariantCulture, $"$JS.FC.{consumer.Stream}.{consumer.Name}.{Interlocked.Increment(ref receivers._questionCount)}"));
+            var number = Interlocked.Increment(ref receivers._questionCount);
+            var subject = string.Create(CultureInfo.InvariantCulture, $"$JS.FC.{receivers.Place}{consumer.Stream}.{consumer.Name}.{number}");
+            _question = new Question(receivers._router, subject, OnAnswer);
             Publisher.Publish(new PublishedMessage
             {
                 Subject = _inbox, ReplyTo = Encoding.UTF8.GetBytes(_question.Subject), Headers = ConsumerStatus.FlowControlRequest,
             });
-            (_unanswered, _window) = (0, Math.Min(2 * _window, LongestWindowBytes));
+            (_unanswered, _unaskedCount, _window) = (0, 0, Math.Min(2 * _window, LongestWindowBytes));
             return _question;
         }
 

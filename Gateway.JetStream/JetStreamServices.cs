@@ -28,7 +28,8 @@ public static class JetStreamServices
             provider.GetRequiredService<ClientGate>(),
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILogger<JetStreamGateway>>(),
-            provider.GetService<PayloadCipher>()))
+            provider.GetService<PayloadCipher>(),
+            provider.GetRequiredService<CurrentSettings>()))
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Receivers)
         .AddSingleton<IJetStreamReports>(static provider => provider.GetRequiredService<JetStreamGateway>().Page);
 }

@@ -24,15 +24,27 @@ internal sealed record OriginConfig
     /// <summary>Refused: streams of other accounts and domains are out of reach.</summary>
     public JsonElement? External { get; init; }
 
+    /// <summary>A consumer that the user has made on the origin, and that selects the messages.</summary>
+    public OriginConsumer? Consumer { get; init; }
+
     public StreamOrigin ToOrigin() => new()
     {
         Name = Name,
+        Consumer = Consumer?.Name ?? "",
         Mappings = FilterSubject is { } filter
             ? [new SubjectMapping(filter, "")]
             : [.. (SubjectTransforms ?? []).Select(static transform => new SubjectMapping(transform.Source, transform.Destination))],
         StartSequence = StartSequence,
         StartTime = StartTime is { } time ? UnixTime.ToNanoseconds(time) : 0,
     };
+}
+
+internal sealed record OriginConsumer
+{
+    public string Name { get; init => field = value ?? ""; } = "";
+
+    /// <summary>Checked and kept, but not used: streams of one cluster read each other directly.</summary>
+    public string DeliverSubject { get; init => field = value ?? ""; } = "";
 }
 
 /// <summary>Subject under which stored messages are published once more.</summary>

@@ -4,7 +4,7 @@ using static Bayou.Gateway.JetStream.ApiErrors;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Rules for mirrors and sources, in the order and the words of nats-server 2.10.</summary>
+/// <summary>Rules for mirrors and sources, in the order and the words of nats-server.</summary>
 internal static class OriginRules
 {
     public static ApiError? Check(StreamConfig config)
@@ -20,11 +20,14 @@ internal static class OriginRules
             { FilterSubject: not null, SubjectTransforms: not null } => MirrorMultipleFiltersNotAllowed,
             { SubjectTransforms: not null } when HasWrongFilter(mirror) => MirrorInvalidSubjectFilter,
             _ when HasOverlap(mirror) => MirrorOverlappingSubjectFilters,
+            _ when HasWrongConsumer(mirror) => MirrorDurableConsumerCfgInvalid,
             { External: not null } => ClusterUnSupportFeature,
             _ when !IsStream(mirror.Name) => MirrorInvalidStreamName,
             _ => null,
         }
         ?? sources.Select(CheckSource).FirstOrDefault(static error => error is not null)
+        ?? (sources.Where(static source => source.Consumer is not null).CountBy(static source => (source.Name, source.Consumer!.Name))
+            .Any(static shared => shared.Value > 1) ? SourceDurableConsumerDuplicateDetected : null)
         ?? (sources.DistinctBy(static source => source.ToOrigin().Key).Count() < sources.Count ? SourceDuplicateDetected : null);
     }
 
@@ -82,8 +85,14 @@ internal static class OriginRules
         _ when source.ToOrigin().Mappings.Any(static mapping => IsMalformed(mapping.Destination)) => SourceInvalidTransformDestination,
         { SubjectTransforms: not null } when HasWrongFilter(source) => SourceInvalidSubjectFilter,
         _ when HasOverlap(source) => SourceOverlappingSubjectFilters,
+        _ when HasWrongConsumer(source) => SourceDurableConsumerCfgInvalid,
         _ => null,
     };
+
+    /// <summary>A prepared consumer decides alone where copying begins and which messages it takes.</summary>
+    private static bool HasWrongConsumer(OriginConfig origin) => origin.Consumer is { } consumer
+        && !(SubjectNames.IsName(consumer.Name) && SubjectNames.IsSubject(consumer.DeliverSubject) && SubjectNames.IsLiteral(consumer.DeliverSubject)
+            && origin is { StartSequence: 0, StartTime: null, FilterSubject: null, SubjectTransforms: null });
 
     /// <summary>Whether the name is valid for a stream in this account.</summary>
     private static bool IsStream(string name) => SubjectNames.IsName(name) && ChannelKey.IsName(name);

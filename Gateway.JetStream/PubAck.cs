@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Gateway.JetStream;
 
@@ -31,6 +32,31 @@ internal sealed class PubAck(string stream, string? domain)
         return length + end.Length;
     }
 
+    /// <summary>Returns the ack that ends a batch, or that has a counter's value.</summary>
+    public byte[] Describe(ulong sequence, string? value = null, string? batch = null, ulong? count = null, bool isDuplicate = false) =>
+        ApiJson.Write(new DetailedPubAck(stream, domain, sequence, isDuplicate ? true : null, value, batch, count));
+
+    /// <summary>The error for a message that the stream's leader has refused.</summary>
+    public static ApiError ErrorOf(in PublishVerdict verdict) => verdict.Reason switch
+    {
+        PublishRefusal.WrongLastSequence => ApiErrors.StreamWrongLastSequence(verdict.Sequence),
+        PublishRefusal.WrongLastMessageId => ApiErrors.StreamWrongLastMsgID(verdict.Detail),
+        PublishRefusal.TooManyMessages => ApiErrors.StreamStoreFailed("maximum messages exceeded"),
+        PublishRefusal.TooManyBytes => ApiErrors.StreamStoreFailed("maximum bytes exceeded"),
+        PublishRefusal.TooManyOfSubject => ApiErrors.StreamStoreFailed("maximum messages per subject exceeded"),
+        PublishRefusal.RollupNotAllowed => ApiErrors.StreamRollupFailed("rollup not permitted"),
+        PublishRefusal.Sealed => ApiErrors.StreamSealed,
+        PublishRefusal.LeadershipLost => ApiErrors.ClusterNotAvail,
+        PublishRefusal.AccountFull => ApiErrors.AccountResourcesExceeded,
+        PublishRefusal.ChannelEnded => ApiErrors.StreamStoreFailed("stream is being deleted"),
+        PublishRefusal.CounterBroken => ApiErrors.MessageCounterBroken,
+        PublishRefusal.NoSchedule => ApiErrors.MessageSchedulesSchedulerInvalid,
+        PublishRefusal.DuplicateInBatch => ApiErrors.AtomicPublishContainsDuplicateMessage,
+        PublishRefusal.ExpectationInBatch => ApiErrors.StreamWrongLastSequenceConstant,
+        PublishRefusal.RollupInBatch => ApiErrors.StreamRollupFailed($"batch rollup {verdict.Detail} invalid"),
+        _ => ApiErrors.StreamStoreFailed(verdict.Detail),
+    };
+
     /// <summary>Returns the ack for a refused message.</summary>
     public byte[] Refuse(ApiError error) => ApiJson.Write(new PubRefusal(error, stream, 0));
 
@@ -38,3 +64,5 @@ internal sealed class PubAck(string stream, string? domain)
 }
 
 internal sealed record PubRefusal(ApiError Error, string Stream, ulong Seq);
+
+internal sealed record DetailedPubAck(string Stream, string? Domain, ulong Seq, bool? Duplicate, string? Val, string? Batch, ulong? Count);

@@ -1,8 +1,10 @@
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
+using System.Text.Json.Serialization;
 using System.Text.Unicode;
 using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream;
 
@@ -23,6 +25,23 @@ internal sealed record PullRequest
 
     public TimeSpan IdleHeartbeat { get; init; }
 
+    /// <summary>The priority group, whose policy looks at the four fields that follow.</summary>
+    public string? Group { get; init => field = Optional.Of(value); }
+
+    public long MinPending { get; init; }
+
+    public long MinAckPending { get; init; }
+
+    [JsonPropertyName("id")]
+    public string? PinId { get; init => field = Optional.Of(value); }
+
+    public int Priority { get; init; }
+
+    public PullOrder ToOrder(string inbox) => new(inbox, (int)Math.Min(Batch, int.MaxValue), MaxBytes, Expires, !NoWait, IdleHeartbeat)
+    {
+        Rank = Group is null ? null : new PullRank(Group, PinId ?? "", MinPending, MinAckPending, Priority),
+    };
+
     /// <summary>Reads a body. A body that is neither a number nor JSON asks for one message.</summary>
     /// <returns>The status to reply with if the request is refused; otherwise null.</returns>
     public static byte[]? Read(ReadOnlySpan<byte> body, ConsumerConfig consumer, out PullRequest request)
@@ -42,8 +61,20 @@ internal sealed record PullRequest
             return Status("400 Bad Request - invalid JSON");
         }
 
-        return FindRefusal(request, consumer) is { } refusal ? Status(refusal) : null;
+        var refusal = FindRefusal(request, consumer)
+            ?? (body is [(byte)'{', ..] && FindWrongRank(request, consumer) is { } reason ? $"400 Bad Request - {reason}" : null);
+        return refusal is null ? null : Status(refusal);
     }
+
+    private static string? FindWrongRank(PullRequest request, ConsumerConfig consumer) => request switch
+    {
+        not { MinPending: 0, MinAckPending: 0 } when consumer.Priority != PullPriority.Overflow => "Not a Overflow Priority consumer",
+        { PinId: not null } when consumer.Priority != PullPriority.PinnedClient => "Not a Pinned Client Priority consumer",
+        { Priority: < 0 or > 9 } => "Priority must be between 0 and 9",
+        _ when consumer.PriorityGroups is null => null,
+        { Group: null } => "Priority Group missing",
+        _ => consumer.PriorityGroups.Contains(request.Group) ? null : "Invalid Priority Group",
+    };
 
     private static string? FindRefusal(PullRequest request, ConsumerConfig consumer) => consumer switch
     {
@@ -74,6 +105,8 @@ internal static class ConsumerStatus
 
     public static ReadOnlySpan<byte> LeadershipChange => "NATS/1.0 409 Leadership Change\r\n\r\n"u8;
 
+    public static ReadOnlySpan<byte> PinMismatch => "NATS/1.0 423 Nats-Pin-Id mismatch\r\n\r\n"u8;
+
     /// <summary>Asks a client to send an empty reply once it has read up to here.</summary>
     public static ReadOnlySpan<byte> FlowControlRequest => "NATS/1.0 100 FlowControl Request\r\n\r\n"u8;
 
@@ -97,6 +130,8 @@ internal static class ConsumerStatus
     public static int WriteServerShutdown(Span<byte> target, long messages, long bytes) => WriteEnd(target, "409 Server Shutdown", messages, bytes);
 
     public static int WriteBatchCompleted(Span<byte> target, long messages, long bytes) => WriteEnd(target, "409 Batch Completed", messages, bytes);
+
+    public static int WritePinLost(Span<byte> target, long messages, long bytes) => WriteEnd(target, "423 Nats-Wrong-Pin-Id", messages, bytes);
 
     private static int WriteEnd(Span<byte> target, string status, long messages, long bytes) => Length(
         Utf8.TryWrite(target, $"NATS/1.0 {status}\r\nNats-Pending-Messages: {messages}\r\nNats-Pending-Bytes: {bytes}\r\n\r\n", out var length),

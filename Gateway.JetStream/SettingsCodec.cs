@@ -14,6 +14,9 @@ internal static class SettingsCodec
     /// </summary>
     private static readonly ConditionalWeakTable<byte[], object?> Known = [];
 
+    /// <summary>The ack wait where flow control acknowledges: a client that has missed messages resets the consumer.</summary>
+    private static readonly TimeSpan NoRedelivery = TimeSpan.FromDays(36_500);
+
     public static StreamSettings ToSettings(StreamConfig config, string channel, long created) => new()
     {
         Name = config.Name,
@@ -41,7 +44,14 @@ internal static class SettingsCodec
         Mirror = config.Mirror?.ToOrigin(),
         Sources = [.. (config.Sources ?? []).Select(static source => source.ToOrigin())],
         Transform = config.SubjectTransform is { Destination.Length: > 0 } transform ? new SubjectMapping(transform.Source, transform.Destination) : null,
+        AllowsTtl = config.AllowTtl,
+        MarkerTtl = config.MarkerTtl,
+        AllowsSchedules = config.AllowSchedules,
+        IsCounter = config.IsCounter,
     };
+
+    /// <summary>Whether a stream's configuration was stored by a version that dropped the fields of nats-server 2.11 and later.</summary>
+    public static bool LacksFeatures(StreamSettings stream) => stream.Config.AsSpan().IndexOf("\"allow_msg_ttl\":"u8) < 0;
 
     /// <summary>A stream's configuration. A channel made by NATS Streaming clients has none, so one is derived from its limits.</summary>
     public static StreamConfig ConfigOf(StreamSettings stream) => Read<StreamConfig>(stream.Config) ?? new StreamConfig
@@ -66,8 +76,8 @@ internal static class SettingsCodec
         Name = name,
         Protocol = JetStreamReceivers.Protocol,
         Filters = [.. config.Filters.Where(static filter => filter != Grains.Interfaces.ChannelPattern.All)],
-        Acks = config.AckPolicy switch { AckPolicy.None => ConsumerAcks.None, AckPolicy.All => ConsumerAcks.All, _ => ConsumerAcks.Explicit },
-        AckWait = config.AckWait,
+        Acks = config.AckPolicy switch { AckPolicy.None => ConsumerAcks.None, AckPolicy.Explicit => ConsumerAcks.Explicit, _ => ConsumerAcks.All },
+        AckWait = config.AckPolicy == AckPolicy.FlowControl ? NoRedelivery : config.AckWait,
         Backoff = [.. config.RedeliveryWaits ?? []],
         MaxDeliveries = CountOf(config.MaxDeliveries),
         MaxPending = CountOf(config.MaxAckPending),
@@ -94,6 +104,9 @@ internal static class SettingsCodec
         BytesPerSecond = (long)(config.RateLimitBits / 8),
         IsPaced = config.ReplayPolicy == ReplayPolicy.Original,
         TakesOver = config.Metadata?.GetValueOrDefault(ChannelWishes.TakesOver) ?? string.Empty,
+        PausedUntil = config.PauseUntil is { } until ? Math.Max(0, UnixTime.ToNanoseconds(until)) : 0,
+        Priority = config.Priority ?? PullPriority.None,
+        PinTimeout = config.PriorityTimeout,
     };
 
     public static ConsumerConfig ConfigOf(ConsumerSettings consumer) => Read<ConsumerConfig>(consumer.Config) ?? new();

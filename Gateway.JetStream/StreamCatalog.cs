@@ -35,6 +35,9 @@ internal sealed partial class StreamCatalog(
     /// <summary>Servers that can have replicas; 1 for a server alone.</summary>
     public int ServerCount { get; private set; } = 1;
 
+    /// <summary>The format level that is in force, as of a moment ago.</summary>
+    public int Level => _level;
+
     /// <summary>Finds a stream by name; null if this gateway does not know it.</summary>
     public StreamSettings? Find(string name) => _streams.TryGetValue(name, out var entry) ? entry.Stream : null;
 

@@ -3,8 +3,8 @@ using System.Text.Json.Serialization;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>
-/// Configuration of a stream. Names, order and omissions in JSON are those of nats-server 2.10; unknown fields are ignored. In a client's request 0 stands for
-/// the default; <see cref="StreamRules"/> fills in the defaults before the configuration is stored.
+/// Configuration of a stream. Names, order and omissions in JSON are those of nats-server. In a client's request 0 stands for the default;
+/// <see cref="StreamRules"/> fills in the defaults before the configuration is stored.
 /// </summary>
 internal sealed record StreamConfig
 {
@@ -93,7 +93,47 @@ internal sealed record StreamConfig
 
     public ConsumerLimits ConsumerLimits { get; init => field = value ?? new(); } = new();
 
-    public IReadOnlyDictionary<string, string>? Metadata { get; init => field = Optional.Of(value); }
+    /// <summary>Always written, unlike the fields that follow: a stored configuration without it is from a version that knew none of them.</summary>
+    [JsonPropertyName("allow_msg_ttl")]
+    public bool AllowTtl { get; init; }
+
+    /// <summary>Life of the marker that replaces a subject's last message when that expires; zero for no markers.</summary>
+    [JsonPropertyName("subject_delete_marker_ttl"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public TimeSpan MarkerTtl { get; init; }
+
+    [JsonPropertyName("allow_msg_counter"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsCounter { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AllowAtomic { get; init; }
+
+    [JsonPropertyName("allow_msg_schedules"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AllowSchedules { get; init; }
+
+    /// <summary><c>async</c>, or null for the default. Kept without effect: every message is synced before it is acknowledged.</summary>
+    public string? PersistMode { get; init => field = value == "default" ? null : Optional.Of(value); }
+
+    /// <summary>Whether clients may publish fast batches.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AllowBatched { get; init; }
+
+    [JsonIgnore]
+    public IReadOnlyDictionary<string, string>? Metadata { get; init => field = ApiLevels.Hide(value); }
+
+    [JsonPropertyName("metadata")]
+    public IReadOnlyDictionary<string, string>? GivenMetadata { get => IsShown ? ApiLevels.Show(Metadata, ApiLevel) : Metadata; init => Metadata = value; }
+
+    /// <summary>In a request: values that would be corrected are refused instead. Never stored.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Pedantic { get; init; }
+
+    /// <summary>Whether the configuration is part of an answer, whose metadata name the server's version and levels.</summary>
+    [JsonIgnore]
+    public bool IsShown { get; set; }
+
+    /// <summary>The lowest level of the API that has all the configuration's features.</summary>
+    [JsonIgnore]
+    public int ApiLevel => AllowBatched ? 4 : IsCounter || AllowAtomic || AllowSchedules || PersistMode is not null ? 2 : AllowTtl ? 1 : 0;
 
     /// <summary>Compares two configurations by their JSON, because record equality compares lists by reference.</summary>
     public bool IsSameAs(StreamConfig other) => ApiJson.Write(this).AsSpan().SequenceEqual(ApiJson.Write(other));
@@ -125,6 +165,9 @@ internal sealed record Placement
     public string? Cluster { get; init => field = Optional.Of(value); }
 
     public IReadOnlyList<string>? Tags { get; init => field = Optional.Of(value); }
+
+    /// <summary>The server that is to lead; only in a request to step down.</summary>
+    public string? Preferred { get; init => field = Optional.Of(value); }
 }
 
 [JsonConverter(typeof(EnumName<RetentionPolicy>))]

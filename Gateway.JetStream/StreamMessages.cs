@@ -1,7 +1,6 @@
-using System.Security.Cryptography;
-using System.Text;
 using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream;
 
@@ -88,9 +87,6 @@ internal sealed record ClusterInfo
 
 internal sealed record PeerInfo
 {
-    private const int PeerLength = 8;
-    private const string PeerCharacters = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-
     public required string Name { get; init; }
 
     /// <summary>Whether the follower is alive and has caught up with the leader.</summary>
@@ -106,13 +102,7 @@ internal sealed record PeerInfo
     public ulong Lag { get; init; }
 
     /// <summary>The id that nats-servers have in their clusters: a hash of the name.</summary>
-    public string Peer => string.Create(PeerLength, SHA256.HashData(Encoding.UTF8.GetBytes(Name)), static (id, hash) =>
-    {
-        for (var i = 0; i < id.Length; i++)
-        {
-            id[i] = PeerCharacters[hash[i] % PeerCharacters.Length];
-        }
-    });
+    public string Peer => SubjectNames.Hash(Name);
 }
 
 /// <summary><c>STREAM.INFO</c>.</summary>
@@ -162,7 +152,16 @@ internal sealed record PurgeRequest
 
 internal sealed record PurgeResult(bool Success, ulong Purged);
 
-/// <summary><c>STREAM.MSG.GET</c>: by sequence, the last of a subject, or the next of a subject from a sequence on.</summary>
+/// <summary><c>LEADER.STEPDOWN</c> of a stream or a consumer.</summary>
+internal sealed record StepDownRequest
+{
+    public Placement? Placement { get; init; }
+}
+
+/// <summary>
+/// <c>STREAM.MSG.GET</c> and <c>DIRECT.GET</c>: by sequence or time, the last of a subject, or the next of a subject from there on. Only a direct get can ask
+/// for a batch of these, or for the newest messages of many subjects.
+/// </summary>
 internal sealed record MessageGetRequest
 {
     [JsonPropertyName("seq")]
@@ -174,19 +173,53 @@ internal sealed record MessageGetRequest
     [JsonPropertyName("next_by_subj")]
     public string? NextOf { get; init => field = Optional.Of(value); }
 
-    public ApiError? Check() => this switch
-    {
-        { LastOf: not null, Sequence: > 0 } or { LastOf: not null, NextOf: not null } => ApiErrors.BadRequest,
-        { LastOf: null, NextOf: null, Sequence: 0 } => ApiErrors.BadRequest,
-        _ => null,
-    };
+    public DateTimeOffset? StartTime { get; init; }
+
+    [JsonPropertyName("no_hdr")]
+    public bool NoHeaders { get; init; }
+
+    public long Batch { get; init; }
+
+    /// <summary>A batch ends with the message that reaches this size; 0 for the server's <c>max_pending</c>.</summary>
+    public long MaxBytes { get; init; }
+
+    [JsonPropertyName("multi_last")]
+    public IReadOnlyList<string>? NewestOf { get; init => field = Optional.Of(value); }
+
+    [JsonPropertyName("up_to_seq")]
+    public ulong UpToSequence { get; init; }
+
+    public DateTimeOffset? UpToTime { get; init; }
+
+    /// <summary>Whether the request selects nothing.</summary>
+    [JsonIgnore]
+    public bool IsEmpty => this is { Sequence: 0, LastOf: null, NextOf: null, NewestOf: null, StartTime: null };
+
+    [JsonIgnore]
+    public bool HasConflict => this is { LastOf: not null } and not { Sequence: 0, StartTime: null, NextOf: null, Batch: 0, NewestOf: null }
+        or { Sequence: > 0, StartTime: not null } or { NextOf: not null, NewestOf: not null } or { UpToSequence: > 0, UpToTime: not null } or { Batch: < 0 };
 
     public MessageQuery ToQuery() => this switch
     {
         { LastOf: { } last } => new MessageQuery(0, last),
+        { StartTime: not null } => new MessageQuery(0, NextOf, TimestampOf(StartTime)),
         { NextOf: { } next } => new MessageQuery(Math.Max(1, Sequence), next),
         _ => new MessageQuery(Sequence),
     };
+
+    public MessageScan ToScan() => new()
+    {
+        Filters = NewestOf is { } subjects ? [.. subjects] : NextOf is { } filter ? [filter] : [],
+        From = Sequence,
+        Since = TimestampOf(StartTime),
+        IsNewestOnly = NewestOf is not null,
+        UpTo = UpToSequence,
+        Before = TimestampOf(UpToTime),
+        Count = Batch > 0 ? Batch : MessageScan.MaxSubjects,
+    };
+
+    /// <summary>Converts a time; 0 stands for none, so all times up to 1970 become the first nanosecond.</summary>
+    private static long TimestampOf(DateTimeOffset? time) => time is { } given ? Math.Max(1, UnixTime.ToNanoseconds(given)) : 0;
 }
 
 internal sealed record MessageGetResult(MessageContent Message);

@@ -10,111 +10,144 @@ namespace Bayou.Gateway.JetStream;
 
 /// <summary>Stores the messages published on one stream's subjects, and sends the pub acks.</summary>
 internal sealed class StreamPublisher(
-    StreamSettings stream, string? domain, bool isSilent, Func<IPubAckWriter, ChannelPublisher> open, StoredMessages messages, PublishBacklog backlog,
-    InternalPublishers replies) : IInternalSubscriber, IPubAckWriter
+    StreamSettings stream, string? domain, Func<IPubAckWriter, ChannelPublisher> open, StoredMessages messages, PublishBacklog backlog,
+    InternalPublishers replies, BatchRoom room, Advisories advisories) : IInternalSubscriber, IPubAckWriter
 {
-    private readonly PubAck _ack = new(stream.Name, domain);
-    private readonly byte[] _name = Encoding.UTF8.GetBytes(stream.Name);
     private readonly ChannelName _channel = new(stream.Channel);
     private readonly StreamingConnection _server = new();
     private readonly Lock _gate = new();
-    private volatile Rules _rules = new(stream.MaxMessageBytes, SubjectTransform.Of(stream.Transform), isSilent);
+    private volatile PublishRules _rules = RulesOf(stream.Name, stream, messages);
     private ChannelPublisher? _publisher;
+    private AtomicBatches? _atomic;
+    private FastBatches? _fast;
 
     public bool IsReceiver => true;
 
+    public PubAck Ack { get; } = new(stream.Name, domain);
+
     /// <summary>Applies the stream's new settings in place, because a new publisher could overtake the messages that this one still holds.</summary>
-    public void Change(StreamSettings settings) =>
-        _rules = new(settings.MaxMessageBytes, SubjectTransform.Of(settings.Transform), SettingsCodec.ConfigOf(settings).NoAck);
+    public void Change(StreamSettings settings) => _rules = RulesOf(stream.Name, settings, messages);
 
     public void OnMessage(in PublishedMessage message)
     {
         var rules = _rules;
         var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
-        if (FindRefusal(message, headers, rules.MaxMessageBytes) is { } refusal)
+        if ((headers.Features & PublishFeatures.Batch) != 0)
         {
-            if (rules.IsSilent || message.ReplyTo.IsEmpty)
-            {
-                backlog.CountRefused(_channel, 1, refusal.Description);
-            }
-
+            Atomic.OnMessage(message, headers, rules);
+        }
+        else if (FastReply.IsOne(message.ReplyTo))
+        {
+            Fast.OnMessage(message, headers, rules);
+        }
+        else if (rules.Prepare(message, headers, out var stored) is { } refusal)
+        {
             Refuse(message.ReplyTo, refusal);
-            return;
+        }
+        else if (!TryStore(message.Publisher, stored, rules.Config.NoAck ? [] : message.ReplyTo))
+        {
+            Reply(message.ReplyTo, Ack.Refuse(ApiErrors.InsufficientResources));
+        }
+    }
+
+    public void OnReadCompleted(Connection publisher) => StreamingConnection.Of(publisher).SendTouched(backlog);
+
+    /// <inheritdoc/>
+    public TracedStore? Trace(in PublishedMessage message)
+    {
+        var refusal = _rules.Prepare(message, PublishHeaders.Read(message.Headers), out var stored);
+        return new TracedStore(stream.Name, refusal is null ? Encoding.UTF8.GetString(stored.Subject) : null, refusal?.Description);
+    }
+
+    public void Write(
+        InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, PublishVerdict? verdict)
+    {
+        if (FastReply.IsOne(ackInbox))
+        {
+            Fast.OnAnswered(ackInbox, sequence, verdict);
+        }
+        else if (verdict is { Reason: not PublishRefusal.Duplicate } given)
+        {
+            publisher.Publish(ackInbox, replyTo: [], given.IsStored ? Ack.Describe(sequence, given.Detail) : Ack.Refuse(PubAck.ErrorOf(given)));
+        }
+        else
+        {
+            Span<byte> ack = stackalloc byte[512];
+            var target = Ack.MaxBytes <= ack.Length ? ack : new byte[Ack.MaxBytes];
+            publisher.Publish(ackInbox, replyTo: [], target[..Ack.Write(target, verdict?.Sequence ?? sequence, isDuplicate: verdict is not null)]);
+        }
+    }
+
+    /// <summary>Sends a message on its way to the stream; false if too much waits already. On the read loop of <paramref name="sender"/>, if any.</summary>
+    public bool TryStore(Connection? sender, in IncomingMessage message, ReadOnlySpan<byte> ackInbox)
+    {
+        var (connection, channel) = (sender is null ? _server : StreamingConnection.Of(sender), Open());
+        connection.OnPublishIssued(message.Cost);
+        if (channel.TryAdd(connection, message, ackInbox))
+        {
+            SendLater(connection, channel);
+            return true;
         }
 
-        if (headers.Rollup == Rollup.Unknown)
+        backlog.CountRefused(_channel, 1, PublishBacklog.IsFull);
+        connection.OnPublishRefused(message.Cost);
+        return false;
+    }
+
+    /// <summary>The same for the messages of an atomic batch, whose acks go to <paramref name="acks"/>.</summary>
+    public bool TryStore(Connection? sender, List<HeldMessage> batch, ReadOnlySpan<byte> ackInbox, IPubAckWriter acks)
+    {
+        var (connection, channel) = (sender is null ? _server : StreamingConnection.Of(sender), Open());
+        batch.ForEach(held => connection.OnPublishIssued(held.Message.Cost));
+        if (channel.TryAddAlone(connection, batch, _rules.Config.NoAck ? [] : ackInbox, acks))
         {
-            backlog.CountRefused(_channel, 1, "Nats-Rollup is neither sub nor all");
-            return;
+            SendLater(connection, channel);
+            return true;
         }
 
-        var connection = message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : _server;
-        var channel = Open();
-        var subject = rules.Transform?.TryApply(message.ShownSubject, out var transformed) == true ? transformed : message.ShownSubject;
-        var stored = new IncomingMessage
+        backlog.CountRefused(_channel, batch.Count, PublishBacklog.IsFull);
+        batch.ForEach(held => connection.OnPublishRefused(held.Message.Cost));
+        return false;
+    }
+
+    /// <summary>Answers a publish with an error. A refusal that the publisher does not hear is counted for the operator.</summary>
+    public void Refuse(ReadOnlySpan<byte> replyTo, ApiError error)
+    {
+        if (_rules.Config.NoAck || replyTo.IsEmpty)
         {
-            Subject = subject, MessageId = headers.MessageId, Headers = messages.SealHeaders(message.Headers), Payload = message.Payload,
-        };
-        connection.OnPublishIssued(stored.Cost);
-        if (!channel.TryAdd(connection, stored, rules.IsSilent ? [] : message.ReplyTo))
-        {
-            backlog.CountRefused(_channel, 1, PublishBacklog.IsFull);
-            Refuse(message.ReplyTo, ApiErrors.InsufficientResources);
-            connection.OnPublishRefused(stored.Cost);
+            backlog.CountRefused(_channel, 1, error.Description);
         }
-        else if (message.Publisher is null)
+
+        Reply(replyTo, Ack.Refuse(error));
+    }
+
+    /// <summary>Answers a publish, unless the stream sends no acks.</summary>
+    public void Reply(ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> payload)
+    {
+        if (!_rules.Config.NoAck)
+        {
+            replies.Send(replyTo, replyTo: [], payload);
+        }
+    }
+
+    private static PublishRules RulesOf(string name, StreamSettings settings, StoredMessages messages) =>
+        new(name, SettingsCodec.ConfigOf(settings), SubjectTransform.Of(settings.Transform), messages);
+
+    private AtomicBatches Atomic => _atomic
+        ?? LazyInitializer.EnsureInitialized(ref _atomic, () => new(this, room, (batch, reason) => advisories.TellAbandoned(stream.Name, batch, reason)));
+
+    private FastBatches Fast => _fast ?? LazyInitializer.EnsureInitialized(ref _fast, () => new(this, room));
+
+    /// <summary>A client's publishes leave at the end of its read; this server's own have no read that ends.</summary>
+    private void SendLater(StreamingConnection connection, ChannelPublisher channel)
+    {
+        if (connection == _server)
         {
             channel.SendSoon();
         }
         else if (!connection.TouchedChannels.Contains(channel))
         {
             connection.TouchedChannels.Add(channel);
-        }
-    }
-
-    public void OnReadCompleted(Connection publisher) => StreamingConnection.Of(publisher).SendTouched(backlog);
-
-    public void Write(
-        InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, PublishVerdict? verdict)
-    {
-        if (verdict is { Reason: not PublishRefusal.Duplicate } refused)
-        {
-            publisher.Publish(ackInbox, replyTo: [], _ack.Refuse(ErrorOf(refused)));
-        }
-        else
-        {
-            Span<byte> ack = stackalloc byte[512];
-            var target = _ack.MaxBytes <= ack.Length ? ack : new byte[_ack.MaxBytes];
-            publisher.Publish(ackInbox, replyTo: [], target[.._ack.Write(target, verdict?.Sequence ?? sequence, isDuplicate: verdict is not null)]);
-        }
-    }
-
-    private static ApiError ErrorOf(in PublishVerdict verdict) => verdict.Reason switch
-    {
-        PublishRefusal.WrongLastSequence => ApiErrors.StreamWrongLastSequence(verdict.Sequence),
-        PublishRefusal.WrongLastMessageId => ApiErrors.StreamWrongLastMsgID(verdict.Detail),
-        PublishRefusal.TooManyMessages => ApiErrors.StreamStoreFailed("maximum messages exceeded"),
-        PublishRefusal.TooManyBytes => ApiErrors.StreamStoreFailed("maximum bytes exceeded"),
-        PublishRefusal.TooManyOfSubject => ApiErrors.StreamStoreFailed("maximum messages per subject exceeded"),
-        PublishRefusal.RollupNotAllowed => ApiErrors.StreamRollupFailed("rollup not permitted"),
-        PublishRefusal.Sealed => ApiErrors.StreamSealed,
-        PublishRefusal.LeadershipLost => ApiErrors.ClusterNotAvail,
-        PublishRefusal.AccountFull => ApiErrors.AccountResourcesExceeded,
-        PublishRefusal.ChannelEnded => ApiErrors.StreamStoreFailed("stream is being deleted"),
-        _ => ApiErrors.StreamStoreFailed(verdict.Detail),
-    };
-
-    private ApiError? FindRefusal(in PublishedMessage message, in PublishHeaders headers, long maxBytes) =>
-        !headers.ExpectedStream.IsEmpty && !headers.ExpectedStream.SequenceEqual(_name) ? ApiErrors.StreamNotMatch
-        : !headers.ExpectedSubject.IsEmpty && headers.ExpectedLastSubjectSequence is null ? ApiErrors.StreamExpectedLastSeqPerSubjectInvalid
-        : maxBytes > 0 && message.Headers.Length + message.Payload.Length > maxBytes ? ApiErrors.StreamMessageExceedsMaximum
-        : null;
-
-    private void Refuse(ReadOnlySpan<byte> replyTo, ApiError error)
-    {
-        if (!_rules.IsSilent)
-        {
-            replies.Send(replyTo, replyTo: [], _ack.Refuse(error));
         }
     }
 
@@ -126,7 +159,4 @@ internal sealed class StreamPublisher(
             return _publisher ??= open(this);
         }
     }
-
-    /// <summary>The settings that can change while clients publish.</summary>
-    private sealed record Rules(long MaxMessageBytes, SubjectTransform? Transform, bool IsSilent);
 }

@@ -46,6 +46,7 @@ internal sealed class StreamRequests(
         ApiOperation.StreamPurge => PurgeAsync(stream, body),
         ApiOperation.StreamMsgGet => GetAsync(stream, body),
         ApiOperation.StreamMsgDelete => EraseAsync(stream, body),
+        ApiOperation.StreamLeaderStepdown => StepDownAsync(stream, body),
         _ => throw new NotSupportedException($"{operation} is no request about a stream."),
     };
 
@@ -90,8 +91,8 @@ internal sealed class StreamRequests(
         var change = await account.CreateAsync(SettingsCodec.ToSettings(config, ChannelWishes.ChannelOf(config), UnixTime.ToNanoseconds(Now)));
         if (change is { Outcome: StreamOutcome.Exists, Stream: { } existing })
         {
-            return StreamRules.Repeats(config, SettingsCodec.ConfigOf(existing))
-                ? await DescribeAsync(existing) with { DidCreate = true }
+            return StreamRules.Repeats(config, SettingsCodec.ConfigOf(existing)) ? await DescribeAsync(existing) with { DidCreate = true }
+                : existing.IsCapturing && StreamRules.Repeats(config, ConfigOf(existing, config)) ? await UpdateAsync(existing, body)
                 : ApiErrors.StreamNameExist;
         }
 
@@ -109,8 +110,13 @@ internal sealed class StreamRequests(
     {
         var error = StreamRules.Create(name, requested, Limits, out var config) ?? await CheckStorageAsync(config) ?? await CheckOthersAsync(config);
         config = error is null ? await FollowOriginAsync(config) : config;
-        return (config, error ?? (ChannelWishes.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null));
+        error ??= ChannelWishes.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null;
+        return (config, error ?? (FeatureRules.NeedsCurrentLevel(config) ? await account.RequireCurrentLevelAsync() : null));
     }
+
+    /// <summary>A stream's configuration, to be compared with a requested one. Features that an earlier version has dropped count as requested.</summary>
+    private static StreamConfig ConfigOf(StreamSettings stream, StreamConfig requested) =>
+        SettingsCodec.LacksFeatures(stream) ? FeatureRules.WithFeaturesOf(SettingsCodec.ConfigOf(stream), requested) : SettingsCodec.ConfigOf(stream);
 
     /// <summary>Sets a mirror's <c>mirror_direct</c> to its origin's <c>allow_direct</c>, whatever the client asks for.</summary>
     private async Task<StreamConfig> FollowOriginAsync(StreamConfig config) => config.Mirror is { } mirror && await FindAsync(mirror.Name) is { } origin
@@ -159,7 +165,7 @@ internal sealed class StreamRequests(
             return ApiErrors.StreamUpdate($"the stream is a channel of NATS Streaming; \"{ChannelWishes.Capture}\": \"on\" in its metadata changes that");
         }
 
-        var current = SettingsCodec.ConfigOf(stream);
+        var current = ConfigOf(stream, requested);
         current = stream.IsCapturing ? current : current with { DenyDelete = false, DenyPurge = false };
         var problem = StreamRules.Update(current, requested, Limits, await ReadConsumersAsync(stream, name: null), out var config);
         if ((problem ?? await CheckStorageAsync(config) ?? await CheckOthersAsync(config)) is { } error)
@@ -167,7 +173,18 @@ internal sealed class StreamRequests(
             return error;
         }
 
-        var change = await account.UpdateAsync(SettingsCodec.ToSettings(await FollowOriginAsync(config), stream.Channel, stream.Created));
+        var isPromoted = stream.IsPromoted || (current.Mirror is not null && config.Mirror is null);
+        if ((isPromoted || FeatureRules.NeedsCurrentLevel(config)) && await account.RequireCurrentLevelAsync() is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        config = config.Mirror is null ? config with { MirrorDirect = false } : await FollowOriginAsync(config);
+        var settings = SettingsCodec.ToSettings(config, stream.Channel, stream.Created) with { IsPromoted = isPromoted };
+
+        // An unchanged configuration keeps its bytes, by which a cluster in the middle of an upgrade recognises it.
+        var isSame = stream.IsCapturing && config.IsSameAs(SettingsCodec.ConfigOf(stream));
+        var change = await account.UpdateAsync(isSame ? settings with { Config = stream.Config } : settings);
         if (await FinishAsync(change) is { } refusal)
         {
             return refusal;
@@ -197,6 +214,30 @@ internal sealed class StreamRequests(
         await account.ReachAsync(stream.Name, version: null, CatalogPatience);
         advisories.Tell(AdvisoryAction.Delete, stream.Name);
         return new Done();
+    }
+
+    /// <summary>Moves the leadership of a stream, and with it that of its consumers, to another server.</summary>
+    public async Task<object> StepDownAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
+    {
+        if (account.ServerCount == 1)
+        {
+            return ApiErrors.ClusterRequired;
+        }
+
+        if (!ApiJson.TryReadOptional<StepDownRequest>(body.Span, out var request))
+        {
+            return ApiErrors.InvalidJson;
+        }
+
+        var (placement, figures) = (request.Placement ?? new(), await InspectAsync(stream, new StreamQuestion()));
+        var reason = placement switch
+        {
+            _ when placement.Tags is not null || (placement.Cluster ?? clusterName) != clusterName => "no replacement peer connected",
+            { Preferred: { } name } when name == figures?.Leader => $"preferred server \"{name}\" is already leader",
+            { Preferred: { } name } when figures?.Followers.ContainsKey(name) != true => $"preferred server \"{name}\" not known",
+            _ => await account.StepDownAsync(stream, placement.Preferred),
+        };
+        return reason is null ? new Done() : ApiErrors.ClusterNoPeers with { Description = reason };
     }
 
     /// <summary>Reads the configuration of the named consumer, or of all the stream's consumers if the name is null.</summary>
@@ -274,7 +315,7 @@ internal sealed class StreamRequests(
             figures = figures with { FirstSequence = stream.FirstSequence, LastSequence = Math.Max(1, stream.FirstSequence) - 1 };
         }
 
-        var config = SettingsCodec.ConfigOf(stream) with { Replicas = Math.Max(1, stream.Replicas) };
+        var config = SettingsCodec.ConfigOf(stream) with { Replicas = Math.Max(1, stream.Replicas), IsShown = true };
         return new StreamInfo
         {
             Total = question?.SubjectFilter is null ? null : (int?)figures?.FoundSubjectCount,
@@ -368,9 +409,9 @@ internal sealed class StreamRequests(
             return ApiErrors.InvalidJson;
         }
 
-        if (request.Check() is { } error)
+        if (request.IsEmpty || request.HasConflict || request is not { Batch: 0, MaxBytes: 0, NewestOf: null })
         {
-            return error;
+            return ApiErrors.BadRequest;
         }
 
         return await ReadAsync(stream, request) is not { } message
@@ -379,7 +420,7 @@ internal sealed class StreamRequests(
             {
                 Subject = message.Subject,
                 Sequence = message.Sequence,
-                Headers = message.Headers,
+                Headers = request.NoHeaders ? [] : message.Headers,
                 Data = message.Payload,
                 Time = UnixTime.FromNanoseconds(message.Timestamp),
             });

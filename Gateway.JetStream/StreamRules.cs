@@ -7,7 +7,7 @@ using static Bayou.Gateway.JetStream.ApiErrors;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>
-/// Applies defaults to a stream's configuration and finds its first error, in the order and the words of nats-server 2.10. Fields that are not implemented are
+/// Applies defaults to a stream's configuration and finds its first error, in the order and the words of nats-server. Fields that are not implemented are
 /// refused where a client could rely on them.
 /// </summary>
 internal static class StreamRules
@@ -32,7 +32,7 @@ internal static class StreamRules
             _ when name.AsSpan().ContainsAny('/', '\\') => StreamNameContainsPathSeparators,
             { Sealed: true } => StreamInvalidConfig("stream configuration for create can not be sealed"),
             { MirrorDirect: true, Mirror: null } => StreamInvalidConfig("stream has no mirror but does have mirror direct"),
-            _ => Check(stored, limits)
+            _ => CheckPedantic(requested, stored) ?? Check(stored, limits)
                 ?? (OriginRules.FindWrongSubject(stored) is { } problem ? StreamCreate(problem) : null)
                 ?? (FindWrongTransform(stored) is { } reason ? StreamCreate($"stream subject transform {reason}") : null),
         };
@@ -52,8 +52,8 @@ internal static class StreamRules
             AllowRollup = false,
         };
         return changed.Name != current.Name ? StreamMismatch
-            : Check(changed, limits)
-            ?? (HasSameMirror(current, changed) ? null : StreamMirrorNotUpdatable)
+            : CheckPedantic(requested, changed) ?? Check(changed, limits)
+            ?? (changed.Mirror is null || HasSameMirror(current, changed) ? null : StreamMirrorNotUpdatable)
             ?? (FindForbiddenChange(current, changed) is { } reason ? StreamInvalidConfig(reason) : null)
             ?? (OriginRules.FindWrongSubject(changed) is { } mistake ? StreamUpdate(mistake) : null)
             ?? (FindWrongTransform(changed) is { } problem ? StreamUpdate($"stream configuration for subject transform {problem}") : null)
@@ -61,22 +61,41 @@ internal static class StreamRules
     }
 
     /// <summary>
-    /// Whether a create request only repeats the stored configuration. Compression and mirror direct, which have no effect here, are ignored: earlier versions
-    /// did not store them as requested, and programs repeat their request at each start.
+    /// Whether a create request only repeats the stored configuration. Programs repeat their request at each start, so what earlier versions stored
+    /// differently is ignored: compression and mirror direct, which have no effect here, and the default window of a stream with sources.
     /// </summary>
-    public static bool Repeats(StreamConfig requested, StreamConfig stored) =>
-        (requested with { Compression = stored.Compression, MirrorDirect = stored.MirrorDirect }).IsSameAs(stored);
+    public static bool Repeats(StreamConfig requested, StreamConfig stored) => stored.IsSameAs(requested with
+    {
+        Compression = stored.Compression,
+        MirrorDirect = stored.MirrorDirect,
+        DuplicateWindow = requested is { Sources: not null, DuplicateWindow.Ticks: 0 } ? stored.DuplicateWindow : requested.DuplicateWindow,
+    });
+
+    /// <summary>Refuses a pedantic request whose values would be corrected.</summary>
+    private static ApiError? CheckPedantic(StreamConfig requested, StreamConfig settled) => requested switch
+    {
+        { Pedantic: false } => null,
+        { MaxMessages: < -1 } => Pedantic("max_msgs must be set to -1"),
+        { MaxMessagesPerSubject: < -1 } => Pedantic("max_msgs_per_subject must be set to -1"),
+        { MaxBytes: < -1 } => Pedantic("max_bytes must be set to -1"),
+        { MaxMessageBytes: < -1 } => Pedantic("max_msg_size must be set to -1"),
+        { MaxConsumers: < -1 } => Pedantic("max_consumers must be set to -1"),
+        { DuplicateWindow.Ticks: 0 } when settled.DuplicateWindow > TimeSpan.Zero && settled.DuplicateWindow < DefaultDuplicateWindow => Pedantic(
+            settled.DuplicateWindow == requested.MaxAge
+                ? "duplicate window cannot be bigger than max age"
+                : "duplicate window limits are higher than current limits"),
+        _ => FeatureRules.CheckNeeds(requested),
+    };
 
     private static string? FindForbiddenChange(StreamConfig current, StreamConfig changed) => changed switch
     {
-        _ when changed.MaxConsumers != current.MaxConsumers => "stream configuration update can not change MaxConsumers",
         _ when changed.Storage != current.Storage => "stream configuration update can not change storage type",
         _ when changed.Retention == RetentionPolicy.WorkQueue != (current.Retention == RetentionPolicy.WorkQueue) =>
             "stream configuration update can not change retention policy to/from workqueue",
         { Sealed: false } when current.Sealed => "stream configuration update can not unseal a sealed stream",
         { DenyDelete: false } when current.DenyDelete => "stream configuration update can not cancel deny message deletes",
         { DenyPurge: false } when current.DenyPurge => "stream configuration update can not cancel deny purge",
-        _ => null,
+        _ => FeatureRules.FindForbiddenChange(current, changed),
     };
 
     private static ApiError? CheckConsumers(ConsumerLimits limits, IReadOnlyDictionary<string, ConsumerConfig> consumers)
@@ -90,8 +109,9 @@ internal static class StreamRules
     {
         var longest = limits.DuplicateWindow;
         var window = longest > TimeSpan.Zero && longest < DefaultDuplicateWindow ? longest : DefaultDuplicateWindow;
-        return config with
+        return FeatureRules.WithNeeds(config) with
         {
+            Pedantic = false,
             Subjects = config is { Subjects.Count: 0, Mirror: null, Sources: null } ? [config.Name] : config.Subjects,
             Republish = config.Republish is { Source: "" } all ? all with { Source = ChannelPattern.All } : config.Republish,
             Replicas = config.Replicas == 0 ? 1 : config.Replicas,
@@ -100,7 +120,7 @@ internal static class StreamRules
             MaxBytes = config.MaxBytes == 0 ? -1 : config.MaxBytes,
             MaxMessageBytes = config.MaxMessageBytes == 0 ? -1 : config.MaxMessageBytes,
             MaxConsumers = config.MaxConsumers == 0 ? -1 : config.MaxConsumers,
-            DuplicateWindow = config.DuplicateWindow != TimeSpan.Zero || config.Mirror is not null ? config.DuplicateWindow
+            DuplicateWindow = config.DuplicateWindow != TimeSpan.Zero || config is not { Mirror: null, Sources: null } ? config.DuplicateWindow
                 : config.MaxAge != TimeSpan.Zero && config.MaxAge < window ? config.MaxAge
                 : window,
         };
@@ -110,6 +130,7 @@ internal static class StreamRules
         CheckTexts(config)
         ?? (config.Replicas < 0 ? ReplicasCountCannotBeNegative : null)
         ?? (FindWrongLimit(config, limits) is { } limit ? StreamInvalidConfig(limit) : null)
+        ?? FeatureRules.Check(config)
         ?? OriginRules.Check(config)
         ?? ((FindWrongSubject(config) ?? FindWrongRepublish(config)) is { } reason ? StreamInvalidConfig(reason) : null)
         ?? CheckPlacement(config, limits);
@@ -132,6 +153,7 @@ internal static class StreamRules
     /// </summary>
     private static ApiError? CheckPlacement(StreamConfig config, JetStreamLimits limits) => config switch
     {
+        { Placement.Preferred: not null } => StreamInvalidConfig("preferred server not permitted in placement"),
         { Replicas: > 1 } when limits.MaxReplicas == 1 => StreamReplicasNotSupported,
         _ when config.Replicas > limits.MaxReplicas => ClusterNoPeers,
         { Placement: { Cluster: not null } or { Tags: not null } } when limits.MaxReplicas > 1 => ClusterNoPeers,

@@ -1,5 +1,9 @@
+using System.Globalization;
+using System.Text;
 using System.Text.Unicode;
 using Bayou.Gateway.Channels;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.Stan;
 
@@ -14,6 +18,9 @@ internal readonly ref struct PubMsg
 
     public ReadOnlySpan<byte> Channel { get; private init; }
 
+    /// <summary>The duration or the time after a slash in the subject, as in <c>orders/30s</c>; empty for a message that is not delayed.</summary>
+    public ReadOnlySpan<byte> Delay { get; private init; }
+
     public ReadOnlySpan<byte> ReplyTo { get; private init; }
 
     public ReadOnlySpan<byte> Data { get; private init; }
@@ -22,6 +29,9 @@ internal readonly ref struct PubMsg
 
     /// <summary>Message as the channel gets it.</summary>
     public IncomingMessage Message => new() { ReplyTo = ReplyTo, MessageId = Guid, Payload = Data };
+
+    /// <summary>The <see cref="IncomingMessage.Cost"/> of what the channel gets.</summary>
+    public int Cost => Delay.IsEmpty ? Message.Cost : ToSchedule(DateTimeOffset.UnixEpoch).Message.Cost;
 
     public static bool TryRead(ReadOnlySpan<byte> payload, out PubMsg message)
     {
@@ -46,11 +56,13 @@ internal readonly ref struct PubMsg
             }
         }
 
+        var slash = channel.IsEmpty ? -1 : channel[..^1].IndexOf((byte)'/');
         message = new PubMsg
         {
             ClientId = clientId,
             Guid = guid,
-            Channel = channel,
+            Channel = slash < 0 ? channel : channel[..slash],
+            Delay = slash < 0 ? [] : channel[(slash + 1)..],
             ReplyTo = replyTo,
             Data = data,
             ConnId = connId,
@@ -60,8 +72,23 @@ internal readonly ref struct PubMsg
 
     /// <summary>Whether the message has what every publish must have, regardless of its sender and channel.</summary>
     public bool HasValidContent =>
-        !Guid.IsEmpty && Guid.Length <= ushort.MaxValue && Utf8.IsValid(Guid) && ReplyTo.Length <= ushort.MaxValue && Utf8.IsValid(ReplyTo);
+        !Guid.IsEmpty && Guid.Length <= ushort.MaxValue && Utf8.IsValid(Guid) && ReplyTo.Length <= ushort.MaxValue && Utf8.IsValid(ReplyTo)
+        && (Delay.IsEmpty || FindTime(DateTimeOffset.UnixEpoch) is not null);
 
     /// <summary>Whether the channel name is valid and the client id is valid UTF-8.</summary>
     public bool HasValidNames => Channel.Length <= ushort.MaxValue && StanNames.IsChannel(Channel) && Utf8.IsValid(Channel) && Utf8.IsValid(ClientId);
+
+    /// <summary>A delayed message as the channel gets it: a schedule under a subject of its own, whose copy goes to the channel's subscribers.</summary>
+    public HeldMessage ToSchedule(DateTimeOffset now)
+    {
+        var lines = string.Create(
+            CultureInfo.InvariantCulture,
+            $"Nats-Schedule: @at {FindTime(now)!.Value.UtcDateTime:O}\r\nNats-Schedule-Target: {Encoding.UTF8.GetString(Channel)}\r\n");
+        byte[] subject = [.. MessageSchedule.DelayPrefix, .. Encoding.ASCII.GetBytes(System.Guid.NewGuid().ToString("N"))];
+        return new HeldMessage(subject, ReplyTo.ToArray(), Guid.ToArray(), HeaderBlock.Rewrite([], lines), Data.ToArray());
+    }
+
+    private DateTimeOffset? FindTime(DateTimeOffset now) => Encoding.UTF8.GetString(Delay) is var text && GoDuration.TryParse(text, out var delay)
+        ? delay < TimeSpan.Zero ? null : now + delay
+        : MessageSchedule.ParseTime(text);
 }

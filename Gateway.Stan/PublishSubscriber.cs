@@ -61,7 +61,7 @@ internal sealed class PublishSubscriber(
         connection.PublishCount++;
         connection.PublishBytes += message.Payload.Length;
         var sender = connection.Of(publish.ClientId);
-        sender.Publishes.OnPublishIssued(publish.Message.Cost);
+        sender.Publishes.OnPublishIssued(publish.Cost);
         var removals = sessions.Removals;
         if (sender.IsDeferring || !(isRepeated || IsKnown(publish, publisher)))
         {
@@ -106,7 +106,7 @@ internal sealed class PublishSubscriber(
     private void Add(StanConnection connection, StanConnection sender, in PubMsg publish, ReadOnlySpan<byte> ackInbox)
     {
         var channel = connection.LastPublish.Channel!;
-        if (!channels.TryAdd(ref channel, publish.Channel, sender.Publishes, publish.Message, ackInbox))
+        if (!TryAdd(ref channel, sender, publish, ackInbox))
         {
             Refuse(sender, publish, ackInbox, StanErrors.EnqueueTimedOut);
         }
@@ -115,6 +115,11 @@ internal sealed class PublishSubscriber(
             connection.Publishes.TouchedChannels.Add(channel);
         }
     }
+
+    /// <summary>A delayed message goes in a batch of its own, which the leader refuses if the channel cannot delay it.</summary>
+    private bool TryAdd(ref ChannelPublisher channel, StanConnection sender, in PubMsg publish, ReadOnlySpan<byte> ackInbox) => publish.Delay.IsEmpty
+        ? channels.TryAdd(ref channel, publish.Channel, sender.Publishes, publish.Message, ackInbox)
+        : channels.TryAddAlone(ref channel, publish.Channel, sender.Publishes, publish.ToSchedule(channels.Time.GetUtcNow()), ackInbox);
 
     /// <summary>Looks up the senders of deferred publishes one at a time, which keeps the publishes in order.</summary>
     private async Task ResolveDeferredAsync(StanConnection connection)
@@ -173,7 +178,7 @@ internal sealed class PublishSubscriber(
         }
 
         var channel = channels.Find(publish.Channel);
-        if (!channels.TryAdd(ref channel, publish.Channel, connection.Publishes, publish.Message, deferred.ReplyTo))
+        if (!TryAdd(ref channel, connection, publish, deferred.ReplyTo))
         {
             Refuse(connection, publish, deferred.ReplyTo, StanErrors.EnqueueTimedOut);
             return;
@@ -185,7 +190,7 @@ internal sealed class PublishSubscriber(
     private void Refuse(StanConnection connection, in PubMsg publish, ReadOnlySpan<byte> ackInbox, string error)
     {
         Refuse(publish, ackInbox, error);
-        connection.Publishes.OnPublishRefused(publish.Message.Cost);
+        connection.Publishes.OnPublishRefused(publish.Cost);
     }
 
     private void Refuse(in PubMsg publish, ReadOnlySpan<byte> ackInbox, string error)

@@ -159,6 +159,15 @@ public sealed record GatewayOptions
     /// <summary>Whether clients may connect unencrypted although <see cref="Tls"/> is configured (<c>allow_non_tls</c>). Default false.</summary>
     public bool AllowNonTls { get; init; }
 
+    /// <summary>Whether each connection to the clients' port begins with a header of the PROXY protocol (<c>proxy_protocol</c>). Default false.</summary>
+    public bool UsesProxyProtocol { get; init; }
+
+    /// <summary>Public user keys of the proxies that vouch for their clients by signing the nonce (<c>proxies { trusted }</c>). Default none.</summary>
+    public IReadOnlyList<string> TrustedProxies { get; init; } = [];
+
+    /// <summary>Whether all clients must come through a trusted proxy (<c>authorization { proxy_required }</c>). Default false.</summary>
+    public bool IsProxyRequired { get; init; }
+
     /// <summary>Options for WebSocket clients, such as browsers.</summary>
     public WebSocketOptions WebSocket { get; init; } = new();
 

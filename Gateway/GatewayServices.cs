@@ -207,6 +207,11 @@ public static class GatewayServices
         kestrel.Listen(endpoints.Client, client =>
         {
             client.Use(room.Hold);
+            if (options.UsesProxyProtocol)
+            {
+                client.Use(ActivatorUtilities.CreateInstance<ProxyProtocol>(client.ApplicationServices).Before);
+            }
+
             if (options.Tls is { } tls)
             {
                 client.UseTlsAfterInfo(tls);

@@ -26,6 +26,12 @@ public sealed record JetStreamOptions
     /// <summary>Cipher for payload encryption (<c>cipher</c>); null for the default.</summary>
     public CipherKind? EncryptionCipher { get; init; }
 
+    /// <summary>Whether a request is refused if an unknown field of it has a value (<c>strict</c>). Default true.</summary>
+    public bool IsStrict { get; init; } = true;
+
+    /// <summary>Whether the subjects of acks and flow control name domain and account (<c>feature_flags { js_ack_fc_v2 }</c>). Default false.</summary>
+    public bool HasLongAckSubjects { get; init; }
+
     public JetStreamLimits Limits { get; init; } = new();
 
     /// <summary>Returns only the type name, because the options contain secrets.</summary>
@@ -44,6 +50,27 @@ public sealed record JetStreamLimits
     /// <summary>How long ids of messages may be remembered (<c>duplicate_window</c>).</summary>
     public TimeSpan DuplicateWindow { get; init; }
 
+    public BatchLimits Batch { get; init; } = new();
+
     /// <summary>The most replicas that the cluster has servers for. Not a setting; 1 for a standalone server.</summary>
     public int MaxReplicas { get; init; } = 1;
+}
+
+/// <summary>Limits for the atomic and fast batches that are open at one server (<c>jetstream { limits { batch { } } }</c>).</summary>
+public sealed record BatchLimits
+{
+    /// <summary>Messages of an atomic batch (<c>max_msgs</c>). Default 1,000.</summary>
+    public int MaxMessages { get; init; } = 1000;
+
+    /// <summary>Bytes that one batch may keep waiting in the server (<c>max_bytes</c>); all together may keep eight times as many. Default 32 MiB.</summary>
+    public int MaxBytes { get; init; } = 32 << 20;
+
+    /// <summary>Open batches of each kind for one stream (<c>max_inflight_per_stream</c>). Default 0: 50 atomic and 1,000 fast ones.</summary>
+    public int MaxOpenPerStream { get; init; }
+
+    /// <summary>Open batches of each kind for all streams (<c>max_inflight_total</c>). Default 0: 1,000 atomic and 50,000 fast ones.</summary>
+    public int MaxOpen { get; init; }
+
+    /// <summary>Time without a message after which a batch is abandoned (<c>timeout</c>). Default 10 seconds.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 }

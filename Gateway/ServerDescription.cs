@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routes;
+using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway;
 
@@ -53,12 +54,18 @@ internal sealed class ServerDescription
     {
         var id = _registry.NextId();
         var version = Version;
-        var nonce = _settings.Now.Authenticators.For(isWebSocket).TakesSignatures ? Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(NonceBytes)) : null;
+        var isSigned = _settings.Now.Authenticators.For(isWebSocket).TakesSignatures || _settings.Options.TrustedProxies.Count > 0;
+        var nonce = isSigned ? Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(NonceBytes)) : null;
         return new Greeting(id, version, nonce, LineFor(id, address, nonce, _settings.Options.MaxPayloadBytes, isEncrypted, isWebSocket));
     }
 
+    /// <summary>The server, as the event of a trace names it.</summary>
+    public TracedServer DescribeForTrace(DateTimeOffset now) =>
+        new(_identity.Name, _addresses.Client.Host, _identity.Id, _mesh?.ClusterName, ServerIdentity.NatsVersion, _settings.Options.JetStream.IsEnabled, now);
+
     private byte[] LineFor(
-        ConnectionId id, IPEndPoint? address, string? nonce, int maxPayloadBytes, bool isEncrypted, bool isWebSocket, bool isSentAway = false)
+        ConnectionId id, IPEndPoint? address, string? nonce, int maxPayloadBytes, bool isEncrypted, bool isWebSocket, bool isSentAway = false,
+        string? account = null)
     {
         var settings = _settings.Now;
         var tls = isWebSocket ? settings.Options.WebSocket.Tls : settings.Options.Tls;
@@ -80,6 +87,7 @@ internal sealed class ServerDescription
             TlsVerify = tls is { AsksForCertificate: true },
             MaxPayloadBytes = maxPayloadBytes,
             HasJetStream = settings.Options.JetStream.IsEnabled,
+            ApiLevel = settings.Options.JetStream.IsEnabled ? ServerIdentity.ApiLevel : 0,
             Domain = settings.Options.JetStream is { IsEnabled: true, Domain: { } domain } ? domain : null,
             ClientId = id.Value,
             ClientIp = address?.Address.ToString(),
@@ -89,6 +97,9 @@ internal sealed class ServerDescription
             ConnectUrls = _mesh is null || settings.Options.Cluster!.NoAdvertise ? null
                 : (isWebSocket ? _urls.WebSockets : _urls)?.All,
             IsLameDuck = _isLameDuck || isSentAway,
+            IsConnectInfo = account is not null,
+            Account = account,
+            IsSystemAccount = account == settings.Options.SystemAccount,
         }.ToLine();
     }
 
@@ -100,6 +111,13 @@ internal sealed class ServerDescription
         {
             Update(client);
         }
+    }
+
+    /// <summary>Sends a client that has begun to accept updates the current INFO, with its account.</summary>
+    public void Welcome(ClientConnection client)
+    {
+        client.TryLearn(Version);
+        Describe(client, isSentAway: false, client.Account.Name);
     }
 
     /// <summary>Sends INFO to one client, if it accepts updates and lacks the current version.</summary>
@@ -132,10 +150,10 @@ internal sealed class ServerDescription
         Announce();
     }
 
-    private void Describe(ClientConnection client, bool isSentAway)
+    private void Describe(ClientConnection client, bool isSentAway, string? account = null)
     {
         var maxPayloadBytes = client.LimitPayload(_settings.Options.MaxPayloadBytes);
         client.Send(LineFor(
-            client.Id, client.RemoteEndPoint, nonce: null, maxPayloadBytes, client.Encryption is not null, client.IsWebSocket, isSentAway));
+            client.Id, client.RemoteEndPoint, nonce: null, maxPayloadBytes, client.Encryption is not null, client.IsWebSocket, isSentAway, account));
     }
 }

@@ -24,7 +24,10 @@ public sealed class ServerIdentity
     }
 
     /// <summary>The nats-server version whose behaviour clients may expect.</summary>
-    public const string NatsVersion = "2.10.27";
+    public const string NatsVersion = "2.14.5";
+
+    /// <summary>The level of that version's JetStream API. Clients use everything up to the level that they are told.</summary>
+    public const int ApiLevel = 4;
 
     /// <summary>56 letters and digits that begin with N, in the form of a NATS server's public key.</summary>
     public string Id { get; }

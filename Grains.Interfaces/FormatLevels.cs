@@ -15,6 +15,12 @@ public static class FormatLevels
     /// <summary>A store that began standalone admits other servers; servers change their names.</summary>
     public const int Growth = 3;
 
+    /// <summary>
+    /// The features of nats-server 2.11 and later that a leader has to know: TTLs, schedules, counters, atomic batches, promoted mirrors, new subject
+    /// functions; consumers that pause, have priority groups or are reset.
+    /// </summary>
+    public const int CurrentJetStream = 3;
+
     /// <summary>Consumer acks and pulls sent over links. They are never stored, so it is enough that the receiver knows the level.</summary>
     public const int LinkedAcks = 3;
 }

@@ -12,6 +12,7 @@ using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
 using Bayou.Links;
+using Bayou.Records.Encryption;
 using Bayou.Replication;
 using Bayou.Storage;
 using Microsoft.Extensions.DependencyInjection;
@@ -28,7 +29,7 @@ public static class GrainServices
     private static readonly Type[] Shared =
     [
         typeof(StreamingOptions), typeof(TimeProvider), typeof(ReplicaHost), typeof(SiloDeliveries), typeof(GatewayDirectory), typeof(SessionCount),
-        typeof(SiloDirectory), typeof(SiloCalls), typeof(ChannelReader), typeof(ReplicaReader),
+        typeof(SiloDirectory), typeof(SiloCalls), typeof(ChannelReader), typeof(ReplicaReader), typeof(IClusterAdministration),
     ];
 
     /// <summary>
@@ -57,7 +58,8 @@ public static class GrainServices
             cluster(provider),
             ReplicaEnvironment.Of(provider.GetService<IPeerNetwork>(), provider.GetRequiredService<TimeProvider>()),
             provider.GetRequiredService<ILogger<ReplicaHost>>(),
-            fail)
+            fail,
+            provider.GetService<PayloadCipher>())
         {
             Rooms = provider.GetRequiredService<StorageRooms>(),
         });

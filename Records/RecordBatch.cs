@@ -144,7 +144,7 @@ public readonly struct RecordBatch
     /// Reads the record at an offset after the header and advances the offset; false at the end. For readers that pause inside a batch and track the next
     /// sequence themselves.
     /// </summary>
-    public bool TryReadAt(ref int offset, ulong sequence, out Record record)
+    public bool TryReadAt(scoped ref int offset, ulong sequence, out Record record)
     {
         var rest = Bytes.Span[(HeaderBytes + offset)..^VerdictSectionBytes];
         if (rest.IsEmpty)

@@ -57,4 +57,7 @@ public enum ReplicaUnavailability
 
     /// <summary>The account of the channel has stored as much as it may.</summary>
     AccountFull,
+
+    /// <summary>The message is to be delayed, which the channel's settings do not allow.</summary>
+    NoDelays,
 }

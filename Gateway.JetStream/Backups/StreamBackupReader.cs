@@ -3,11 +3,13 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Backups;
 
 /// <summary>
-/// Reads a backup made by Bayou or by nats-server. The backup is read twice, because nats-server records a deletion after the message that it deletes.
+/// Reads a backup made by Bayou or by nats-server: a tar file of its store, or from 2.15 on an archive. The backup is read twice, so that a damaged one is
+/// refused before anything is restored, and because the store records a deletion after the message that it deletes.
 /// </summary>
 internal sealed class StreamBackupReader : IDisposable
 {
@@ -16,11 +18,18 @@ internal sealed class StreamBackupReader : IDisposable
 
     private readonly FileStream _files = TemporaryFile.Create();
     private readonly HashSet<ulong> _erased = [];
+    private readonly bool _isArchive;
 
     /// <exception cref="InvalidDataException">The data is not a valid backup.</exception>
     public StreamBackupReader(Stream backup)
     {
         S2Format.Read(backup, _files);
+        if (_isArchive = ArchiveFormat.IsOne(_files))
+        {
+            LastSequence = ReadArchive();
+            return;
+        }
+
         foreach (var (name, content) in Files())
         {
             if (name == "meta.inf")
@@ -55,7 +64,8 @@ internal sealed class StreamBackupReader : IDisposable
 
     public StreamConfig? Stream { get; }
 
-    public DateTimeOffset Created { get; }
+    /// <summary>When the stream was created; null if the backup does not say.</summary>
+    public DateTimeOffset? Created { get; }
 
     /// <summary>The stream's NATS Streaming channel; null if the stream is not such a channel.</summary>
     public ArchivedChannel? Channel { get; }
@@ -65,17 +75,15 @@ internal sealed class StreamBackupReader : IDisposable
 
     public Dictionary<string, ArchivedConsumer> Consumers { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Reads the messages from a sequence on, in order, one array per block file.</summary>
-    public IEnumerable<StoredMessage[]> ReadMessages(ulong first)
-    {
-        foreach (var (name, content) in Files())
-        {
-            if (IsBlock(name))
-            {
-                yield return [.. NatsBlockFormat.Read(content, []).Where(message => message.Sequence >= first && !_erased.Contains(message.Sequence))];
-            }
-        }
-    }
+    /// <summary>Whether this can be the backup of a stream. An archive has no configuration, and fits any name.</summary>
+    public bool IsOf(string stream) => _isArchive || Stream?.Name == stream;
+
+    /// <summary>Reads the messages from a sequence on, in order.</summary>
+    public IEnumerable<StoredMessage> ReadMessages(ulong first) => (_isArchive
+        ? ArchiveFormat.Read(_files).Where(static entry => entry.Sequence > 0)
+            .Select(static entry => new StoredMessage(entry.Sequence, entry.Timestamp, entry.Name, entry.Headers, entry.Payload))
+        : Files().Where(static file => IsBlock(file.Name)).SelectMany(static file => NatsBlockFormat.Read(file.Content, [])))
+        .Where(message => message.Sequence >= first && !_erased.Contains(message.Sequence));
 
     public void Dispose() => _files.Dispose();
 
@@ -101,6 +109,30 @@ internal sealed class StreamBackupReader : IDisposable
     {
         var config = ReadDescription<ConsumerConfig>(content, out created);
         return JsonElement.Parse(content).TryGetProperty("name", out _) || config.DurableName is null ? config : config with { Name = null };
+    }
+
+    /// <summary>Reads the consumers of an archive, and returns the last sequence.</summary>
+    private ulong ReadArchive()
+    {
+        var (last, newest) = (0UL, 0UL);
+        foreach (var entry in ArchiveFormat.Read(_files))
+        {
+            if (entry.Sequence > 0)
+            {
+                newest = entry.Sequence > newest ? entry.Sequence : throw new InvalidDataException("the messages are out of order");
+            }
+            else if (entry.Name == "state.json")
+            {
+                last = ReadDescription<StreamState>(entry.Payload, out _).LastSequence;
+            }
+            else if (entry.Name.Split('/') is ["consumers", var name])
+            {
+                var consumer = ReadDescription<ArchiveConsumer>(entry.Payload, out _);
+                Consumers[name] = new ArchivedConsumer(consumer.Config, UnixTime.FromNanoseconds(entry.Timestamp), consumer.State.ToPosition());
+            }
+        }
+
+        return Math.Max(last, newest);
     }
 
     private void AddConsumer(string[] path, byte[] content)

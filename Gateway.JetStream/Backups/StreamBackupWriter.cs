@@ -30,7 +30,7 @@ internal sealed class StreamBackupWriter : IDisposable
         _tar = new TarWriter(_files, TarEntryFormat.Pax, leaveOpen: true);
         _hash = NatsBlockFormat.HashOf(_stream, _blockCount);
         Output.Write(S2Format.Start);
-        AddDescription("", _stream, HeadOf(stream.Created), ApiJson.Write(stream.Config));
+        AddDescription("", _stream, HeadOf(stream.Created), ApiJson.Write(stream.Config with { IsShown = false }));
     }
 
     /// <summary>Output of the writer.</summary>
@@ -63,7 +63,7 @@ internal sealed class StreamBackupWriter : IDisposable
     {
         var folder = $"obs/{consumer.Name}/";
         var head = $"""{HeadOf(consumer.Created)}"Name":{JsonSerializer.Serialize(consumer.Name)},""";
-        AddDescription(folder, $"{_stream}/{consumer.Name}", head, ApiJson.Write(consumer.Config));
+        AddDescription(folder, $"{_stream}/{consumer.Name}", head, ApiJson.Write(consumer.Config with { IsShown = false }));
         Add(folder + "o.dat", ConsumerPosition.Write(_keepsAcknowledged ? consumer.Position with { FirstGivenUp = 0 } : consumer.Position));
     }
 

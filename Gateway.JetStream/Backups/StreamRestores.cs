@@ -145,13 +145,18 @@ internal sealed partial class StreamRestores(
     private async Task<ApiError?> RestoreAsync(Restore restore, StreamBackupReader backup)
     {
         var config = restore.Config;
-        if (backup.Stream?.Name != config.Name)
+        if (!backup.IsOf(config.Name))
         {
             return ApiErrors.StreamRestore("stream names do not match");
         }
 
+        if (backup.Consumers.Values.Any(static consumer => consumer.Config.ApiLevel > 0) && await streams.Account.RequireCurrentLevelAsync() is { } obstacle)
+        {
+            return obstacle;
+        }
+
         var channel = backup.Channel?.Name ?? ChannelWishes.ChannelOf(config);
-        var wanted = SettingsCodec.ToSettings(config, channel, UnixTime.ToNanoseconds(backup.Created)) with
+        var wanted = SettingsCodec.ToSettings(config, channel, UnixTime.ToNanoseconds(backup.Created ?? time.GetUtcNow())) with
         {
             FirstSequence = 0,
             IsCapturing = backup.Channel is not { IsCapturing: false },
@@ -191,7 +196,7 @@ internal sealed partial class StreamRestores(
     private async Task FillAsync(Restore restore, StreamBackupReader backup, StreamSettings stream)
     {
         var grain = () => grains.GetStream(stream.Channel);
-        foreach (var messages in backup.ReadMessages(restore.State.FirstSequence).SelectMany(static block => Split(block)))
+        foreach (var messages in Split(backup.ReadMessages(restore.State.FirstSequence)))
         {
             StoredMessage[] part = [.. messages.Select(stored.Seal)];
             await LeaderCalls.RetryAsync(time, () => grain().RestoreAsync(part));
@@ -236,7 +241,7 @@ internal sealed partial class StreamRestores(
         }
     }
 
-    private static IEnumerable<List<StoredMessage>> Split(StoredMessage[] messages)
+    private static IEnumerable<List<StoredMessage>> Split(IEnumerable<StoredMessage> messages)
     {
         var (part, bytes) = (new List<StoredMessage>(), 0);
         foreach (var message in messages)

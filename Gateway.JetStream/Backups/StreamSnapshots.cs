@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
+using System.Text.Json.Serialization;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
@@ -20,8 +21,10 @@ internal sealed class StreamSnapshots(
     private const int DefaultChunkBytes = 128 * 1024;
     private const int LargestChunkBytes = 1024 * 1024;
 
-    /// <summary>Most bytes that may be sent and not yet acknowledged.</summary>
-    private const long WindowBytes = 8 * 1024 * 1024;
+    /// <summary>Most bytes that may be sent and not yet acknowledged, unless the request says otherwise.</summary>
+    private const long DefaultWindowBytes = 8 * 1024 * 1024;
+
+    private const long LargestWindowBytes = 32 * 1024 * 1024;
 
     /// <summary>The backup is aborted if the window is full and the receiver acks no chunk for this long.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
@@ -85,7 +88,7 @@ internal sealed class StreamSnapshots(
         SnapshotRequest request, StreamSettings stream, StreamInfo info, IEnumerable<ConsumerInfo> places, ArchivedChannel? channel)
     {
         var id = Guid.NewGuid().ToString("N");
-        var flow = _flows.GetOrAdd(id, _ => new Flow(time));
+        var flow = _flows.GetOrAdd(id, _ => new Flow(request.WindowSize > 0 ? Math.Min(request.WindowSize, LargestWindowBytes) : DefaultWindowBytes, time));
         try
         {
             using var backup = new StreamBackupWriter(info);
@@ -157,7 +160,7 @@ internal sealed class StreamSnapshots(
     private static long UnixTimeOf(DateTimeOffset moment) => moment == default ? 0 : UnixTime.ToNanoseconds(moment);
 
     /// <summary>Flow control of one backup: counts the bytes that are sent and not acknowledged.</summary>
-    private sealed class Flow(TimeProvider time)
+    private sealed class Flow(long windowBytes, TimeProvider time)
     {
         private readonly Lock _gate = new();
         private long _bytes;
@@ -185,7 +188,7 @@ internal sealed class StreamSnapshots(
         {
             lock (_gate)
             {
-                if (_bytes < WindowBytes)
+                if (_bytes < windowBytes)
                 {
                     _bytes += bytes;
                     answered = Task.CompletedTask;
@@ -254,6 +257,13 @@ internal sealed record SnapshotRequest
 
     /// <summary>Bytes of a chunk; 0 for the server's default.</summary>
     public int ChunkSize { get; init; }
+
+    /// <summary>Bytes that may be sent and not yet acknowledged; 0 for the server's default.</summary>
+    public long WindowSize { get; init; }
+
+    /// <summary>Asks to verify all checksums first. Every message is verified when it is read anyway.</summary>
+    [JsonPropertyName("jsck")]
+    public bool ChecksMessages { get; init; }
 }
 
 internal sealed record SnapshotResult(StreamConfig Config, StreamState State);

@@ -23,7 +23,15 @@ public sealed record AccountOptions
 
     /// <summary>Mappings that redirect published messages to other subjects.</summary>
     public IReadOnlyList<MappingOptions> Mappings { get; init; } = [];
+
+    /// <summary>Where the paths of messages with a sampled <c>traceparent</c> header are reported (<c>msg_trace</c>); null, the default, for nowhere.</summary>
+    public TraceOptions? Trace { get; init; }
 }
+
+/// <summary>Traces of an account's messages that do not name a destination themselves.</summary>
+/// <param name="Destination">Subject of the events.</param>
+/// <param name="Sampling">Percentage of these messages that are traced.</param>
+public sealed record TraceOptions(string Destination, int Sampling = 100);
 
 /// <summary>Subjects of an account that others may import (<c>exports</c>).</summary>
 public sealed record ExportOptions
@@ -48,6 +56,9 @@ public sealed record ExportOptions
 
     /// <summary>Where and how often the service's latency is reported to the exporting account; null, the default, for no reports.</summary>
     public LatencyOptions? Latency { get; init; }
+
+    /// <summary>Whether the trace of an importer's request shows the clients of the service. Default false.</summary>
+    public bool AllowsTrace { get; init; }
 }
 
 /// <summary>Subjects of another account that an account uses (<c>imports</c>).</summary>
@@ -70,6 +81,9 @@ public sealed record ImportOptions
 
     /// <summary>Whether the service is told which client sent a request, rather than only the account.</summary>
     public bool IsShared { get; init; }
+
+    /// <summary>Whether the trace of an exporter's message shows the clients that get it by this stream. Default false.</summary>
+    public bool AllowsTrace { get; init; }
 
     /// <summary>The subject or pattern in the importing account.</summary>
     internal string LocalSubject => To.Length == 0 ? Subject : To;

@@ -21,6 +21,8 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
     /// <summary>The subscription that receives the requests in the importer's account.</summary>
     public InternalSubscription? Subscription { get; private set; }
 
+    public bool TakesProbes => true;
+
     public void Begin()
     {
         accounts.Arrivals.Note(exporter);
@@ -46,11 +48,21 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
             return default;
         }
 
+        if (Export.AllowsTrace)
+        {
+            dispatcher.Trace?.OnImported(exporter.Name, message.Subject, subject);
+        }
+
+        if (dispatcher.Trace is { IsProbe: true })
+        {
+            return Export.AllowsTrace ? dispatcher.Forward(exporter.Router, message, subject, replyTo: [], message.Headers, allowsTrace: true) : default;
+        }
+
         var isRenamed = !KeepsReply(message.ReplyTo);
         var measurement = ServiceMeasurement.Begin(message, Export, exporter, Options.IsShared, accounts, dispatcher);
         var replyTo = isRenamed ? exporter.Replies.Expect(importer.Replies, message.ReplyTo, Export, measurement) : message.ReplyTo;
         var headers = RequestInfo.Add(message, importer, accounts, Options.IsShared);
-        var outcome = dispatcher.Forward(exporter.Router, message, subject, replyTo, headers);
+        var outcome = dispatcher.Forward(exporter.Router, message, subject, replyTo, headers, Export.AllowsTrace);
         if (message.ReplyTo.IsEmpty)
         {
             measurement?.Fail(StatusCodes.Status400BadRequest, "Bad Request");

@@ -53,6 +53,8 @@ internal sealed class SubjectMappings
 
         public bool IsLiteral { get; }
 
+        public bool TakesProbes => true;
+
         /// <summary>Represents the mapping in match results; it is not in any subject tree.</summary>
         public InternalSubscription Subscription { get; }
 

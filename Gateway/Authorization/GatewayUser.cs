@@ -25,6 +25,9 @@ public sealed record GatewayUser
     /// <summary>Whether the user may connect through a WebSocket. Default true.</summary>
     public bool MayUseWebSocket { get; init; } = true;
 
+    /// <summary>Whether the user must come through a trusted proxy (<c>proxy_required</c>). Default false.</summary>
+    public bool NeedsProxy { get; init; }
+
     /// <summary>Permissions of the user. Default: everything.</summary>
     public UserPermissions Permissions { get; init; } = new();
 

@@ -16,6 +16,9 @@ internal abstract record LoginAttempt(UserRules? Rules)
     /// <summary>When the login expires; null for never.</summary>
     public LoginEnd? End { get; init; }
 
+    /// <summary>Whether the client must come through a trusted proxy.</summary>
+    public bool NeedsProxy { get; init; }
+
     /// <summary>The login of a client that needs no credentials.</summary>
     public static readonly LoginAttempt OfAnybody = new PasswordAttempt("", "", Rules: null);
 
@@ -29,7 +32,7 @@ internal abstract record LoginAttempt(UserRules? Rules)
     public virtual ConnectOptions Rename(ConnectOptions connect) => Login is { } name ? connect with { NKey = name } : connect;
 
     /// <summary>The credentials alone, without the rights that they grant. Attempts with equal questions have the same result.</summary>
-    public LoginAttempt Question => this with { Rules = null, Account = "", Limits = null, End = null };
+    public LoginAttempt Question => this with { Rules = null, Account = "", Limits = null, End = null, NeedsProxy = false };
 
     /// <summary>Checks the credentials.</summary>
     public abstract bool IsTrue();

@@ -1,3 +1,4 @@
+using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 
@@ -105,19 +106,7 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
             Send(ProtocolErrors.Line(ProtocolError.InvalidPublishSubject));
         }
 
-        if (RefusePublish(command))
-        {
-            return ProtocolError.None;
-        }
-
-        AcknowledgeIfVerbose();
-        if (!command.Headers.IsEmpty && MessageTracing.IsProbe(command.Headers))
-        {
-            return ProtocolError.None;
-        }
-
-        var span = command.Headers.IsEmpty ? null : MessageTracing.Start(command.Subject, command.Headers);
-        var outcome = Connection.Dispatcher.Dispatch(new PublishedMessage
+        var message = new PublishedMessage
         {
             Publisher = Connection,
             Subject = command.Subject,
@@ -126,8 +115,15 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
             Payload = command.Payload,
             HeaderSizeDigits = command.HeaderSizeDigits,
             TotalSizeDigits = command.TotalSizeDigits,
-        });
-        MessageTracing.End(span, outcome.ReceiverCount);
+        };
+        if (RefusePublish(command))
+        {
+            ReportRefusal(message);
+            return ProtocolError.None;
+        }
+
+        AcknowledgeIfVerbose();
+        var outcome = command.Headers.IsEmpty ? Connection.Dispatcher.Dispatch(message) : DispatchWithHeaders(message);
         if (outcome.ReceiverCount == 0 && options.NoResponders && !command.ReplyTo.IsEmpty)
         {
             session.SendNoResponders(command.ReplyTo);
@@ -135,6 +131,42 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
 
         return session.Reader.Watch(outcome.MostPending);
     }
+
+    /// <summary>Dispatches a message whose headers may ask for a span or a trace.</summary>
+    private PublishOutcome DispatchWithHeaders(in PublishedMessage message)
+    {
+        var trace = PathTracing.Begin(Connection, Connection.Account, message.Headers, session.Services.Time);
+        if (trace is not null && !MayReport(trace))
+        {
+            session.RefusePublish(Encoding.UTF8.GetBytes(trace.Destination!));
+            return new PublishOutcome(ReceiverCount: 1, MostPending: null);
+        }
+
+        trace?.OnArrived(Connection, message.Subject, error: null);
+        var span = MessageTracing.Start(message.Subject, message.Headers);
+        var outcome = trace is null ? Connection.Dispatcher.Dispatch(message) : Connection.Dispatcher.DispatchTraced(message, trace);
+        MessageTracing.End(span, outcome.ReceiverCount);
+        if (trace is not null)
+        {
+            PathTracing.Report(trace, message, session.Services);
+        }
+
+        return outcome;
+    }
+
+    private void ReportRefusal(in PublishedMessage message)
+    {
+        if (PathTracing.Begin(Connection, Connection.Account, message.Headers, session.Services.Time) is { } trace && MayReport(trace))
+        {
+            trace.OnArrived(Connection, message.Subject, $"Permissions Violation for Publish to {GoQuote.Quote(message.Subject)}");
+            PathTracing.Report(trace, message, session.Services);
+        }
+    }
+
+    /// <summary>Whether the client may have events published at a trace's destination: it is the account's own, or the client could publish there.</summary>
+    private bool MayReport(MessageTrace trace) => trace.Destination is null || trace.Destination == Connection.Account.Options?.Trace?.Destination
+        || (Encoding.UTF8.GetBytes(trace.Destination) is var subject && !SubjectRules.IsReservedForServers(subject)
+            && Connection.Permissions?.AllowPublish(subject) != false);
 
     private ProtocolError Subscribe(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, ReadOnlySpan<byte> sid)
     {

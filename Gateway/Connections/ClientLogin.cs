@@ -33,7 +33,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
     {
         lock (Gate)
         {
-            IsAccepted = !Users.IsRequired;
+            IsAccepted = !Users.NeedsConnect;
         }
     }
 
@@ -70,6 +70,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
                 return ProtocolError.Undecided;
             }
 
+            attempt = CheckProxy(authenticator, attempt);
             IsAccepted = attempt is not (null or RefusedAttempt);
             if (!IsAccepted)
             {
@@ -115,7 +116,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
                 connection.Options = authenticator.Identify(connection.Options, connection.Certificate);
             }
 
-            var attempt = _answer is { } answer ? Find(authenticator, answer) : Find(authenticator);
+            var attempt = CheckProxy(authenticator, _answer is { } answer ? Find(authenticator, answer) : Find(authenticator));
             if (attempt is not null && (attempt.Account != connection.Account.Name || IsToBeAsked(authenticator, attempt)))
             {
                 SendAway(ProtocolError.None);
@@ -165,6 +166,17 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
         }
 
         return attempt;
+    }
+
+    private LoginAttempt? CheckProxy(Authenticator authenticator, LoginAttempt? attempt)
+    {
+        var judged = connection.IsInProcess ? attempt : authenticator.CheckProxy(attempt, connection.Options, connection.Nonce);
+        if (!ReferenceEquals(judged, attempt))
+        {
+            LogNotProxied(services.Logger, connection, ((RefusedAttempt)judged!).Reason);
+        }
+
+        return judged;
     }
 
     /// <summary>Whether a client that was admitted without the auth callout would now need the callout's approval.</summary>
@@ -323,6 +335,9 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
 
     [LoggerMessage(1011, LogLevel.Warning, "{Connection} - authentication error: auth callout in account {Account}: {Reason}")]
     private static partial void LogNotLetIn(ILogger logger, ClientConnection connection, string account, string reason);
+
+    [LoggerMessage(1331, LogLevel.Warning, "{Connection} - authentication error: {Reason}")]
+    private static partial void LogNotProxied(ILogger logger, ClientConnection connection, string reason);
 
     [LoggerMessage(1009, LogLevel.Error, "{Connection} - authentication error: comparing the password failed")]
     private static partial void LogNotCompared(ILogger logger, Exception failure, ClientConnection connection);

@@ -33,6 +33,8 @@ internal sealed partial class ClientSession : IDisposable
 
     public ConnectionReader Reader { get; }
 
+    public ConnectionServices Services => _services;
+
     public bool IsAuthenticated => _login.IsAccepted;
 
     /// <summary>Whether messages may have headers.</summary>
@@ -121,11 +123,11 @@ internal sealed partial class ClientSession : IDisposable
 
     public void OnPong() => _liveness.OnPong();
 
-    /// <summary>Starts sending INFO updates to the client, beginning with any change that it has missed.</summary>
+    /// <summary>Starts sending INFO updates to the client, beginning with one that names its account.</summary>
     public void BeginUpdates()
     {
         Connection.TakesInfo = true;
-        _services.Description.Update(Connection);
+        _services.Description.Welcome(Connection);
     }
 
     public ProtocolError CheckSubscribe(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, ReadOnlySpan<byte> sid)

@@ -40,24 +40,6 @@ public static class MessageTracing
         span.Dispose();
     }
 
-    /// <summary>
-    /// Whether a message only probes the path that it would take (<c>Nats-Trace-Only</c>). This server does not report the path, but must not deliver
-    /// the probe, since subscribers would take it for a real message.
-    /// </summary>
-    internal static bool IsProbe(ReadOnlySpan<byte> headers)
-    {
-        var start = headers.IndexOf("\r\nNats-Trace-Only:"u8);
-        if (start < 0)
-        {
-            return false;
-        }
-
-        var value = headers[(start + "\r\nNats-Trace-Only:".Length)..];
-        var end = value.IndexOf("\r\n"u8);
-        value = (end < 0 ? value : value[..end]).Trim(" \t"u8);
-        return value.SequenceEqual("1"u8) || Ascii.EqualsIgnoreCase(value, "true"u8) || Ascii.EqualsIgnoreCase(value, "on"u8);
-    }
-
     /// <summary>The value of the <c>traceparent</c> header, whose name may be in any case; null without one.</summary>
     internal static string? FindParent(ReadOnlySpan<byte> headers)
     {

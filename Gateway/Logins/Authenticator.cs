@@ -35,8 +35,14 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
         .. options.Users.Where(static user => !user.MayUseWebSocket).Select(static user => (user.Name, true)),
     ];
 
+    private readonly UserKey[] _proxies =
+        [.. options.TrustedProxies.Select(static key => UserKey.TryParse(key) ?? throw new ArgumentException($"\"{key}\" is no public key of a proxy."))];
+
     /// <summary>Whether clients must give credentials.</summary>
     public bool IsRequired => options.IsLoginRequired;
+
+    /// <summary>Whether a client must send CONNECT before anything else: for its credentials, or for its proxy's signature.</summary>
+    public bool NeedsConnect => IsRequired || options.IsProxyRequired;
 
     /// <summary>Whether clients are told to give credentials. They are not if a client without credentials is admitted anyway.</summary>
     public bool IsAskedFor => IsRequired && !options.IsOpen && !(options.NoAuthUser is { } guest && _users.ContainsKey(guest));
@@ -112,6 +118,26 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
         return TakesSignatures && !string.IsNullOrEmpty(connect.NKey) ? FindKey(connect, nonce) : FindUser(connect);
     }
 
+    /// <summary>
+    /// Refuses a login that needs a trusted proxy and has none, and any login with the signature of another proxy. Returns other attempts unchanged.
+    /// </summary>
+    public LoginAttempt? CheckProxy(LoginAttempt? attempt, ConnectOptions connect, string? nonce)
+    {
+        if (attempt is null or RefusedAttempt)
+        {
+            return attempt;
+        }
+
+        if (_proxies.Length == 0 || nonce is null || string.IsNullOrEmpty(connect.ProxySignature))
+        {
+            return attempt.NeedsProxy || options.IsProxyRequired ? new RefusedAttempt("Proxy Required") : attempt;
+        }
+
+        return Array.Exists(_proxies, key => key.HasSigned(Encoding.ASCII.GetBytes(nonce), connect.ProxySignature))
+            ? attempt
+            : new RefusedAttempt("Proxy Not Trusted");
+    }
+
     /// <summary>The question to ask an auth callout service before a client is let in; null if no service has a say.</summary>
     /// <param name="given">The client's CONNECT options as it sent them.</param>
     /// <param name="connect">The same options after <see cref="Identify"/>.</param>
@@ -158,12 +184,15 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
 
     private SignatureAttempt? FindKey(ConnectOptions connect, string? nonce) =>
         _users.TryGetValue(connect.NKey!, out var found) && found.Key is { } key && connect.Signature is { Length: > 0 } signature && nonce is not null
-            ? new SignatureAttempt(key, Encoding.ASCII.GetBytes(nonce), signature, found.Rules) { Account = found.Account }
+            ? new SignatureAttempt(key, Encoding.ASCII.GetBytes(nonce), signature, found.Rules) { Account = found.Account, NeedsProxy = found.NeedsProxy }
             : null;
 
     private PasswordAttempt? FindUser(ConnectOptions connect) =>
         _users.TryGetValue(connect.User ?? "", out var found) && found.Key is null && (IsGuest(connect) || !NeedsCertificate(found, connect))
-            ? new PasswordAttempt(IsGuest(connect) ? "" : found.Password, connect.Password ?? "", found.Rules) { Account = found.Account }
+            ? new PasswordAttempt(IsGuest(connect) ? "" : found.Password, connect.Password ?? "", found.Rules)
+            {
+                Account = found.Account, NeedsProxy = found.NeedsProxy,
+            }
             : null;
 
     /// <summary>Whether the user's only proof of identity is a certificate, which this kind of connection does not map to users.</summary>
@@ -174,13 +203,14 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     private bool IsGuest(ConnectOptions connect) =>
         _subjects is null && options.NoAuthUser is { } guest && connect.User == guest && string.IsNullOrEmpty(connect.Password);
 
-    private sealed record Login(string Account, string Password, UserKey? Key, UserRules? Rules)
+    private sealed record Login(string Account, string Password, UserKey? Key, UserRules? Rules, bool NeedsProxy)
     {
         public static Login Of(GatewayUser user, UserRules? rules) => new(
             user.Account,
             user.Password ?? "",
             user.IsKey ? UserKey.TryParse(user.Name) ?? throw new ArgumentException($"\"{user.Name}\" is no public key of a user.") : null,
-            rules);
+            rules,
+            user.NeedsProxy);
     }
 }
 

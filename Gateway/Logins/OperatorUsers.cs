@@ -173,6 +173,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
             Account = account.Name,
             Limits = rights.ToLimits(),
             End = end,
+            NeedsProxy = rights.ProxyRequired,
         };
     }
 }

@@ -31,6 +31,8 @@ internal sealed record AccountClaims : IClaims
 
     public CalloutClaims Authorization { get; init; } = new();
 
+    public TraceClaims? Trace { get; init; }
+
     public IReadOnlyList<string> Tags { get; init; } = [];
 
     public string Type { get; init; } = "";
@@ -116,6 +118,9 @@ internal sealed record LimitClaims : StorageClaims
 }
 
 internal sealed record DestinationClaims(string Subject = "", int Weight = 0, string? Cluster = null);
+
+/// <summary>Where an account's sampled messages are traced to; a sampling of 0 means all.</summary>
+internal sealed record TraceClaims(string Dest = "", int Sampling = 0);
 
 /// <summary>A service that decides in the server's place who may log in (auth callout). It is enabled if it has auth users.</summary>
 internal sealed record CalloutClaims

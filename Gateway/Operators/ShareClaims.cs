@@ -29,6 +29,8 @@ internal sealed record ExportClaims
     /// <summary>Where the service's latency is reported; null for no reports.</summary>
     public LatencyClaims? ServiceLatency { get; init; }
 
+    public bool AllowTrace { get; init; }
+
     /// <param name="accounts">Accounts that may import the export; empty for all.</param>
     public ExportOptions ToOptions(IReadOnlyList<string> accounts) => new()
     {
@@ -39,6 +41,7 @@ internal sealed record ExportClaims
         HasManyResponses = ResponseType is "Stream" or "Chunked",
         Threshold = ResponseThreshold == 0 ? new ExportOptions().Threshold : TimeSpan.FromMicroseconds(ResponseThreshold / 1000),
         Latency = ServiceLatency is { Results.Length: > 0 } latency ? new LatencyOptions(latency.Results, latency.Percentage) : null,
+        AllowsTrace = AllowTrace,
     };
 }
 
@@ -76,10 +79,15 @@ internal sealed record ImportClaims
 
     public bool Share { get; init; }
 
+    public bool AllowTrace { get; init; }
+
     public ImportOptions ToOptions()
     {
         var isService = Type == ShareKind.Service;
-        var import = new ImportOptions { IsService = isService, Account = Account, Subject = Subject, To = LocalSubject, IsShared = Share };
+        var import = new ImportOptions
+        {
+            IsService = isService, Account = Account, Subject = Subject, To = LocalSubject, IsShared = Share, AllowsTrace = AllowTrace,
+        };
         return (To, isService) switch
         {
             ("", _) => import,

@@ -121,6 +121,7 @@ internal sealed class SignedAccount
                 Exports = [.. Claims.Exports.Select(export => export.ToOptions(importersOf(export)))],
                 Imports = imports,
                 Mappings = [.. Claims.ToMappings()],
+                Trace = Claims.Trace is { Dest.Length: > 0 } trace ? new(trace.Dest, trace.Sampling > 0 ? trace.Sampling : 100) : null,
             };
         }
 

@@ -20,7 +20,7 @@ internal readonly record struct UserPlace(bool IsWebSocket, IPAddress? Address, 
     {
         end = null;
         var types = rights.AllowedConnectionTypes;
-        if (rights.ProxyRequired || (types.Count > 0 && !types.Contains(IsWebSocket ? "WEBSOCKET" : "STANDARD", StringComparer.OrdinalIgnoreCase)))
+        if (types.Count > 0 && !types.Contains(IsWebSocket ? "WEBSOCKET" : "STANDARD", StringComparer.OrdinalIgnoreCase))
         {
             return new RefusedAttempt("Connection type not allowed");
         }

@@ -36,6 +36,9 @@ public sealed record ConnectOptions
     /// <summary>Signature of the server's nonce with the private key, in base64.</summary>
     public string? Signature { get; init; }
 
+    /// <summary>Signature of the server's nonce by a proxy that the client came through, in base64.</summary>
+    public string? ProxySignature { get; init; }
+
     /// <summary>The user JWT, signed by the user's account; null if the client sent none, or if the server has no operator and has dropped it.</summary>
     public string? Jwt { get; init; }
 

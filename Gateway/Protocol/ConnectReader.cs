@@ -104,6 +104,7 @@ internal static partial class ConnectReader
                 reader.GetBoolean();
                 return options;
             case "nkey": return options with { NKey = reader.GetString() };
+            case "proxy_sig": return options with { ProxySignature = reader.GetString() };
             case "sig": return options with { Signature = reader.GetString() };
             case "jwt": return options with { Jwt = reader.GetString() };
             default:

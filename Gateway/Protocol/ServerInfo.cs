@@ -57,6 +57,10 @@ public sealed record ServerInfo
     [JsonPropertyName("jetstream"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasJetStream { get; init; }
 
+    /// <summary>The level of the JetStream API; 0 without JetStream.</summary>
+    [JsonPropertyName("api_lvl"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int ApiLevel { get; init; }
+
     [JsonPropertyName("client_id")]
     public ulong ClientId { get; init; }
 
@@ -84,6 +88,16 @@ public sealed record ServerInfo
 
     [JsonPropertyName("ldm"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsLameDuck { get; init; }
+
+    /// <summary>Whether this is the INFO that follows a client's first PONG, and names the client's account.</summary>
+    [JsonPropertyName("connect_info"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsConnectInfo { get; init; }
+
+    [JsonPropertyName("remote_account"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Account { get; init; }
+
+    [JsonPropertyName("acc_is_sys"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsSystemAccount { get; init; }
 
     /// <summary>The whole line, ready to send.</summary>
     public byte[] ToLine() => [.. "INFO "u8, .. JsonSerializer.SerializeToUtf8Bytes(this, ServerInfoJson.Default.ServerInfo), .. " \r\n"u8];

@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 
@@ -107,7 +108,11 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
             HeaderSizeDigits = command.HeaderSizeDigits,
             TotalSizeDigits = command.TotalSizeDigits,
         };
-        Route.Dispatcher.DispatchRouted(message, command.QueueGroups, Route);
+        if (command.Headers.IsEmpty || !TryTrace(message, command))
+        {
+            Route.Dispatcher.DispatchRouted(message, command.QueueGroups, Route);
+        }
+
         return ProtocolError.None;
     }
 
@@ -115,6 +120,25 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
     {
         session.OnError(Encoding.UTF8.GetString(text));
         return ProtocolError.ErrorFromRoute;
+    }
+
+    /// <summary>
+    /// Dispatches a message that its first server traces, and has checked the destination for; false for any other. A stream's message may have such headers
+    /// from the time when it was published.
+    /// </summary>
+    private bool TryTrace(in PublishedMessage message, in RouteMessageCommand command)
+    {
+        if (message.Headers.IndexOf("\r\nNats-Trace-Hop:"u8) < 0 || !message.StoredSubject.IsEmpty || !Route.TakesTraces
+            || session.Accounts.Find(command.Account) is not { } account
+            || PathTracing.Begin(Route, account, message.Headers, session.Services.Time) is not { } trace)
+        {
+            return false;
+        }
+
+        trace.OnArrived(Route, message.Subject, error: null);
+        Route.Dispatcher.DispatchTraced(message, trace, Route, command.QueueGroups);
+        PathTracing.Report(trace, message, session.Services);
+        return true;
     }
 
     /// <summary>Switches the dispatcher to the message's account; false if this server lacks it. Usually the account is that of the last message.</summary>

@@ -61,6 +61,9 @@ public sealed class RouteConnection : Connection
 
     internal bool TakesHeaders => Remote is { Headers: true };
 
+    /// <summary>Whether the other server traces messages, as servers do from version 2.11 on.</summary>
+    internal bool TakesTraces => TakesHeaders && Version.TryParse(Remote!.Version.Split('-')[0], out var version) && version >= new Version(2, 11);
+
     internal RouteSubscriptions Subscriptions { get; }
 
     internal RoundTrips RoundTrips { get; }

@@ -27,6 +27,8 @@ internal sealed partial class RouteSession : IDisposable
 
     public RouteMesh Mesh { get; }
 
+    public ConnectionServices Services => _services;
+
     public AccountTable Accounts => _services.Accounts;
 
     public ConnectionReader Reader { get; }

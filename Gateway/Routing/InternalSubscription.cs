@@ -48,6 +48,9 @@ public sealed class InternalSubscription : Subscription
 /// <summary>Forwards messages to another subject, or to another account, on behalf of their publisher.</summary>
 internal interface IForwarder
 {
+    /// <summary>Whether it may be given a message that only probes its path, and leaves no mark of it. Default false.</summary>
+    bool TakesProbes => false;
+
     /// <summary>Dispatches a message at its destination. Runs on the publisher's thread.</summary>
     /// <returns>The outcome at the destination.</returns>
     PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher);
@@ -63,12 +66,18 @@ public interface IInternalSubscriber
     /// <summary>Takes one message. Its spans are valid only during the call.</summary>
     void OnMessage(in PublishedMessage message);
 
+    /// <summary>Says what a stream would do with a message that is traced, without taking it. Null, the default, for other subscribers.</summary>
+    TracedStore? Trace(in PublishedMessage message) => null;
+
     /// <summary>
     /// Called once after each read of a connection in which <see cref="OnMessage"/> was called at least once:
     /// the moment to act on everything that arrived together.
     /// </summary>
     void OnReadCompleted(Connection publisher);
 }
+
+/// <summary>The stream that a traced message reaches, with the subject under which it is stored there, or the reason why it is not.</summary>
+public sealed record TracedStore(string Stream, string? Subject, string? Error);
 
 /// <summary>Which clients' messages an internal subscription takes.</summary>
 public enum InterestScope

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.Routing;
 
@@ -51,10 +52,15 @@ internal sealed partial class MessageDispatcher
     /// <summary>A random number below <paramref name="count"/>.</summary>
     public int Choose(int count) => (int)(NextRandom() % (uint)count);
 
-    /// <summary>Dispatches a message in another account, as a request from this account or the answer to a request.</summary>
+    /// <summary>
+    /// Dispatches a message in another account, as a request from this account or the answer to a request. Its trace goes along only if
+    /// <paramref name="allowsTrace"/>; the headers that ask for one never do, or other servers would publish events in that account.
+    /// </summary>
     public PublishOutcome Forward(
-        SubjectRouter account, in PublishedMessage message, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> headers)
+        SubjectRouter account, in PublishedMessage message, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> headers,
+        bool allowsTrace = false)
     {
+        headers = MessageTrace.IsAskedFor(headers) ? HeaderBlock.Rewrite(headers, "", MessageTrace.HeaderPrefix) : headers;
         Span<byte> digits = stackalloc byte[2 * MaxSizeDigits];
         Utf8Formatter.TryFormat(headers.Length + message.Payload.Length, digits, out var totalCount);
         Utf8Formatter.TryFormat(headers.Length, digits[totalCount..], out var headerCount);
@@ -68,13 +74,18 @@ internal sealed partial class MessageDispatcher
             Headers = headers,
             Payload = message.Payload,
         };
-        return Next(ref _beyond, account, isOfClient: true)
-            ?.Dispatch(forwarded.WithSizes(headers.IsEmpty ? default : digits.Slice(totalCount, headerCount), digits[..totalCount])) ?? default;
+        var measured = forwarded.WithSizes(headers.IsEmpty ? default : digits.Slice(totalCount, headerCount), digits[..totalCount]);
+        return Next(ref _beyond, account, isOfClient: true)?.Continue(measured, allowsTrace ? Trace : null) ?? default;
     }
 
     /// <summary>Dispatches a message to its mapped subject; no further mapping is applied.</summary>
-    public PublishOutcome ForwardMapped(in PublishedMessage message, ReadOnlySpan<byte> subject) =>
-        Next(ref _mapped, _router, isOfClient: false)?.Dispatch(message.As(subject)) ?? default;
+    public PublishOutcome ForwardMapped(in PublishedMessage message, ReadOnlySpan<byte> subject)
+    {
+        Trace?.OnMapped(subject);
+        return Next(ref _mapped, _router, isOfClient: false)?.Continue(message.As(subject), Trace) ?? default;
+    }
+
+    private PublishOutcome Continue(in PublishedMessage message, MessageTrace? trace) => trace is null ? Dispatch(message) : DispatchTraced(message, trace);
 
     /// <summary>Gets a nested dispatcher, whose flushes this dispatcher performs; null at the maximum depth.</summary>
     private MessageDispatcher? Next(ref MessageDispatcher? next, SubjectRouter account, bool isOfClient)

@@ -59,6 +59,11 @@ internal sealed partial class MessageDispatcher
             return;
         }
 
+        ChooseRemote(group);
+    }
+
+    private void ChooseRemote(QueueGroupMatch group)
+    {
         var weight = NextRandom() % Math.Max(1, (uint)group.RemoteWeight);
         var chosen = group.Remotes[^1];
         foreach (var remote in group.Remotes)

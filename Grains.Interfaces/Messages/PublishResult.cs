@@ -11,22 +11,32 @@ public readonly record struct PublishResult(
     /// <summary>The leader was lost before it answered, so the batch may be stored or not. The next leader recognises it.</summary>
     public static PublishResult Lost => new(0, Refusals.LeadershipLost, PublishRetry.Elsewhere);
 
-    /// <summary>Records of a stream that were not stored, in their order; null for none.</summary>
+    /// <summary>Records of a stream that were not stored, or were counted, in their order; null for none.</summary>
     [Id(3)] public PublishVerdict[]? Verdicts { get; init; }
 }
 
-/// <summary>Why a record of a batch was not stored.</summary>
+/// <summary>Why a record of a batch was not stored or, for a counter, with which value it was.</summary>
 /// <param name="Place">Index of the record in the batch, from 0.</param>
 /// <param name="Reason">Why it was refused.</param>
 /// <param name="Sequence">For a duplicate, the original's sequence; for a failed expectation, the actual sequence.</param>
-/// <param name="Detail">The actual message id, if the publisher expected another one.</param>
+/// <param name="Detail">The actual message id, if the publisher expected another one; the new value of a counter.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.PublishVerdict")]
 public readonly record struct PublishVerdict(
-    [property: Id(0)] int Place, [property: Id(1)] PublishRefusal Reason, [property: Id(2)] ulong Sequence = 0, [property: Id(3)] string Detail = "");
+    [property: Id(0)] int Place, [property: Id(1)] PublishRefusal Reason, [property: Id(2)] ulong Sequence = 0, [property: Id(3)] string Detail = "")
+{
+    /// <summary>Whether the record has a sequence of its own in the channel.</summary>
+    public bool IsStored => Reason == PublishRefusal.None;
+}
 
-/// <summary>Why a message is not stored. Values up to <see cref="Sealed"/> are stored in logs; the others are parsed from <see cref="Refusals"/>.</summary>
+/// <summary>
+/// Why a message is not stored. The values are stored in logs, but for those from <see cref="LeadershipLost"/> to <see cref="Other"/>, which are parsed from
+/// <see cref="Refusals"/>.
+/// </summary>
 public enum PublishRefusal
 {
+    /// <summary>The message is stored.</summary>
+    None = 0,
+
     /// <summary>The channel has a message of this id already.</summary>
     Duplicate = 1,
 
@@ -70,6 +80,21 @@ public enum PublishRefusal
 
     /// <summary>The verdict's detail says why.</summary>
     Other,
+
+    /// <summary>The newest message of the subject is not the value of a counter, or the message is not an increment.</summary>
+    CounterBroken,
+
+    /// <summary>The message is to end a schedule, and names a subject whose newest message is none.</summary>
+    NoSchedule,
+
+    /// <summary>A message of an atomic batch has the id of an earlier message.</summary>
+    DuplicateInBatch,
+
+    /// <summary>A message of an atomic batch expects a sequence that an earlier message of the batch changes.</summary>
+    ExpectationInBatch,
+
+    /// <summary>A message of an atomic batch would replace an earlier message of the batch; the verdict's detail is the kind of rollup.</summary>
+    RollupInBatch,
 }
 
 /// <summary>Whether a batch that was not stored may be sent again, under the same number.</summary>

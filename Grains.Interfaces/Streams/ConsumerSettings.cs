@@ -84,6 +84,31 @@ public sealed record ConsumerSettings
 
     /// <summary>Delivery count with which a consumer restored from a backup begins; its next delivery has the following number.</summary>
     [Id(24)] public ulong StartDeliveries { get; init; }
+
+    /// <summary>Time until which the consumer delivers nothing, in Unix nanoseconds; 0 for no pause.</summary>
+    [Id(25)] public long PausedUntil { get; init; }
+
+    /// <summary>Which of the waiting pull requests gets the next message.</summary>
+    [Id(26)] public PullPriority Priority { get; init; }
+
+    /// <summary>Time without a pull request after which a pinned client loses its pin.</summary>
+    [Id(27)] public TimeSpan PinTimeout { get; init; }
+}
+
+/// <summary>Priority policies of a consumer that clients pull from.</summary>
+public enum PullPriority
+{
+    /// <summary>All requests take turns.</summary>
+    None = 0,
+
+    /// <summary>A request may ask to be served only while many messages are pending.</summary>
+    Overflow,
+
+    /// <summary>One client gets all messages, until it stops pulling.</summary>
+    PinnedClient,
+
+    /// <summary>The requests with the lowest number are served first.</summary>
+    Prioritized,
 }
 
 /// <summary>Ack policies of a consumer.</summary>
@@ -207,7 +232,17 @@ public sealed record ConsumerFigures
 
     /// <summary>The first delivery is not acknowledged yet, so <see cref="AckFloor"/> only says where the consumer begins.</summary>
     [Id(16)] public bool IsBeforeFirstAck { get; init; }
+
+    /// <summary>The pin of the client that gets all messages; null for none.</summary>
+    [Id(17)] public ConsumerPin? Pin { get; init; }
 }
+
+/// <summary>The pin of a consumer's client.</summary>
+/// <param name="Id">Id that the client repeats in its pull requests.</param>
+/// <param name="Group">The priority group that the client named.</param>
+/// <param name="Since">When the client was pinned, in Unix nanoseconds.</param>
+[GenerateSerializer, Immutable, Alias("Bayou.ConsumerPin")]
+public sealed record ConsumerPin([property: Id(0)] string Id, [property: Id(1)] string Group, [property: Id(2)] long Since);
 
 /// <summary>A client's pull request. Sizes and times of 0 mean no limit.</summary>
 /// <param name="Inbox">The inbox to send the messages to.</param>
@@ -223,7 +258,22 @@ public sealed record PullOrder(
     [property: Id(2)] long MaxBytes,
     [property: Id(3)] TimeSpan Expires,
     [property: Id(4)] bool HasToWait,
-    [property: Id(5)] TimeSpan Heartbeat);
+    [property: Id(5)] TimeSpan Heartbeat)
+{
+    /// <summary>The request's place in a priority group; null if it names none.</summary>
+    [Id(6)] public PullRank? Rank { get; init; }
+}
+
+/// <summary>The fields of a pull request that a <see cref="PullPriority"/> looks at.</summary>
+/// <param name="Group">Name of the priority group.</param>
+/// <param name="PinId">The pin that the client believes to hold; empty for none.</param>
+/// <param name="MinPending">Undelivered messages from which on the request is served; 0 for no such condition.</param>
+/// <param name="MinAckPending">The same for unacknowledged messages. Either condition is enough.</param>
+/// <param name="Priority">From 0, which is served first, to 9.</param>
+[GenerateSerializer, Immutable, Alias("Bayou.PullRank")]
+public sealed record PullRank(
+    [property: Id(0)] string Group, [property: Id(1)] string PinId = "", [property: Id(2)] long MinPending = 0, [property: Id(3)] long MinAckPending = 0,
+    [property: Id(4)] int Priority = 0);
 
 /// <summary>A client's answer to a delivered message.</summary>
 /// <param name="Sequence">The message's sequence.</param>

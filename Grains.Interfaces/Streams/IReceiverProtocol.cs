@@ -22,6 +22,11 @@ public interface IReceiverProtocol
     {
     }
 
+    /// <summary>Reports that a consumer's pause or pin has changed. Does nothing by default.</summary>
+    void Advise(ConsumerSettings consumer, ConsumerEvent what, ConsumerPin? pin)
+    {
+    }
+
     /// <summary>Republishes a stored message of a stream, naming the previous message of its subject. Does nothing by default.</summary>
     void Republish(StreamSettings stream, ReadOnlySpan<byte> subject, in Record message, ulong previous)
     {
@@ -58,7 +63,8 @@ public interface IReceiverWriter
 /// <param name="Deliveries">How often the message was sent to the consumer, this time included.</param>
 /// <param name="Number">Number of this delivery among all deliveries of the consumer.</param>
 /// <param name="Pending">Messages that the consumer has yet to be given after this one.</param>
-public readonly record struct DeliveryNumbers(uint Deliveries, ulong Number, ulong Pending);
+/// <param name="PinId">The pin that the receiver's client holds; null for none.</param>
+public readonly record struct DeliveryNumbers(uint Deliveries, ulong Number, ulong Pending, string? PinId = null);
 
 /// <summary>The delivery that a client has acknowledged.</summary>
 /// <param name="Sequence">Sequence of the message.</param>
@@ -96,4 +102,24 @@ public enum ReceiverNotice
 
     /// <summary>The server stops, and no other leads the channel.</summary>
     ServerShutdown,
+
+    /// <summary>The request came with a pin that its client does not hold.</summary>
+    PinMismatch,
+
+    /// <summary>The request's client lost its pin while the request waited.</summary>
+    PinLost,
+}
+
+/// <summary>Changes of a consumer that are announced to clients.</summary>
+public enum ConsumerEvent
+{
+    Paused = 0,
+    Resumed,
+    Pinned,
+
+    /// <summary>The pinned client has not pulled for too long.</summary>
+    PinTimedOut,
+
+    /// <summary>A request took the pin away.</summary>
+    Unpinned,
 }

@@ -17,6 +17,10 @@ public interface IStreamGrain : IGrainWithStringKey
     [AlwaysInterleave, Alias("Read")]
     Task<StoredMessage?> ReadAsync(MessageQuery query);
 
+    /// <summary>Reads one page of the selected messages, and sees everything that was acknowledged before the call.</summary>
+    [AlwaysInterleave, Alias("Scan")]
+    Task<ScanPage?> ScanAsync(MessageScan scan);
+
     /// <summary>Reads messages for a stream that copies this one. If there are none, it waits some seconds for one.</summary>
     [AlwaysInterleave, Alias("Copy")]
     Task<StreamExcerpt?> CopyAsync(ExcerptRequest request);
@@ -53,6 +57,16 @@ public interface IStreamGrain : IGrainWithStringKey
 
     [Alias("DeleteConsumer")]
     Task<bool?> DeleteConsumerAsync(string name);
+
+    /// <summary>
+    /// Makes a consumer forget its deliveries and go on at a sequence or, with 0, after its ack floor. The answer has its figures before the next delivery.
+    /// </summary>
+    [Alias("ResetConsumer")]
+    Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence);
+
+    /// <summary>Takes the pin away from a consumer's pinned client; false if there is no such consumer.</summary>
+    [Alias("Unpin")]
+    Task<bool?> UnpinAsync(string consumer);
 
     /// <summary>The stream's consumers, or only the named one if a name is given.</summary>
     [AlwaysInterleave, Alias("InspectConsumers")]
@@ -137,11 +151,50 @@ public sealed record StreamFigures
 
 /// <summary>
 /// Selects one message: by sequence; by subject or pattern, the next match from that sequence on, or the newest match if the sequence is 0; or by time, the
-/// first message that is not older.
+/// first message, or the first match, that is not older.
 /// </summary>
 [GenerateSerializer, Immutable, Alias("Bayou.MessageQuery")]
 public sealed record MessageQuery(
     [property: Id(0)] ulong Sequence = 0, [property: Id(1)] string? Subject = null, [property: Id(2)] long Since = 0);
+
+/// <summary>Selects several messages, in the order of their sequences. Times in Unix nanoseconds.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.MessageScan")]
+public sealed record MessageScan
+{
+    /// <summary>Most subjects whose newest messages can be selected.</summary>
+    public const int MaxSubjects = 1024;
+
+    /// <summary>Subjects or patterns; empty for all.</summary>
+    [Id(0)] public string[] Filters { get; init; } = [];
+
+    /// <summary>The first sequence that is wanted.</summary>
+    [Id(1)] public ulong From { get; init; }
+
+    /// <summary>The time from which messages are wanted, in place of <see cref="From"/>; 0 for none.</summary>
+    [Id(2)] public long Since { get; init; }
+
+    /// <summary>Whether only the newest message of each subject is wanted.</summary>
+    [Id(3)] public bool IsNewestOnly { get; init; }
+
+    /// <summary>The sequence as of which a message counts as the newest; 0 for now.</summary>
+    [Id(4)] public ulong UpTo { get; init; }
+
+    /// <summary>The time before which a message counts as the newest, in place of <see cref="UpTo"/>; 0 for none.</summary>
+    [Id(5)] public long Before { get; init; }
+
+    /// <summary>Most messages that are wanted. A page may have fewer, since its size is limited.</summary>
+    [Id(6)] public required long Count { get; init; }
+}
+
+/// <summary>One page of selected messages.</summary>
+/// <param name="Messages">The messages.</param>
+/// <param name="PendingCount">Selected messages after this page.</param>
+/// <param name="UpTo">The sequence as of which the messages are the newest of their subjects; 0 if no subject has one.</param>
+/// <param name="AreTooMany">Whether more than <see cref="MessageScan.MaxSubjects"/> subjects match, so that nothing was read.</param>
+[GenerateSerializer, Immutable, Alias("Bayou.ScanPage")]
+public sealed record ScanPage(
+    [property: Id(0)] StoredMessage[] Messages, [property: Id(1)] ulong PendingCount, [property: Id(2)] ulong UpTo = 0,
+    [property: Id(3)] bool AreTooMany = false);
 
 /// <summary>A message as it is stored.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.StoredMessage")]

@@ -34,6 +34,14 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     /// </summary>
     [Alias("Watch")]
     Task<StreamNews> WatchAsync(ulong version, int count, int wantedLevel = 0);
+
+    /// <summary>Puts a format level into force. Returns null once it is, or the reason why it cannot be, which names the server to upgrade.</summary>
+    [Alias("RequireLevel")]
+    Task<string?> RequireLevelAsync(int level);
+
+    /// <summary>Moves the leadership of a channel to the named server, or to any other. Returns null once it has moved, or the reason why it has not.</summary>
+    [Alias("StepDown")]
+    Task<string?> StepDownAsync(string channel, string? successor);
 }
 
 /// <summary>Result of a change of a stream.</summary>

@@ -1,4 +1,6 @@
 using System.Buffers.Text;
+using System.Globalization;
+using System.Numerics;
 using System.Text;
 
 namespace Bayou.Grains.Interfaces.Streams;
@@ -8,6 +10,8 @@ namespace Bayou.Grains.Interfaces.Streams;
 /// </summary>
 public ref struct PublishHeaders
 {
+    private const int MaxIntegerDigits = 4096;
+
     /// <summary><c>Nats-Msg-Id</c>: a second message of the same id is not stored.</summary>
     public ReadOnlySpan<byte> MessageId { get; private set; }
 
@@ -31,6 +35,9 @@ public ref struct PublishHeaders
 
     /// <summary><c>Nats-Rollup</c>.</summary>
     public Rollup Rollup { get; private set; }
+
+    /// <summary>Rarer kinds of headers that the message has. <see cref="HeaderBlock"/> finds their values.</summary>
+    public PublishFeatures Features { get; private set; }
 
     /// <summary>
     /// Parses the header block between control line and payload. Names are case-sensitive, the first occurrence of a name counts, and an empty value counts as
@@ -83,13 +90,57 @@ public ref struct PublishHeaders
         {
             ExpectedLastMessageId = ExpectedLastMessageId.IsEmpty ? value : ExpectedLastMessageId;
         }
+        else
+        {
+            Features |= FeatureOf(name);
+        }
     }
+
+    private static PublishFeatures FeatureOf(ReadOnlySpan<byte> name) =>
+        name.SequenceEqual("TTL"u8) ? PublishFeatures.Ttl
+        : name.SequenceEqual("Schedule"u8) ? PublishFeatures.Schedule
+        : name.SequenceEqual("Scheduler"u8) || name.SequenceEqual("Schedule-Next"u8) ? PublishFeatures.Scheduler
+        : name.SequenceEqual("Incr"u8) ? PublishFeatures.Increment
+        : name.SequenceEqual("Batch-Id"u8) ? PublishFeatures.Batch
+        : name.StartsWith("Trace-"u8) || name.SequenceEqual("Required-Api-Level"u8) ? PublishFeatures.Passing
+        : PublishFeatures.None;
+
+    /// <summary>Parses the value of a counter, or its increment; null if it is no integer, or too long to be added quickly.</summary>
+    public static BigInteger? ReadInteger(ReadOnlySpan<char> text) =>
+        text.Length <= MaxIntegerDigits && BigInteger.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : null;
 
     private static ulong ReadNumber(ReadOnlySpan<byte> value) =>
         Utf8Parser.TryParse(value, out ulong number, out var length) && length == value.Length ? number : ulong.MaxValue;
 
     private static Rollup ReadRollup(ReadOnlySpan<byte> value) =>
         Ascii.EqualsIgnoreCase(value, "sub"u8) ? Rollup.Subject : Ascii.EqualsIgnoreCase(value, "all"u8) ? Rollup.All : Rollup.Unknown;
+}
+
+/// <summary>Kinds of headers of a message.</summary>
+[Flags]
+public enum PublishFeatures
+{
+    None = 0,
+
+    /// <summary><c>Nats-TTL</c>.</summary>
+    Ttl = 1,
+
+    /// <summary><c>Nats-Schedule</c>.</summary>
+    Schedule = 2,
+
+    /// <summary><c>Nats-Scheduler</c> or <c>Nats-Schedule-Next</c>: the message is the copy of a schedule, or ends one.</summary>
+    Scheduler = 4,
+
+    /// <summary><c>Nats-Incr</c>.</summary>
+    Increment = 8,
+
+    /// <summary><c>Nats-Batch-Id</c>.</summary>
+    Batch = 16,
+
+    /// <summary>Headers for the way to the stream, which are not stored: those of tracing, and <c>Nats-Required-Api-Level</c>.</summary>
+    Passing = 32,
 }
 
 /// <summary>Messages that a new one replaces.</summary>

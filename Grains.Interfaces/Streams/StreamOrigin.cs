@@ -18,9 +18,12 @@ public sealed record StreamOrigin
     /// <summary>The time at which copying begins, in Unix nanoseconds; 0 for none.</summary>
     [Id(3)] public long StartTime { get; init; }
 
+    /// <summary>A consumer of the origin that selects the messages, and keeps them there until they are copied; empty for none.</summary>
+    [Id(4)] public string Consumer { get; init; } = string.Empty;
+
     /// <summary>Distinguishes this origin from others of the same name, in the form that nats-server writes into headers.</summary>
     public string Key => Mappings.Length == 0
-        ? $"{Name} > >"
+        ? $"{Name} {(Consumer.Length > 0 ? $"C={Consumer}" : ">")} >"
         : $"{Name} {Join(static mapping => mapping.Source)} {Join(static mapping => mapping.Destination)}";
 
     /// <summary>Subjects or patterns of the messages to copy.</summary>

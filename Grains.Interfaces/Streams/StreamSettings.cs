@@ -73,6 +73,21 @@ public sealed record StreamSettings
 
     /// <summary>Streams whose messages this stream copies in addition to its own.</summary>
     [Id(24)] public StreamOrigin[] Sources { get; init; } = [];
+
+    /// <summary>Whether messages expire by their <see cref="MessageTtl"/>.</summary>
+    [Id(25)] public bool AllowsTtl { get; init; }
+
+    /// <summary>Life of the marker that replaces a subject's last message when that expires; zero for no markers.</summary>
+    [Id(26)] public TimeSpan MarkerTtl { get; init; }
+
+    /// <summary>Whether the stream publishes copies of messages that have a <see cref="MessageSchedule"/>.</summary>
+    [Id(27)] public bool AllowsSchedules { get; init; }
+
+    /// <summary>Whether each message is an increment, and is stored as the new total of its subject.</summary>
+    [Id(28)] public bool IsCounter { get; init; }
+
+    /// <summary>Whether the stream was a mirror, and has been promoted to take publishes.</summary>
+    [Id(29)] public bool IsPromoted { get; init; }
 }
 
 /// <summary>How long messages stay in a stream, beside its limits.</summary>

@@ -6,7 +6,7 @@ namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
 /// Maps a subject to another one. The tokens that the source pattern's wildcards match go into the new subject whole, cut up, or as a partition number. The
-/// syntax is that of nats-server 2.10.
+/// syntax is that of nats-server.
 /// </summary>
 public sealed class SubjectTransform
 {
@@ -18,6 +18,9 @@ public sealed class SubjectTransform
 
     private SubjectTransform(byte[][] source, TransformToken[] destination, int wildcardCount) =>
         (_source, _destination, _wildcardCount) = (source, destination, wildcardCount);
+
+    /// <summary>Whether the transform uses functions that servers below format level 3 cannot parse.</summary>
+    public bool IsRecent => Array.Exists(_destination, static token => token.IsRecent);
 
     /// <summary>Parses a transform. An empty source matches every subject.</summary>
     /// <returns>The error, in nats-server's words; null if the transform is valid.</returns>

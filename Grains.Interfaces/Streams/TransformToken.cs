@@ -11,6 +11,7 @@ namespace Bayou.Grains.Interfaces.Streams;
 /// </summary>
 internal readonly struct TransformToken
 {
+    private const uint EmptyHash = 2166136261;
     private const string OutOfRange = "wildcard index out of range";
     private const string TooFew = "not enough arguments passed to the function";
     private const string TooMany = "too many arguments passed to the function";
@@ -35,6 +36,7 @@ internal readonly struct TransformToken
         Literal,
         Wildcard,
         Partition,
+        Random,
         SplitFromLeft,
         SplitFromRight,
         SliceFromLeft,
@@ -46,6 +48,9 @@ internal readonly struct TransformToken
 
     /// <summary>Whether this token stands for the rest of the subject.</summary>
     public bool IsRest => _function == Function.Literal && _text is [(byte)'>'];
+
+    /// <summary>Whether this token uses a function of nats-server 2.12, which servers below format level 3 cannot parse.</summary>
+    public bool IsRecent => _function is Function.Partition or Function.Random && _wildcards.Length == 0;
 
     /// <summary>Parses a token; returns the error, or null.</summary>
     public static string? Parse(string token, int wildcardCount, out TransformToken parsed)
@@ -71,19 +76,23 @@ internal readonly struct TransformToken
     /// <summary>Writes this token's output for a subject.</summary>
     public void Write(ReadOnlySpan<byte> subject, ReadOnlySpan<Range> wildcards, IBufferWriter<byte> output)
     {
-        if (_function == Function.Literal)
+        switch (_function)
         {
-            output.Write(_text);
-            return;
+            case Function.Literal:
+                output.Write(_text);
+                return;
+            case Function.Partition:
+                WriteNumber(HashOf(subject, wildcards) % (uint)_number, output);
+                return;
+            case Function.Random:
+                WriteNumber((uint)Random.Shared.Next(_number), output);
+                return;
         }
 
         var token = subject[wildcards[_wildcards[0]]];
         var isShort = _number <= 0 || _number >= token.Length;
         switch (_function)
         {
-            case Function.Partition:
-                WritePartition(subject, wildcards, output);
-                break;
             case Function.Split:
                 WriteSplit(token, output);
                 break;
@@ -116,6 +125,7 @@ internal readonly struct TransformToken
     {
         "wildcard" or "Wildcard" => Function.Wildcard,
         "partition" or "Partition" => Function.Partition,
+        "random" or "Random" => Function.Random,
         "split" or "Split" => Function.Split,
         "left" or "Left" => Function.Left,
         "right" or "Right" => Function.Right,
@@ -128,18 +138,19 @@ internal readonly struct TransformToken
 
     private static string? Parse(string token, Function function, string[] arguments, int wildcardCount, ref TransformToken parsed)
     {
-        var (least, most) = function switch { Function.Wildcard => (1, 1), Function.Partition => (2, int.MaxValue), _ => (2, 2) };
+        var (least, most) = function switch { Function.Wildcard or Function.Random => (1, 1), Function.Partition => (1, int.MaxValue), _ => (2, 2) };
         if (arguments.Length < least || arguments is [""] || arguments.Length > most)
         {
             return $"{(arguments.Length > most ? TooMany : TooFew)} in {token}";
         }
 
-        // Only the partition function has an argument before the wildcards: the number of partitions.
-        var wildcards = Array.ConvertAll(function == Function.Partition ? arguments[1..] : arguments[..1], ReadNumber);
-        var other = function switch { Function.Wildcard => "0", Function.Partition => arguments[0], _ => arguments[1].TrimStart() };
+        // These two functions begin with the number of values that they choose from; all others begin with a wildcard.
+        var isChoice = function is Function.Partition or Function.Random;
+        var wildcards = Array.ConvertAll(isChoice ? arguments[1..] : arguments[..1], ReadNumber);
+        var other = isChoice ? arguments[0] : function == Function.Wildcard ? "0" : arguments[1].TrimStart();
         var number = function == Function.Split ? 0 : ReadNumber(other);
         if (wildcards.Contains(null) || number is null
-            || (number <= 0 && function == Function.Partition) || (function == Function.Split && other.Contains(' ')))
+            || (number <= 0 && isChoice) || (function == Function.Split && other.Contains(' ')))
         {
             return $"{Invalid} in {token}";
         }
@@ -187,19 +198,31 @@ internal readonly struct TransformToken
         }
     }
 
-    /// <summary>Writes the partition number: an FNV-1a hash of the tokens, so that every server picks the same partition.</summary>
-    private void WritePartition(ReadOnlySpan<byte> subject, ReadOnlySpan<Range> wildcards, IBufferWriter<byte> output)
+    /// <summary>An FNV-1a hash of the tokens, or of the whole subject if none is named, so that every server picks the same partition.</summary>
+    private uint HashOf(ReadOnlySpan<byte> subject, ReadOnlySpan<Range> wildcards)
     {
-        var hash = 2166136261u;
+        var hash = _wildcards.Length == 0 ? Hash(EmptyHash, subject) : EmptyHash;
         foreach (var wildcard in _wildcards)
         {
-            foreach (var value in subject[wildcards[wildcard]])
-            {
-                hash = unchecked((hash ^ value) * 16777619u);
-            }
+            hash = Hash(hash, subject[wildcards[wildcard]]);
         }
 
-        Utf8Formatter.TryFormat(hash % (uint)_number, output.GetSpan(10), out var length);
+        return hash;
+    }
+
+    private static uint Hash(uint hash, ReadOnlySpan<byte> bytes)
+    {
+        foreach (var value in bytes)
+        {
+            hash = unchecked((hash ^ value) * 16777619u);
+        }
+
+        return hash;
+    }
+
+    private static void WriteNumber(uint number, IBufferWriter<byte> output)
+    {
+        Utf8Formatter.TryFormat(number, output.GetSpan(10), out var length);
         output.Advance(length);
     }
 }

@@ -1,5 +1,6 @@
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -15,7 +16,8 @@ namespace Bayou.Grains.Administration;
 [Reentrant]
 [StatelessWorker(1)]
 public sealed class StreamsGrain(
-    ReplicaHost host, IGrainFactory grains, StreamingOptions options, TimeProvider time, IHostApplicationLifetime application) : Grain, IStreamsGrain
+    ReplicaHost host, IGrainFactory grains, StreamingOptions options, TimeProvider time, IHostApplicationLifetime application,
+    IClusterAdministration cluster) : Grain, IStreamsGrain
 {
     /// <summary>How long a watcher waits for news. It then asks again, so that a lost connection is noticed.</summary>
     private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
@@ -104,6 +106,11 @@ public sealed class StreamsGrain(
             await Task.WhenAny(changed, stopping.Task).EndsWithinAsync(WatchTime, time);
         }
     }
+
+    public Task<string?> RequireLevelAsync(int level) => host.RequireLevelAsync(level);
+
+    public async Task<string?> StepDownAsync(string channel, string? successor) =>
+        await cluster.TransferAsync(channel, successor, dryRun: false) is { Outcome: not AdminOutcome.Done } refused ? refused.Message : null;
 
     private async Task<MetadataResult> CreateStreamAsync(StreamSettings stream)
     {

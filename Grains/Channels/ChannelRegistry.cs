@@ -6,6 +6,7 @@ using Bayou.Grains.Metadata;
 using Bayou.Grains.Streams;
 using Bayou.Raft;
 using Bayou.Records;
+using Bayou.Records.Encryption;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
@@ -18,7 +19,7 @@ namespace Bayou.Grains.Channels;
 /// </summary>
 internal sealed class ChannelRegistry(
     StreamingOptions streaming, ReplicaServices services, UnclaimedGroups unclaimed, Func<GroupId, ReplicaWorker> workerOf, MetadataReports reports,
-    ChannelNotices notices, Action<ChannelReplica> onLed, Func<string, int, StorageRoom?> findRoom)
+    ChannelNotices notices, Action<ChannelReplica> onLed, Func<string, int, StorageRoom?> findRoom, PayloadCipher? cipher = null)
 {
     private readonly ConcurrentDictionary<GroupId, ChannelReplica> _byGroup = new();
     private readonly ConcurrentDictionary<ChannelName, ChannelReplica> _byName = new();
@@ -293,6 +294,7 @@ internal sealed class ChannelRegistry(
             Policy = StreamChannels.IsStream(name.Value) ? ChannelPolicy.Default : ChannelPolicyResolver.Resolve(streaming, name.Value),
             Forwarder = Forwarder,
             GivenUp = GivenUp,
+            Cipher = cipher,
             FindRoom = () => findRoom(name.Value, PlacementOf(name)?.Replicas.Count ?? 1),
         };
         if (placement.Stream is { } stream)

@@ -16,6 +16,20 @@ public sealed partial class ChannelReplica
     /// <summary>The channel's stage as a mirror. Any thread.</summary>
     public MirrorStage Mirror => _mirror;
 
+    /// <summary>Whether the stream has been promoted, and its log does not say so yet. Any thread.</summary>
+    private bool IsStillMirror => _stream is { IsPromoted: true } && _mirror == MirrorStage.Copying;
+
+    private static Log.ChannelCommand EndOfMirror => new() { EndMirror = new Log.EndMirror() };
+
+    /// <summary>Completes when a stream that has been promoted takes publishes. Any thread.</summary>
+    internal async Task FinishPromotionAsync()
+    {
+        if (await _replica.QueryAsync(() => IsStillMirror))
+        {
+            await ProposeAsync(EndOfMirror);
+        }
+    }
+
     /// <summary>
     /// Makes the channel a mirror that continues at <paramref name="firstSequence"/>. If that skips sequences, the stored messages are dropped. Any thread.
     /// </summary>
@@ -83,9 +97,9 @@ public sealed partial class ChannelReplica
 
     private static ReplicaUnavailableException OutOfOrder(string problem) => new(problem) { Reason = ReplicaUnavailability.OutOfOrder };
 
-    private void Prepare(Memory<byte> bytes, ulong term, long time, List<ReadOnlyMemory<byte>> commands)
+    private void Prepare(Memory<byte> bytes, ulong term, long time, List<ReadOnlyMemory<byte>> commands, bool isOwn = false)
     {
-        commands.Add(_tail!.Stamp(bytes, term, time));
+        commands.Add(_tail!.Stamp(bytes, term, time, isOwn));
         if (_tail.TakeRemoved() is { } removed)
         {
             commands.Add(new Log.ChannelCommand { Remove = removed }.ToByteArray());

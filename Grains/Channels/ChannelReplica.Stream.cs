@@ -296,6 +296,9 @@ public sealed partial class ChannelReplica
         tail.Begin(read);
         KeepByInterest(read);
         RemoveDone();
+
+        // Before the requests that waited, so that they do not see what fell due while there was no leader.
+        RunTimers();
         AdmitHeld(worker);
     }
 
@@ -337,7 +340,8 @@ public sealed partial class ChannelReplica
         {
             interest.OnProgress(progress);
         }
-        else if ((command.CreateSubscription?.Number ?? command.ChangeConsumer?.Subscription ?? command.RemoveSubscription?.Subscription) is > 0 and var number)
+        else if ((command.CreateSubscription?.Number ?? command.ChangeConsumer?.Subscription ?? command.ResetConsumer?.Subscription
+            ?? command.RemoveSubscription?.Subscription) is > 0 and var number)
         {
             interest.OnConsumerChanged(number);
         }

@@ -8,6 +8,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Raft;
 using Bayou.Records;
+using Bayou.Records.Encryption;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
@@ -105,6 +106,9 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
 
     /// <summary>Forwards publishes to the channel's leader; null where there are no other silos.</summary>
     internal PublishForwarder? Forwarder { get; init; }
+
+    /// <summary>Cipher of the store, with which the leader of a counter reads and writes its totals; null without encryption.</summary>
+    internal PayloadCipher? Cipher { get; init; }
 
     /// <summary>Finds the storage room of the channel's account; null for no limit.</summary>
     internal Func<StorageRoom?> FindRoom { get; init; } = static () => null;
@@ -288,6 +292,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     {
         ReplicaUnavailability? reason = _tail!.IsMirror ? ReplicaUnavailability.Mirror
             : _services.Store.IsNearlyFull ? ReplicaUnavailability.DiskNearlyFull
+            : CannotDelay(proposal.Header) ? ReplicaUnavailability.NoDelays
             : Room?.TryTake(proposal.Header.Bytes.Length) == false ? ReplicaUnavailability.AccountFull
             : null;
         if (reason is not null)
@@ -316,6 +321,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         || _machine.HasActiveSubscription
         || _machine.Mirror == MirrorStage.Copying
         || (Limits.MaxAge > TimeSpan.Zero && _machine.MessageCount > 0)
+        || HasTimers
         || IsFull
         || HoldsAcknowledged
         || !_machine.Erasing.IsEmpty
@@ -352,7 +358,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     void IReplicatedStateMachine.OnLeading(ulong term)
     {
         Room = FindRoom();
-        _tail = new LeaderTail(_machine, _log, Limits, _nameBytes, Policy.DeduplicationWindow);
+        _tail = new LeaderTail(_machine, _log, Limits, _nameBytes, Policy.DeduplicationWindow) { Cipher = Cipher };
         _compactionNext = 0;
         if (_stream is { } stream)
         {
@@ -386,6 +392,12 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
 
         ProposeCompaction();
         RemoveDone();
+        RunTimers();
+        if (IsStillMirror)
+        {
+            _replica.Propose(EndOfMirror.ToByteArray());
+        }
+
         if (_machine.Origins.Count > MaxSilentOrigins && SilentOrigins() is { } forget)
         {
             _replica.Propose(new ChannelCommand { ForgetOrigins = forget }.ToByteArray());
@@ -396,7 +408,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         _machine.IsEnded ? EndedPause
         : Sooner(
             Sooner(UntilCompaction, _tail!.UntilForgotten(NowNanoseconds)),
-            Sooner(_tail.UntilExpiry(NowNanoseconds), UntilUnused));
+            Sooner(Sooner(_tail.UntilExpiry(NowNanoseconds), UntilTimers), UntilUnused));
 
     byte[] IReplicatedStateMachine.Save() => _machine.Save();
 
@@ -475,6 +487,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         {
             case ChannelCommand.CommandOneofCase.Progress:
             case ChannelCommand.CommandOneofCase.ChangeConsumer:
+            case ChannelCommand.CommandOneofCase.ResetConsumer:
                 OnConsumerCommand(command);
                 break;
             case ChannelCommand.CommandOneofCase.StartAt:

@@ -95,6 +95,9 @@ public sealed class ChannelStateMachine
     /// <summary>The position in each source, by the key of the <c>StreamOrigin</c>, recorded when the newest message from that source was trimmed.</summary>
     internal IReadOnlyDictionary<string, ulong> Sources => _sources;
 
+    /// <summary>The next times of the schedules that have fired.</summary>
+    internal ScheduleTimes Schedules { get; } = new();
+
     /// <summary>Whether there is a message under a sequence.</summary>
     public bool Holds(ulong sequence) => sequence >= FirstSequence && sequence <= LastSequence && !Deleted.Contains(sequence) && !Lost.Contains(sequence)
         && !Removed.Contains(sequence);
@@ -162,6 +165,11 @@ public sealed class ChannelStateMachine
             Lost.Add(new(batch.BaseSequence, batch.LastSequence));
         }
 
+        if (!batch.Verdicts.IsEmpty)
+        {
+            Note(VerdictList.Parser.ParseFrom(batch.Verdicts.Span).Schedules);
+        }
+
         return true;
     }
 
@@ -213,6 +221,9 @@ public sealed class ChannelStateMachine
                 break;
             case ChannelCommand.CommandOneofCase.ChangeConsumer:
                 _consumers.Change(command.ChangeConsumer.Subscription, command.ChangeConsumer.Consumer);
+                break;
+            case ChannelCommand.CommandOneofCase.ResetConsumer:
+                _consumers.Find(command.ResetConsumer.Subscription)?.Reset(command.ResetConsumer.LastSent);
                 break;
             case ChannelCommand.CommandOneofCase.StartAt when LastSequence == 0:
                 (FirstSequence, LastSequence) = (command.StartAt.FirstSequence, command.StartAt.FirstSequence - 1);
@@ -284,6 +295,7 @@ public sealed class ChannelStateMachine
         machine.Removed = SequenceSet.Read(state.Removed.Span);
         machine.Erasing = SequenceSet.Read(state.Erasing.Span);
         machine.Note(state.Sources);
+        machine.Note(state.Schedules);
         machine._recent.Restore(state.RecentIds);
 
         return machine;
@@ -311,6 +323,7 @@ public sealed class ChannelStateMachine
         state.Removed = Save(Removed);
         state.Erasing = Save(Erasing);
         state.Sources.AddRange(_sources.Select(static source => new SourcePosition { Source = source.Key, Sequence = source.Value }));
+        state.Schedules.AddRange(Schedules.ToRecords());
         return state.ToByteArray();
     }
 
@@ -423,6 +436,7 @@ public sealed class ChannelStateMachine
         foreach (var (first, last) in RemovedRuns.Read(removed))
         {
             Removed.Add(Math.Max(first, FirstSequence), last);
+            Schedules.Remove(first, last);
             if (removed.IsErasure)
             {
                 Erasing.Add(first, last);
@@ -444,6 +458,14 @@ public sealed class ChannelStateMachine
         }
     }
 
+    private void Note(IEnumerable<ScheduleTime> times)
+    {
+        foreach (var time in times)
+        {
+            Schedules.Set(time);
+        }
+    }
+
     /// <summary>Moves the channel's first sequence forward, and forgets all state about earlier messages.</summary>
     private void BeginAt(ulong firstSequence)
     {
@@ -454,6 +476,7 @@ public sealed class ChannelStateMachine
 
         FirstSequence = firstSequence;
         Removed.RemoveBelow(FirstSequence);
+        Schedules.Remove(0, FirstSequence - 1);
         Lost.Remove(new(0, FirstSequence - 1));
         if (!Deleted.IsEmpty)
         {

@@ -45,6 +45,8 @@ internal interface IChannelView
 
     bool IsDeleted(ulong sequence);
 
+    bool HasExpired(ReadOnlySpan<byte> headers, long timestamp);
+
     ulong NextHeld(ulong sequence);
 
     ulong CountBetween(ulong after, ulong until);
@@ -67,6 +69,8 @@ public sealed partial class ChannelReplica : IChannelView
     IDisposable IChannelView.ListenForRemovals(Action<SequenceRange> onRemoved) => LazyInitializer.EnsureInitialized(ref _removals).Add(onRemoved);
 
     bool IChannelView.IsDeleted(ulong sequence) => IsDeleted(sequence);
+
+    bool IChannelView.HasExpired(ReadOnlySpan<byte> headers, long timestamp) => HasExpired(headers, timestamp);
 
     ulong IChannelView.NextHeld(ulong sequence) => NextHeld(sequence);
 

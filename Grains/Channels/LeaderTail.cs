@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Streams;
 using Bayou.Records;
+using Bayou.Records.Encryption;
 using Bayou.Storage;
 using Bayou.Storage.Subjects;
 
@@ -14,6 +15,7 @@ namespace Bayou.Grains.Channels;
 /// retention are decided here, once, and are entries of the log from then on.
 /// </summary>
 internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, ChannelLimits limits, int nameBytes, TimeSpan deduplicationWindow)
+    : ITailMessages
 {
     /// <summary>Most messages in one trim, so that a long pause or a lowered limit does not cause a long turn.</summary>
     private const int MaxPerTrim = 10_000;
@@ -23,6 +25,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     private readonly SequenceSet _removed = Copy(machine.Removed);
     private readonly RepeatedMessages? _repeated = deduplicationWindow > TimeSpan.Zero ? new(machine.Recent, deduplicationWindow) : null;
     private RetentionCursor? _oldest;
+    private RecordReader? _reader;
     private bool _hasForgotten;
     private ulong _nextSequence = machine.LastSequence + 1;
     private ulong _firstSequence = machine.FirstSequence;
@@ -38,6 +41,12 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     public StreamTail? Early { get; set; }
 
     public ChannelLimits Limits { get; set; } = limits;
+
+    /// <inheritdoc/>
+    public PayloadCipher? Cipher { get; init; }
+
+    /// <summary>Whether old messages are trimmed. In a stream with TTLs the <see cref="StreamTimers"/> remove them.</summary>
+    private bool TrimsByAge => Limits.MaxAge > TimeSpan.Zero && Stream is not { Settings.AllowsTtl: true };
 
     /// <summary>Messages that the channel will have once everything proposed is applied.</summary>
     private ulong Count => _nextSequence - _firstSequence - _lost.Count - _removed.Count;
@@ -73,6 +82,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
 
         stream.Subjects.TrimBelow(_firstSequence);
         stream.AddSources(machine.Sources);
+        stream.Messages = this;
         (Stream, Early) = (stream, null);
     }
 
@@ -85,16 +95,17 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <summary>
     /// Stamps a batch with the next sequences and a timestamp, which never goes back within a channel. Where deduplication is on, repeated messages are left
     /// out, and the result is a new batch, perhaps an empty one. A mirror keeps every message. Placeholders of lost messages count no bytes.
+    /// A stream does not judge the messages that its leader has made (<paramref name="isOwn"/>).
     /// </summary>
-    public Memory<byte> Stamp(Memory<byte> bytes, ulong term, long now)
+    public Memory<byte> Stamp(Memory<byte> bytes, ulong term, long now, bool isOwn = false)
     {
         _lastTimestamp = Math.Max(_lastTimestamp, now);
-        if (!IsMirror && _repeated is not null)
+        if (!IsMirror && !isOwn && _repeated is not null)
         {
             bytes = _repeated.LeaveOut(bytes, _lastTimestamp);
         }
 
-        bytes = (Stream ?? Early)?.Admit(bytes, _nextSequence, _lastTimestamp, Count, _bytes, isCopy: IsMirror) ?? bytes;
+        bytes = (Stream ?? Early)?.Admit(bytes, _nextSequence, _lastTimestamp, Count, _bytes, isCopy: IsMirror || isOwn) ?? bytes;
 
         RecordBatchStamp.Apply(bytes, _nextSequence, _lastTimestamp, term, accountedBytes: 0);
         var batch = ChannelReplica.Read(bytes);
@@ -172,7 +183,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <summary>Trims messages over the limit on age, oldest first; the newest message goes too.</summary>
     public Trim? TakeExpired(long now)
     {
-        if (Limits.MaxAge <= TimeSpan.Zero)
+        if (!TrimsByAge)
         {
             return null;
         }
@@ -232,7 +243,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <summary>How long until the oldest message expires; null for never.</summary>
     public TimeSpan? UntilExpiry(long now)
     {
-        if (Limits.MaxAge <= TimeSpan.Zero || _firstSequence >= _nextSequence)
+        if (!TrimsByAge || _firstSequence >= _nextSequence)
         {
             return null;
         }
@@ -246,10 +257,45 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         return age >= Limits.MaxAge ? TimeSpan.Zero : Limits.MaxAge - age;
     }
 
+    public bool Holds(ulong sequence) => sequence >= _firstSequence && sequence < _nextSequence && !_removed.Contains(sequence);
+
+    /// <inheritdoc/>
+    public ulong? NextHeld(ulong sequence) => _removed.NextOutside(Math.Max(sequence, _firstSequence)) is var next && next < _nextSequence ? next : null;
+
+    /// <inheritdoc/>
+    public long? FindNextTime(ulong schedule) => machine.Schedules.Find(schedule);
+
+    /// <inheritdoc/>
+    public bool TryRead(ulong sequence, out Record message)
+    {
+        message = default;
+        if (!Holds(sequence))
+        {
+            return false;
+        }
+
+        if (sequence <= machine.LastSequence)
+        {
+            return (_reader ??= new RecordReader(log.OpenReader())).TryRead(sequence, out message);
+        }
+
+        foreach (var record in _proposed.First(batch => batch.LastSequence >= sequence))
+        {
+            if (record.Sequence == sequence)
+            {
+                message = record;
+                return !record.IsSkipped;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>Releases the readers when this silo stops leading.</summary>
     public void End()
     {
         _oldest?.Dispose();
+        _reader?.Dispose();
         Stream?.KeepAll();
     }
 

@@ -65,8 +65,8 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
     private static PublishRetry RetryOf(ReplicaUnavailableException reason) => reason.Reason switch
     {
         ReplicaUnavailability.NoQuorum => PublishRetry.NoQuorum,
-        ReplicaUnavailability.DiskNearlyFull or ReplicaUnavailability.AccountFull or ReplicaUnavailability.OutOfOrder or ReplicaUnavailability.Mirror =>
-            PublishRetry.No,
+        ReplicaUnavailability.DiskNearlyFull or ReplicaUnavailability.AccountFull or ReplicaUnavailability.OutOfOrder or ReplicaUnavailability.Mirror
+            or ReplicaUnavailability.NoDelays => PublishRetry.No,
         _ => PublishRetry.Elsewhere,
     };
 
@@ -82,6 +82,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
         ReplicaUnavailability.Ended => Refusals.ChannelEnded,
         ReplicaUnavailability.Mirror => Refusals.Mirror,
         ReplicaUnavailability.AccountFull => Refusals.AccountFull,
+        ReplicaUnavailability.NoDelays => Refusals.NoDelays,
         _ => Refusals.LeadershipLost,
     };
 }

@@ -119,6 +119,14 @@ public sealed class SubscriptionState
     /// <summary>Replaces a consumer's settings.</summary>
     internal void Change(ConsumerRecord consumer) => Consumer = consumer;
 
+    /// <summary>Forgets all deliveries of a consumer, which goes on after a message.</summary>
+    internal void Reset(ulong lastSent)
+    {
+        (LastSent, ReservedTo, Deliveries) = (lastSent, lastSent, 0);
+        Pending.Remove(new SequenceRange(0, ulong.MaxValue));
+        _failed.Clear();
+    }
+
     internal void Add(MemberState member)
     {
         _members.Add(member);

@@ -26,6 +26,8 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     /// </summary>
     private const ulong OutOfTurn = 1UL << 40;
 
+    private const int PinIdLength = 22;
+
     /// <summary>How long the subscription of a consumer's client may take to become known on this silo.</summary>
     private static readonly TimeSpan InterestPatience = TimeSpan.FromMilliseconds(500);
 
@@ -51,13 +53,13 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
 
     private DeliveryTable<string, ConsumerDelivery> Table => _table ?? LazyInitializer.EnsureInitialized(ref _table, () => new(OpenAsync));
 
-    /// <summary>Resumes the consumers that work without a request: push consumers, and those with an inactive threshold.</summary>
+    /// <summary>Resumes the consumers that work without a request: push consumers, and those with an inactive threshold or a pause.</summary>
     public async Task ResumeAsync()
     {
         try
         {
             foreach (var name in await channel.QueryAsync(static machine => machine.Consumers
-                .Where(static consumer => consumer.Consumer is { Address.Length: > 0 } or { InactiveThreshold: > 0 })
+                .Where(static consumer => consumer.Consumer is { Address.Length: > 0 } or { InactiveThreshold: > 0 } or { PausedUntil: > 0 })
                 .Select(static consumer => consumer.DurableName)
                 .ToList()))
             {
@@ -162,6 +164,27 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         _volatile.TryRemove(name, out _);
         ForgetNames();
         return true;
+    }
+
+    /// <inheritdoc cref="IStreamGrain.ResetConsumerAsync"/>
+    public async Task<ConsumerChange> ResetAsync(string name, ulong sequence)
+    {
+        if (await FindAsync(name) is not { } delivery)
+        {
+            return new ConsumerChange(ConsumerOutcome.NotFound);
+        }
+
+        try
+        {
+            return new ConsumerChange(ConsumerOutcome.Done, await delivery.ResetAsync(sequence));
+        }
+        catch (ReplicaUnavailableException)
+        {
+            // The reset may or may not be in the log. The next request starts the consumer from what the log says.
+            delivery.Stop(ReceiverNotice.LeadershipChange);
+            Table.Remove(name);
+            throw;
+        }
     }
 
     /// <summary>Describes all consumers, or only the named one.</summary>
@@ -416,6 +439,8 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
             Abandoned = () => services.Scheduler.RunLong(() => EndAbandonedAsync(settings.Name)),
             GivenUp = (sequence, deliveries) => port.GiveUp(settings, sequence, deliveries),
             Sampled = acknowledged => port.Sample(settings, acknowledged),
+            Advised = port.Advise,
+            CreatePinId = () => services.Random.GetHexString(PinIdLength),
         }));
         NoteVolatility(delivery, settings);
         return delivery;

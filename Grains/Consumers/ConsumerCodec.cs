@@ -29,6 +29,9 @@ internal static class ConsumerCodec
         SampledAcks = consumer.SampledAcks,
         BytesPerSecond = consumer.BytesPerSecond,
         IsVolatile = consumer.IsVolatile,
+        PausedUntil = consumer.PausedUntil,
+        Priority = (uint)consumer.Priority,
+        PinTimeout = consumer.PinTimeout.Ticks,
     };
 
     public static ConsumerSettings ToSettings(ConsumerRecord record, string name) => new()
@@ -53,5 +56,8 @@ internal static class ConsumerCodec
         SampledAcks = record.SampledAcks,
         BytesPerSecond = record.BytesPerSecond,
         IsVolatile = record.IsVolatile,
+        PausedUntil = record.PausedUntil,
+        Priority = (PullPriority)record.Priority,
+        PinTimeout = TimeSpan.FromTicks(record.PinTimeout),
     };
 }

@@ -1,4 +1,6 @@
+using System.Diagnostics.CodeAnalysis;
 using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
@@ -31,8 +33,10 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 
     private WantedMessages _selection;
     private readonly RecordReader _reader;
-    private readonly ConsumerPlan _plan;
-    private readonly GoneMessages _gone;
+    private readonly ulong? _number;
+    private readonly PriorityGroup _group;
+    private ConsumerPlan _plan;
+    private GoneMessages _gone;
     private IDisposable? _listening;
     private readonly ConsumerReceivers _receivers;
     private MatchCount? _matches;
@@ -57,6 +61,15 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     private long _lastAckTime;
     private long _tidiesAt;
 
+    /// <summary>The end of the present pause in Unix nanoseconds, as it was announced; 0 while there is none.</summary>
+    private long _pausedUntil;
+
+    /// <summary>The same on the delivery's clock.</summary>
+    private long _resumesAt = Never;
+
+    /// <summary>A reset is on its way into the log, and nothing is sent until it is there.</summary>
+    private bool _isResetting;
+
     /// <param name="channel">The channel.</param>
     /// <param name="settings">The consumer's settings.</param>
     /// <param name="start">The consumer's start position and the messages that it gets.</param>
@@ -75,19 +88,17 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         NewestUntil = start.Newest?.Until ?? 0;
         _selection = new WantedMessages(channel, start.Matches?.Filter, start.Matches, start.Newest);
         _reader = new RecordReader(channel.OpenScan());
-        _plan = new ConsumerPlan(settings, start.State, start.After, Now) { Selection = _selection };
-        _gone = new GoneMessages(channel, _plan, End);
-        if (number is { } logged)
-        {
-            Report(logged, _plan, _plan.LastSent);
-        }
-
-        _receivers = new ConsumerReceivers(settings, open, Pump, onFailed);
+        _number = number;
+        Begin(new ConsumerPlan(settings, start.State, start.After, Now));
+        _group = new PriorityGroup(group => new ConsumerPin(CreatePinId!(), group, UnixNow), (what, pin) => Advised(Settings, what, pin));
+        _receivers = new ConsumerReceivers(settings, open, Pump, onFailed, _group);
         _listening = Listen(start.Matches);
         _lastUse = Now;
         _pace = PaceOf(settings);
         if (start.State is not null)
         {
+            // An earlier leader has announced the pause.
+            _pausedUntil = settings.PausedUntil > UnixNow ? settings.PausedUntil : 0;
             _receivers.BeginPush(Now);
         }
     }
@@ -101,6 +112,12 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>Called in the delivery's turns for each ack that is picked as a sample.</summary>
     public Action<AcknowledgedDelivery> Sampled { get; set; } = static _ => { };
 
+    /// <summary>Called in the delivery's turns when a pause begins or ends, and when a client gets or loses the pin.</summary>
+    public Action<ConsumerSettings, ConsumerEvent, ConsumerPin?> Advised { get; set; } = static (_, _, _) => { };
+
+    /// <summary>Makes the id of a pin, which no earlier leader may have used.</summary>
+    public required Func<string> CreatePinId { get; init; }
+
     public ConsumerSettings Settings { get; private set; }
 
     /// <summary>Up to this sequence the consumer gets only the newest message of each subject.</summary>
@@ -109,10 +126,15 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>Whether a receiver waits for the consumer's messages. Any thread.</summary>
     public bool HasReceivers => _receivers.Count > 0;
 
-    protected override long NextDue => Math.Min(Math.Min(_plan.NextDeadline ?? Never, _nextAt ?? Never), Math.Min(_receivers.NextDue(), AbandonedAt));
+    protected override long NextDue => Math.Min(
+        Math.Min(Math.Min(_plan.NextDeadline ?? Never, _nextAt ?? Never), Math.Min(_receivers.NextDue(), AbandonedAt)),
+        Math.Min(_resumesAt, _group.PinEndsAt(Settings)));
 
-    /// <summary>When the consumer ends unless a client uses it before.</summary>
-    private long AbandonedAt => _receivers.Count == 0 && Settings.InactiveThreshold > TimeSpan.Zero ? _lastUse + Settings.InactiveThreshold.Ticks : Never;
+    /// <summary>When the consumer ends unless a client uses it before. A pause does not count.</summary>
+    private long AbandonedAt =>
+        _receivers.Count == 0 && Settings.InactiveThreshold > TimeSpan.Zero && _pausedUntil == 0 ? _lastUse + Settings.InactiveThreshold.Ticks : Never;
+
+    private long UnixNow => UnixTime.ToNanoseconds(Time.GetUtcNow());
 
     /// <summary>Whether a <c>MatchCount</c> lists the matching messages, so that the consumer need not search for them.</summary>
     private bool HasIndex => _matches is not null && Channel.Stream is not null;
@@ -177,7 +199,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     {
         RequireRunning();
         KeepInUse();
-        var (now, time) = (Now, UnixTime.ToNanoseconds(Time.GetUtcNow()));
+        var (now, time) = (Now, UnixNow);
         foreach (var ack in acks)
         {
             Note(ack, time);
@@ -202,27 +224,43 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     });
 
     /// <summary>The consumer's position and counts.</summary>
-    public Task<ConsumerFigures> InspectAsync() => Turns.RunAsync(() =>
+    public Task<ConsumerFigures> InspectAsync() => Turns.RunAsync(() => Task.FromResult(Inspect()));
+
+    /// <summary>Takes the pin away from the pinned client, so that the next request without a pin gets one.</summary>
+    public Task<bool> UnpinAsync() => Turns.RunAsync(() =>
     {
-        _gone.EndAll();
-        _receivers.LookAtAll(Now);
-        return Task.FromResult(new ConsumerFigures
+        RequireRunning();
+        _group.Unpin(ConsumerEvent.Unpinned);
+        Pump();
+        return Task.FromResult(true);
+    });
+
+    /// <summary>
+    /// Forgets all deliveries and goes on at a sequence or, with 0, after the ack floor. Waiting requests stay. Returns the figures before the next delivery.
+    /// One call at a time; after a failure the delivery must be stopped.
+    /// </summary>
+    public Task<ConsumerFigures> ResetAsync(ulong sequence) => Turns.RunAsync(async () =>
+    {
+        RequireRunning();
+
+        // Where acks remove messages, the floor lies before those that were given up: the reset must not count as their ack.
+        var after = sequence > 0 ? Math.Min(sequence - 1, Channel.LastSequence)
+            : Channel.RemovesAcknowledged && _plan.FirstUnacknowledged is { } first ? first - 1
+            : _plan.AckFloor.Sequence;
+        if (_number is { } number)
         {
-            Settings = Settings,
-            DeliveryCount = _plan.Deliveries,
-            LastDelivered = _plan.LastSent,
-            LastDeliveryTime = _lastDeliveryTime,
-            AckFloorCount = _plan.AckFloor.Deliveries,
-            AckFloor = _plan.AckFloor.Sequence,
-            IsBeforeFirstAck = _plan.IsBeforeFirstAck,
-            FirstGivenUp = _plan.Failed.GivenUp.FirstOrDefault(),
-            LastAckTime = _lastAckTime,
-            AckPendingCount = _plan.PendingCount,
-            RedeliveredCount = _plan.RedeliveredCount,
-            WaitingCount = _receivers.RequestCount,
-            PendingCount = CountPending(_plan.LastSent),
-            IsBound = _receivers.IsBound,
-        });
+            _isResetting = true;
+            await Progress!.EndAsync();
+            await Channel.ProposeAsync(new ChannelCommand { ResetConsumer = new ResetConsumer { Subscription = number, LastSent = after } });
+            RequireRunning();
+        }
+
+        _gone.Dispose();
+        Begin(new ConsumerPlan(Settings with { StartDeliveries = 0 }, state: null, after, Now));
+        (_isResetting, _searchedTo, _lastDeliveryTime, _lastAckTime, _pace) = (false, 0, 0, 0, PaceOf(Settings));
+        var figures = Inspect();
+        Turns.Post(Pump);
+        return figures;
     });
 
     /// <summary>Tells current and later pull requests that the server is stopping. Acks are still accepted until the delivery ends.</summary>
@@ -261,6 +299,41 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         _reader.Dispose();
         _matches?.Release();
         _receivers.Clear(reason: null);
+    }
+
+    [MemberNotNull(nameof(_plan), nameof(_gone))]
+    private void Begin(ConsumerPlan plan)
+    {
+        (_plan, plan.Selection) = (plan, _selection);
+        _gone = new GoneMessages(Channel, plan, End);
+        if (_number is { } logged)
+        {
+            Report(logged, plan, plan.LastSent);
+        }
+    }
+
+    private ConsumerFigures Inspect()
+    {
+        _gone.EndAll();
+        _receivers.LookAtAll(Now);
+        return new ConsumerFigures
+        {
+            Settings = Settings,
+            DeliveryCount = _plan.Deliveries,
+            LastDelivered = _plan.LastSent,
+            LastDeliveryTime = _lastDeliveryTime,
+            AckFloorCount = _plan.AckFloor.Deliveries,
+            AckFloor = _plan.AckFloor.Sequence,
+            IsBeforeFirstAck = _plan.IsBeforeFirstAck,
+            FirstGivenUp = _plan.Failed.GivenUp.FirstOrDefault(),
+            LastAckTime = _lastAckTime,
+            AckPendingCount = _plan.PendingCount,
+            RedeliveredCount = _plan.RedeliveredCount,
+            WaitingCount = _receivers.RequestCount,
+            PendingCount = CountPending(_plan.LastSent),
+            IsBound = _receivers.IsBound,
+            Pin = _group.Pin,
+        };
     }
 
     private void RequireRunning()
@@ -319,15 +392,25 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
 
         _receivers.Attend(now, _plan.Deliveries, _plan.LastSent);
+        NotePause(now);
         NoteUse(now);
-        _plan.HasReceivers = _receivers.Count > 0;
+        if (_group.PinEndsAt(Settings) <= now)
+        {
+            _group.Unpin(ConsumerEvent.PinTimedOut);
+        }
+
+        _plan.HasReceivers = _receivers.Count > 0 && _pausedUntil == 0;
         _isAlone = _receivers.Count == 0;
 
         // From here on either this turn sees a new message, or the thread that stored the message sees that a receiver waits.
         Interlocked.MemoryBarrier();
         try
         {
-            if (_receivers.Count > 0 && IsSureToLead())
+            if (_pausedUntil != 0)
+            {
+                _receivers.DismissHasty();
+            }
+            else if (_receivers.Count > 0 && !_isResetting && IsSureToLead())
             {
                 Write(now);
                 DismissHasty();
@@ -341,6 +424,18 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         finally
         {
             _receivers.Flush();
+        }
+    }
+
+    private void NotePause(long now)
+    {
+        var left = Settings.PausedUntil > 0 ? (Settings.PausedUntil - UnixNow) / TimeSpan.NanosecondsPerTick : 0;
+        var until = left > 0 ? Settings.PausedUntil : 0;
+        _resumesAt = left > 0 ? now + left : Never;
+        if (until != _pausedUntil)
+        {
+            (_pausedUntil, _lastUse) = (until, now);
+            Advised(Settings, until != 0 ? ConsumerEvent.Paused : ConsumerEvent.Resumed, null);
         }
     }
 
@@ -406,7 +501,8 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>Gives a message to the next receiver that has room; false if there is no such receiver.</summary>
     private bool TryWrite(ulong sequence, long now, ref int bytes)
     {
-        if (Channel.IsDeleted(sequence) || !_reader.TryRead(sequence, out var record))
+        if (Channel.IsDeleted(sequence) || !_reader.TryRead(sequence, out var record)
+            || (!record.Headers.IsEmpty && Channel.HasExpired(record.Headers, record.Timestamp)))
         {
             Pass(sequence);
             End(sequence);
@@ -414,13 +510,15 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
 
         var numbers = new DeliveryNumbers(_plan.DeliveriesOf(sequence), _plan.Deliveries + 1, CountPending(Math.Max(sequence, _plan.LastSent)));
-        if (!_receivers.TryGive(record, numbers, now))
+        if (!_receivers.TryGive(record, numbers, _plan.PendingCount, now))
         {
+            // A priority policy may pass over requests that have room. Those that do not want to wait get nothing now.
+            _receivers.DismissHasty();
             return false;
         }
 
         // The clock is read once in a turn, not for each message.
-        _lastDeliveryTime = bytes > 0 ? _lastDeliveryTime : UnixTime.ToNanoseconds(Time.GetUtcNow());
+        _lastDeliveryTime = bytes > 0 ? _lastDeliveryTime : UnixNow;
         bytes += SizeOf(record);
         _pace?.OnSent(StoredAt(record), SizeOf(record), now);
         if (_plan.Send(sequence, now))

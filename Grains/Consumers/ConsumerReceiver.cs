@@ -20,6 +20,7 @@ internal sealed class ConsumerReceiver
         (Writer, Order, HeardAt) = (writer, order, now);
         _restBytes = order is { MaxBytes: > 0 } ? order.MaxBytes : null;
         Rest = order?.Batch ?? int.MaxValue;
+        PinId = order?.Rank?.PinId is { Length: > 0 } pin ? pin : null;
         ExpiresAt = order is { Expires: var expires } && expires > TimeSpan.Zero ? now + expires.Ticks : Never;
     }
 
@@ -30,6 +31,9 @@ internal sealed class ConsumerReceiver
 
     /// <summary>The pull request; null for a push address.</summary>
     public PullOrder? Order { get; }
+
+    /// <summary>The pin that the request came with, or was given; null for none.</summary>
+    public string? PinId { get; set; }
 
     /// <summary>Messages that the receiver still accepts.</summary>
     public int Rest { get; private set; }

@@ -11,8 +11,9 @@ namespace Bayou.Grains.Consumers;
 /// <param name="open">Opens a writer to a receiver.</param>
 /// <param name="onRoom">Called when a busy receiver has room again.</param>
 /// <param name="onFailed">Called with failures that no caller waits for.</param>
+/// <param name="group">Chooses among the requests where they do not just take turns.</param>
 internal sealed class ConsumerReceivers(
-    ConsumerSettings settings, Func<ConsumerSettings, string, IReceiverWriter> open, Action onRoom, Action<Exception> onFailed)
+    ConsumerSettings settings, Func<ConsumerSettings, string, IReceiverWriter> open, Action onRoom, Action<Exception> onFailed, PriorityGroup group)
 {
     /// <summary>How soon to check again whether an inbox has a subscriber: soon at first, and later less often.</summary>
     private static readonly long FirstLook = TimeSpan.FromMilliseconds(5).Ticks;
@@ -84,7 +85,18 @@ internal sealed class ConsumerReceivers(
     }
 
     /// <summary>Adds a client's pull request. Messages and status replies go to the request's inbox.</summary>
-    public void Add(PullOrder order, long now) => Admit(new ConsumerReceiver(open(_settings, order.Inbox), order, now), now);
+    public void Add(PullOrder order, long now)
+    {
+        var request = new ConsumerReceiver(open(_settings, order.Inbox), order, now);
+        if (group.Admit(request, now))
+        {
+            Admit(request, now);
+        }
+        else
+        {
+            Finish(request, ReceiverNotice.PinMismatch);
+        }
+    }
 
     /// <summary>
     /// Ends expired requests, checks that inboxes have subscribers, and sends idle receivers a heartbeat with the consumer's delivery count and sequence.
@@ -141,10 +153,19 @@ internal sealed class ConsumerReceivers(
     }
 
     /// <summary>Gives a message to the next receiver that has room; false if there is no such receiver.</summary>
-    public bool TryGive(in Record message, in DeliveryNumbers numbers, long now)
+    public bool TryGive(in Record message, DeliveryNumbers numbers, int unacknowledged, long now)
     {
-        while (_free.First is { Value: var receiver } first)
+        while (Choose(numbers.Pending, unacknowledged) is { } receiver)
         {
+            if (group.HasLostPin(receiver))
+            {
+                Leave(receiver);
+                Finish(receiver, ReceiverNotice.PinLost);
+                continue;
+            }
+
+            var pin = _settings.Priority == PullPriority.PinnedClient ? group.Offer(receiver) : null;
+            numbers = numbers with { PinId = pin?.Id };
             if (!receiver.HasRoomFor(message, numbers))
             {
                 Leave(receiver);
@@ -153,14 +174,19 @@ internal sealed class ConsumerReceivers(
             }
 
             // The receiver stays in the list during the write, so that it is flushed even if the write throws.
-            _free.RemoveFirst();
-            _free.AddLast(first);
+            _free.Remove(receiver.Place);
+            _free.AddLast(receiver.Place);
             var wasTouched = receiver.IsTouched;
             if (!receiver.TryWrite(message, numbers, now))
             {
                 Leave(receiver);
                 Miss(receiver, now);
                 continue;
+            }
+
+            if (pin is not null)
+            {
+                group.Confirm(receiver, pin, now);
             }
 
             if (receiver.Rest == 0)
@@ -193,7 +219,7 @@ internal sealed class ConsumerReceivers(
     /// <summary>Ends the no-wait pulls, and tells their clients that there are no more messages.</summary>
     public void DismissHasty()
     {
-        foreach (var receiver in _hasty.ToList())
+        foreach (var receiver in _hasty.Count == 0 ? [] : _hasty.ToArray())
         {
             Leave(receiver);
             Finish(receiver, receiver.HasSome ? ReceiverNotice.Expired : ReceiverNotice.NoMessages);
@@ -229,6 +255,10 @@ internal sealed class ConsumerReceivers(
         }
     }
 
+    private ConsumerReceiver? Choose(ulong pendingAfter, int unacknowledged) => _settings.Priority == PullPriority.None
+        ? _free.First?.Value
+        : group.Choose(_settings.Priority, _free, (long)pendingAfter + 1, unacknowledged);
+
     /// <summary>Adds a receiver as free if its inbox has a subscriber, else as absent. Refuses a request when too many are waiting.</summary>
     private void Admit(ConsumerReceiver receiver, long now)
     {
@@ -245,7 +275,8 @@ internal sealed class ConsumerReceivers(
 
         if (receiver.Order is not null && Count >= MaxRequests)
         {
-            Finish(receiver, ReceiverNotice.TooManyWaiting);
+            // A client that expects heartbeats notices their absence. If it were told, it would ask again at once, and go on so.
+            Finish(receiver, receiver.Order.Heartbeat > TimeSpan.Zero ? null : ReceiverNotice.TooManyWaiting);
         }
         else
         {

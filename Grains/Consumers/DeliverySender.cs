@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 using Bayou.Storage;
 
@@ -65,7 +66,7 @@ internal sealed class DeliverySender(IBatchReader reader, Func<ulong, bool> isDe
                 continue;
             }
 
-            if (record.IsSkipped || isDeleted(sequence))
+            if (record.IsSkipped || isDeleted(sequence) || MessageSchedule.IsDelayed(record))
             {
                 outgoing.Drop();
                 continue;

@@ -21,6 +21,11 @@ public interface IDeliveryPort
     {
     }
 
+    /// <inheritdoc cref="IReceiverProtocol.Advise"/>
+    void Advise(ConsumerSettings consumer, ConsumerEvent what, ConsumerPin? pin)
+    {
+    }
+
     /// <inheritdoc cref="ILocalGateway.ExpectAcks"/>
     void ExpectAcks(ChannelName channel, AckInbox inbox);
 

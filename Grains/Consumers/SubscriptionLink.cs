@@ -73,6 +73,11 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
             ExpiresTicks = order.Expires.Ticks,
             HasToWait = order.HasToWait,
             HeartbeatTicks = order.Heartbeat.Ticks,
+            PriorityGroup = order.Rank?.Group ?? string.Empty,
+            PinId = order.Rank?.PinId ?? string.Empty,
+            MinPending = order.Rank?.MinPending ?? 0,
+            MinAckPending = order.Rank?.MinAckPending ?? 0,
+            Priority = order.Rank?.Priority ?? 0,
         },
     });
 
@@ -171,7 +176,10 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
     private static ConsumerAck FromWire(StreamAcks.Types.Ack ack) => new(ack.Sequence, (AckMeaning)ack.Meaning, new TimeSpan(ack.DelayTicks), ack.Deliveries);
 
     private static PullOrder FromWire(Pull pull) =>
-        new(pull.Inbox, pull.Batch, pull.MaxBytes, new TimeSpan(pull.ExpiresTicks), pull.HasToWait, new TimeSpan(pull.HeartbeatTicks));
+        new(pull.Inbox, pull.Batch, pull.MaxBytes, new TimeSpan(pull.ExpiresTicks), pull.HasToWait, new TimeSpan(pull.HeartbeatTicks))
+        {
+            Rank = pull.PriorityGroup.Length > 0 ? new(pull.PriorityGroup, pull.PinId, pull.MinPending, pull.MinAckPending, pull.Priority) : null,
+        };
 
     private Task<bool> AskConsumerAsync(GroupId group, SubscriptionWord word) => channels.Find(group) switch
     {

@@ -18,11 +18,13 @@ internal sealed class OriginReader(string stream, StreamOrigin origin, IGrainFac
     public StreamOrigin Origin => origin;
 
     /// <summary>Reads the next messages; empty after some seconds without a message. Everything up to <paramref name="after"/> is stored here.</summary>
-    /// <exception cref="InvalidOperationException">There is no such stream.</exception>
+    /// <exception cref="InvalidOperationException">There is no such stream, or no such consumer.</exception>
     public async Task<StreamExcerpt> ReadAsync(ulong after, long since)
     {
         _channel ??= (await grains.GetGrain<IStreamsGrain>(0).FindAsync(origin.KeyBeside(stream)))?.Channel;
-        var excerpt = _channel is null ? null : await grains.GetStream(_channel).CopyAsync(new ExcerptRequest(after, since, _filters, origin.CopierOf(stream)));
+        var excerpt = _channel is null ? null
+            : origin.Consumer.Length > 0 ? await ReadByConsumerAsync(grains.GetStream(_channel), after)
+            : await grains.GetStream(_channel).CopyAsync(new ExcerptRequest(after, since, _filters, origin.CopierOf(stream)));
         if (excerpt is null)
         {
             report(new OriginFigures(IsMissing: true));
@@ -45,5 +47,22 @@ internal sealed class OriginReader(string stream, StreamOrigin origin, IGrainFac
         }
 
         return subject;
+    }
+
+    /// <summary>Reads what a prepared consumer selects, after moving that consumer past the messages that are stored here.</summary>
+    private async Task<StreamExcerpt?> ReadByConsumerAsync(IStreamGrain source, ulong after)
+    {
+        if (await source.InspectConsumersAsync(origin.Consumer) is not [var consumer])
+        {
+            report(new OriginFigures(IsMissing: true));
+            throw new InvalidOperationException($"Stream {origin.Name} has no consumer {origin.Consumer}.");
+        }
+
+        if (after > consumer.AckFloor)
+        {
+            await source.ResetConsumerAsync(origin.Consumer, after + 1);
+        }
+
+        return await source.CopyAsync(new ExcerptRequest(Math.Max(after, consumer.AckFloor), Since: 0, consumer.Settings.Filters, Copier: string.Empty));
     }
 }

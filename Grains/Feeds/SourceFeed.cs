@@ -59,7 +59,8 @@ internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, 
             // Without the publisher's id: other sources may use the same ids, and each source has already removed its own duplicates.
             builder.AddAsIs(
                 _transform?.TryApply(subject, out var transformed) == true ? transformed : subject, replyTo: [], messageId: [],
-                SourceHeader.Write(message.Headers, reader.Origin, message.Sequence), message.Payload, message.IsEncrypted);
+                SourceHeader.Write(message.Headers, reader.Origin, message.Sequence, stream.IsCounter ? message.Subject : null), message.Payload,
+                message.IsEncrypted);
         }
 
         var appended = channel.Enqueue(new BatchBytes(builder.Build(origin: 0, batchNumber: 0)));

@@ -25,6 +25,8 @@ internal sealed partial class GatewayPort(GatewayDirectory gateways, IEnumerable
 
     public void Sample(ConsumerSettings consumer, in AcknowledgedDelivery delivery) => _protocols[consumer.Protocol].Sample(consumer, delivery);
 
+    public void Advise(ConsumerSettings consumer, ConsumerEvent what, ConsumerPin? pin) => _protocols[consumer.Protocol].Advise(consumer, what, pin);
+
     public void ExpectAcks(ChannelName channel, AckInbox inbox) => gateways.Local?.ExpectAcks(channel, inbox);
 
     public void ForgetAcks(ChannelName channel, AckInbox inbox) => gateways.Local?.ForgetAcks(channel, inbox);

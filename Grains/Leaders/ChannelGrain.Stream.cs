@@ -29,6 +29,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         // A change of settings is answered with these figures. By then no message may still be removed under the former settings.
         await host.Metadata.PassBarrierAsync();
         await channel.WhenRemovedAsync();
+        await channel.FinishPromotionAsync();
         var figures = await channel.QueryAsync(machine => new StreamFigures
         {
             Messages = machine.MessageCount,
@@ -68,6 +69,9 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<StoredMessage?> ReadAsync(MessageQuery query) =>
         AskStreamAsync(async channel => (StoredMessage?)await MessageLookup.FindAsync(channel, query), underLease: true);
+
+    public Task<ScanPage?> ScanAsync(MessageScan scan) =>
+        AskStreamAsync(async channel => (ScanPage?)await MessageScans.ReadAsync(channel, scan), underLease: true);
 
     public Task<StreamExcerpt?> CopyAsync(ExcerptRequest request) => AskStreamAsync(async channel =>
     {
@@ -128,6 +132,11 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<bool?> DeleteConsumerAsync(string name) => AskStreamAsync(
         async channel => (bool?)await deliveries.ConsumersOf(channel.Group)!.DeleteAsync(name));
+
+    public Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence) =>
+        AskStreamAsync(async channel => (ConsumerChange?)await deliveries.ConsumersOf(channel.Group)!.ResetAsync(name, sequence));
+
+    public Task<bool?> UnpinAsync(string consumer) => AskConsumerAsync(consumer, static delivery => delivery.UnpinAsync());
 
     public Task<ConsumerFigures[]?> InspectConsumersAsync(string? name) => AskStreamAsync(async channel =>
     {

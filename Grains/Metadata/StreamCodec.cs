@@ -34,6 +34,11 @@ internal static class StreamCodec
         RepublishesHeadersOnly = stream.Republish is { HasHeadersOnly: true },
         Mirror = stream.Mirror is { } mirror ? ToRecord(mirror) : null,
         Sources = { stream.Sources.Select(ToRecord) },
+        AllowsTtl = stream.AllowsTtl,
+        MarkerTtl = stream.MarkerTtl.Ticks,
+        AllowsSchedules = stream.AllowsSchedules,
+        IsCounter = stream.IsCounter,
+        IsPromoted = stream.IsPromoted,
     };
 
     public static StreamSettings ToSettings(StreamRecord record, string channel, int replicas) => new()
@@ -62,6 +67,11 @@ internal static class StreamCodec
         Republish = ToMapping(record.Republish) is { } republish ? new StreamRepublish(republish, record.RepublishesHeadersOnly) : null,
         Mirror = record.Mirror is { } mirror ? ToOrigin(mirror) : null,
         Sources = [.. record.Sources.Select(ToOrigin)],
+        AllowsTtl = record.AllowsTtl,
+        MarkerTtl = TimeSpan.FromTicks(record.MarkerTtl),
+        AllowsSchedules = record.AllowsSchedules,
+        IsCounter = record.IsCounter,
+        IsPromoted = record.IsPromoted,
     };
 
     private static OriginRecord ToRecord(StreamOrigin origin) => new()
@@ -70,6 +80,7 @@ internal static class StreamCodec
         Mappings = { origin.Mappings.Select(ToRecord) },
         StartSequence = origin.StartSequence,
         StartTime = origin.StartTime,
+        Consumer = origin.Consumer,
     };
 
     private static StreamOrigin ToOrigin(OriginRecord record) => new()
@@ -78,6 +89,7 @@ internal static class StreamCodec
         Mappings = [.. record.Mappings.Select(static mapping => ToMapping(mapping)!)],
         StartSequence = record.StartSequence,
         StartTime = record.StartTime,
+        Consumer = record.Consumer,
     };
 
     private static Metadata.Log.SubjectMapping? ToRecord(SubjectMapping? mapping) =>

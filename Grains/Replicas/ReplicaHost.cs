@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Records;
+using Bayou.Records.Encryption;
 using Bayou.Replication;
 using Bayou.Replication.Balance;
 using Bayou.Replication.Peers;
@@ -65,7 +66,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     /// <summary>Takes over what <paramref name="store"/> recovered. <paramref name="fail"/> stops the process.</summary>
     public ReplicaHost(
         ISiloStore store, StreamingOptions streaming, ReplicationOptions options, ClusterSettings cluster, ReplicaEnvironment environment,
-        ILogger<ReplicaHost> logger, Action<Exception> fail)
+        ILogger<ReplicaHost> logger, Action<Exception> fail, PayloadCipher? cipher = null)
     {
         _store = store;
         _maxChannels = streaming.MaxChannels;
@@ -85,7 +86,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         _unclaimed = new UnclaimedGroups(store);
         _channels =
             new ChannelRegistry(streaming, _services, _unclaimed, WorkerOf, new MetadataReports(() => Metadata, logger), new ChannelNotices(logger),
-                OnChannelLed, (channel, replicas) => Rooms?.Find(channel, replicas));
+                OnChannelLed, (channel, replicas) => Rooms?.Find(channel, replicas), cipher);
         Subscriptions = new SubscriptionLink(_services, _channels, WorkerOf);
         _router = new CommandRouter(_services, ReplicaOf, WorkerOf, Patience);
         _balance = new LeaderBalancer(_services, _workers, OnSpace);

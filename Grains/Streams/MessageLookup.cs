@@ -26,7 +26,7 @@ internal static class MessageLookup
             var message = Read(channel, sequence);
             if (channel.NextHeld(sequence) == sequence)
             {
-                return message ?? StoredMessage.None;
+                return message is null || channel.HasExpired(message.Headers, message.Timestamp) ? StoredMessage.None : message;
             }
 
             if (query is { Subject: null, Since: 0 })
@@ -52,7 +52,9 @@ internal static class MessageLookup
     {
         if (query.Since != 0)
         {
-            return channel.TryFindByTime(query.Since, out var since) ? Existing(channel.NextHeld(since)) : 0;
+            return !channel.TryFindByTime(query.Since, out var since) ? 0
+                : query.Subject is null ? Existing(channel.NextHeld(since))
+                : await SequenceOfAsync(channel, new MessageQuery(since, query.Subject));
         }
 
         if (query.Subject is not { } subject)

@@ -10,9 +10,9 @@ namespace Bayou.Grains.Streams;
 
 /// <summary>
 /// The facts that a new leader needs about the messages of one sealed segment, in two parts. Numbers are <see cref="Varint"/>s, texts begin with their length,
-/// and a sequence or time is the distance from the one before it, the first from 0.
+/// and a sequence or time in a list is the distance from the one before it, the first from 0.
 /// <code>
-/// subjects   subject, count, (sequence, size) × count; ...; 0; source, sequence there, sequence here; ...
+/// subjects   subject, count, (sequence, size) × count; ...; 0; source, sequence there, sequence here; ...; 0; <see cref="DueKind"/>, sequence, time; ...
 /// ids        hash (16 bytes), sequence, time; ...
 /// </code>
 /// A later version that needs more adds a part: the lack of it has the index made again.
@@ -26,6 +26,9 @@ internal sealed class SegmentIndex
 
     private readonly ArrayBufferWriter<byte> _subjects = new();
     private readonly ArrayBufferWriter<byte> _ids = new();
+    private readonly ArrayBufferWriter<byte> _due = new();
+    private ulong _dueSequence;
+    private long _dueTime;
     private ulong _idSequence;
     private long _idTimestamp;
 
@@ -36,7 +39,8 @@ internal sealed class SegmentIndex
     /// <summary>Reads the part with the subjects. <paramref name="onSource"/> gets a source's newest message: its sequence there, and here.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static void ReadSubjects(
-        ReadOnlySpan<byte> part, Action<ReadOnlySpan<byte>, Span<(ulong Sequence, uint Size)>> onSubject, Action<string, ulong, ulong> onSource)
+        ReadOnlySpan<byte> part, Action<ReadOnlySpan<byte>, Span<(ulong Sequence, uint Size)>> onSubject, Action<string, ulong, ulong> onSource,
+        Action<DueKind, ulong, long> onDue)
     {
         var (at, messages) = (0, new List<(ulong Sequence, uint Size)>());
         while (ReadText(part, ref at) is { IsEmpty: false } subject)
@@ -51,9 +55,14 @@ internal sealed class SegmentIndex
             onSubject(subject, CollectionsMarshal.AsSpan(messages));
         }
 
-        while (at < part.Length)
+        while (at < part.Length && ReadText(part, ref at) is { IsEmpty: false } source)
         {
-            onSource(Encoding.UTF8.GetString(ReadText(part, ref at)), Varint.Read(part, ref at), Varint.Read(part, ref at));
+            onSource(Encoding.UTF8.GetString(source), Varint.Read(part, ref at), Varint.Read(part, ref at));
+        }
+
+        for (var (sequence, time) = (0UL, 0L); at < part.Length;)
+        {
+            onDue((DueKind)Varint.Read(part, ref at), sequence += Varint.Read(part, ref at), time += (long)Varint.Read(part, ref at));
         }
     }
 
@@ -97,6 +106,15 @@ internal sealed class SegmentIndex
         (_idSequence, _idTimestamp) = (sequence, timestamp);
     }
 
+    /// <summary>Adds the time at which a message falls due. A time before the previous one wraps around, and takes ten bytes.</summary>
+    public void AddDue(DueKind kind, ulong sequence, long due)
+    {
+        Write(_due, (ulong)kind);
+        Write(_due, sequence - _dueSequence);
+        Write(_due, (ulong)(due - _dueTime));
+        (_dueSequence, _dueTime) = (sequence, due);
+    }
+
     /// <summary>Ends the index with the newest message of each source, and returns its parts.</summary>
     public ReadOnlyMemory<byte>[] Finish(Dictionary<string, (ulong Origin, ulong Own)> sources)
     {
@@ -108,6 +126,8 @@ internal sealed class SegmentIndex
             Write(_subjects, own);
         }
 
+        WriteText([]);
+        _subjects.Write(_due.WrittenSpan);
         return [_subjects.WrittenMemory, _ids.WrittenMemory];
     }
 

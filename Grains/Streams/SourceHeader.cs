@@ -1,5 +1,3 @@
-using System.Buffers;
-using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 using Bayou.Grains.Interfaces.Streams;
@@ -35,30 +33,19 @@ internal static class SourceHeader
         return true;
     }
 
-    /// <summary>
-    /// Copies headers and adds the source header. Drops an earlier source header and the <c>Nats-Expected-</c> headers, meant for the other stream.
-    /// </summary>
-    public static byte[] Write(ReadOnlySpan<byte> headers, StreamOrigin origin, ulong sequence)
-    {
-        var written = new ArrayBufferWriter<byte>(headers.Length + 64);
-        written.Write("NATS/1.0\r\n"u8);
-        headers = headers[(headers.IndexOf("\r\n"u8) is >= 0 and var first ? first + 2 : 0)..];
-        while (headers.IndexOf("\r\n"u8) is > 0 and var length)
-        {
-            var line = headers[..(length + 2)];
-            headers = headers[line.Length..];
-            if (!line.StartsWith(Name) && !line.StartsWith("Nats-Expected-"u8))
-            {
-                written.Write(line);
-            }
-        }
+    /// <summary>The name of a message's source stream and, where the header has it, the message's subject there.</summary>
+    public static (string Stream, string Subject) ReadPlace(ReadOnlySpan<byte> headers) =>
+        (HeaderBlock.FindText(headers, Name[..^1]) ?? "").Split(' ') is var parts && parts.Length > 4 ? (parts[0], parts[4]) : (parts[0], "");
 
-        var key = origin.Key.AsSpan();
-        written.Write(Name);
-        written.Write(Encoding.UTF8.GetBytes($" {key[..origin.Name.Length]} "));
-        Utf8Formatter.TryFormat(sequence, written.GetSpan(20), out var digits);
-        written.Advance(digits);
-        written.Write(Encoding.UTF8.GetBytes($"{key[origin.Name.Length..]}\r\n\r\n"));
-        return written.WrittenSpan.ToArray();
+    /// <summary>
+    /// Copies headers and adds the source header. Drops an earlier source header, and the expectations and batch headers that were meant for the other stream.
+    /// A counter needs the <paramref name="subject"/> there too.
+    /// </summary>
+    public static byte[] Write(ReadOnlySpan<byte> headers, StreamOrigin origin, ulong sequence, string? subject = null)
+    {
+        var line = string.Create(
+            CultureInfo.InvariantCulture,
+            $"Nats-Stream-Source: {origin.Name} {sequence}{origin.Key.AsSpan(origin.Name.Length)}{(subject is null ? "" : " ")}{subject}\r\n");
+        return HeaderBlock.Rewrite(headers, line, "Nats-Stream-Source:", "Nats-Expected-", "Nats-Batch-");
     }
 }

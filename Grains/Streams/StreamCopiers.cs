@@ -22,12 +22,12 @@ internal sealed class StreamCopiers
         return true;
     }
 
-    /// <summary>The streams that mirror or source the named stream. Any thread.</summary>
+    /// <summary>The streams that mirror or source the named stream, but for those that read by one of its consumers. Any thread.</summary>
     public StreamCopier[] Of(string name) =>
     [
         .. from stream in _copying
            from origin in stream.Mirror is { } mirror ? [mirror] : stream.Sources
-           where origin.KeyBeside(stream.Name) == name
+           where origin.KeyBeside(stream.Name) == name && origin.Consumer.Length == 0
            select new StreamCopier(origin.CopierOf(stream.Name), origin.Filters),
     ];
 }

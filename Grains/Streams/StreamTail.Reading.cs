@@ -89,7 +89,7 @@ internal sealed partial class StreamTail
         {
             if (range.Index is { } index)
             {
-                SegmentIndex.ReadSubjects(index.Span, AddSubject, AddSource);
+                SegmentIndex.ReadSubjects(index.Span, AddSubject, AddSource, AddDue);
                 continue;
             }
 
@@ -108,6 +108,7 @@ internal sealed partial class StreamTail
                     if (Stays(record.Sequence, size))
                     {
                         subjects.Add(tail.SubjectOf(record), record.Sequence, size);
+                        FindTimes(record, tail._onDue);
                     }
                 }
             }
@@ -152,6 +153,14 @@ internal sealed partial class StreamTail
                 tail.Sources[source] = (origin, own);
             }
         }
+
+        void AddDue(DueKind kind, ulong sequence, long due)
+        {
+            if (sequence >= first && sequence <= last && !isRemoved(sequence))
+            {
+                tail.Timers.Add(kind, sequence, due);
+            }
+        }
     }
 
     /// <summary>Makes the index of a sealed segment. Of the settings only the stream's name counts, so an index outlives their changes. Any thread.</summary>
@@ -159,6 +168,7 @@ internal sealed partial class StreamTail
     {
         var (tail, index) = (new StreamTail(settings), new SegmentIndex());
         var subjects = new SubjectLoader(index.AddSubject, SortedPerIndex);
+        var onDue = index.AddDue;
         using var reader = log.OpenTrimmed(long.MaxValue);
         reader.Seek(segment.First);
         while (reader.NextSequence <= segment.Last && reader.TryRead(out var batch) && batch.BaseSequence <= segment.Last)
@@ -174,6 +184,7 @@ internal sealed partial class StreamTail
                 {
                     tail.NoteSource(batch, record, record.Sequence, isCopy: true);
                     subjects.Add(tail.SubjectOf(record), record.Sequence, tail.SizeOf(record, record.Sequence, record.Timestamp));
+                    FindTimes(record, onDue);
                 }
             }
         }
@@ -188,14 +199,16 @@ internal sealed partial class StreamTail
         // Removals by a subject's limit or by acks make room. An early tail cannot see that room, and would trim or refuse other messages.
         var mayMakeRoom = Settings.MaxMessagesPerSubject > 0 || Settings.Retention != StreamRetention.Limits;
         if (_early!.IsFull || IsOfStreams(batch) || (mayMakeRoom && (Settings.MaxMessages > 0 || Settings.MaxBytes > 0))
-            || Settings is not { Retention: not StreamRetention.Interest, Republish: null, Sources: [], Mirror: null, DiscardsNewPerSubject: false })
+            || Settings is not { Retention: not StreamRetention.Interest, Republish: null, Sources: [], Mirror: null, DiscardsNewPerSubject: false }
+            || Settings.IsCounter)
         {
             return false;
         }
 
         foreach (var record in batch)
         {
-            if (!record.Headers.IsEmpty && PublishHeaders.Read(record.Headers) is not { ExpectedLastSubjectSequence: null, Rollup: Rollup.None })
+            if (!record.Headers.IsEmpty
+                && PublishHeaders.Read(record.Headers) is not { ExpectedLastSubjectSequence: null, Rollup: Rollup.None, Features: PublishFeatures.None })
             {
                 return false;
             }
@@ -218,6 +231,15 @@ internal sealed partial class StreamTail
             {
                 _overfull.Enqueue(subject.ToArray());
             }
+        }
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static void FindTimes(in Record message, Action<DueKind, ulong, long> onDue)
+    {
+        if (!message.Headers.IsEmpty)
+        {
+            StreamTimers.Find(message.Headers, message.Sequence, message.Timestamp, onDue);
         }
     }
 

@@ -1,9 +1,11 @@
+using System.Collections.Frozen;
 using System.Text;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
+using Bayou.Records.Encryption;
 using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Streams;
@@ -22,6 +24,9 @@ internal sealed partial class StreamTail
     private readonly List<PublishVerdict> _verdicts = [];
     private readonly MessageSubjects _messageSubjects;
     private readonly int _channelNameBytes;
+    private readonly List<ScheduleTime> _scheduleTimes = [];
+    private readonly Action<DueKind, ulong, long> _onDue;
+    private Counters? _counters;
     private MessageIds _ids = new();
     private byte[] _lastId = [];
     private bool _isErasure;
@@ -34,6 +39,8 @@ internal sealed partial class StreamTail
         Settings = settings;
         _messageSubjects = new MessageSubjects(settings.Channel);
         _channelNameBytes = Encoding.UTF8.GetByteCount(settings.Channel);
+        Timers = new StreamTimers(this);
+        _onDue = Timers.Add;
     }
 
     public StreamSettings Settings
@@ -49,6 +56,11 @@ internal sealed partial class StreamTail
     }
 
     public SubjectIndex Subjects => _subjects;
+
+    public StreamTimers Timers { get; }
+
+    /// <summary>The stream's messages; set once the leader has read the stream.</summary>
+    public ITailMessages Messages { get; set; } = null!;
 
     /// <summary>Knows which messages no consumer or copying stream needs any more; null where messages stay for as long as the limits allow.</summary>
     public InterestRetention? Interest { get; set; }
@@ -86,25 +98,45 @@ internal sealed partial class StreamTail
 
     /// <summary>
     /// Returns the batch without the messages that the stream refuses; the same bytes if it accepts all. The first message gets <paramref name="next"/>;
-    /// <c>count</c> and <c>size</c> are the stream's totals before it. Copied messages were judged elsewhere, and are accepted unchecked.
+    /// <c>count</c> and <c>size</c> are the stream's totals before it. Copied messages were judged elsewhere, and are accepted unchecked, as are the leader's.
     /// </summary>
     public Memory<byte> Admit(Memory<byte> bytes, ulong next, long now, ulong count, ulong size, bool isCopy = false)
     {
         var batch = ChannelReplica.Read(bytes);
         _verdicts.Clear();
         _ids.ForgetBefore(now - WindowNanoseconds);
-        var place = 0;
-        foreach (var record in batch)
+        var isJudged = !isCopy && Settings.Mirror is null;
+        var counted = isJudged && Settings.IsCounter ? BeginCounting() : null;
+        if (isJudged && IsAtomic(batch))
         {
+            if (JudgeWhole(batch, next - 1, count, size, now) is { } refusal)
+            {
+                _verdicts.AddRange(Enumerable.Range(0, batch.Count).Select(place => refusal with { Place = place }));
+                return Finish(bytes, batch, counted: null);
+            }
+
+            isJudged = false;
+        }
+
+        var place = 0;
+        foreach (var published in batch)
+        {
+            var record = published;
             var headers = record.Headers.IsEmpty ? default : PublishHeaders.Read(record.Headers);
-            var judged = isCopy || Settings.Mirror is not null ? null
+            var judged = !isJudged ? null
                 : IsOfStreams(batch) ? JudgeSourced(record, next - 1, count, size, now, place)
                 : Judge(record, headers, next - 1, count, size, now, place);
+            if (judged is null && counted is not null)
+            {
+                judged = Count(published, next, IsOfStreams(batch), place, counted, out record);
+            }
+
             if (judged is { } verdict)
             {
                 _verdicts.Add(verdict);
             }
-            else
+
+            if (judged is null or { IsStored: true })
             {
                 var bytesOfMessage = SizeOf(record, next, now);
                 var before = _removed.Count;
@@ -121,8 +153,11 @@ internal sealed partial class StreamTail
             place++;
         }
 
-        return _verdicts.Count == 0 ? bytes : batch.Without(_verdicts.Select(static verdict => verdict.Place).ToHashSet(), VerdictCodec.Encode(_verdicts));
+        return Finish(bytes, batch, counted);
     }
+
+    /// <summary>Notes a schedule's next time. It reaches the log in the next batch that is admitted, together with the schedule's copy.</summary>
+    public void NoteSchedule(ulong sequence, long next) => _scheduleTimes.Add(new ScheduleTime { Sequence = sequence, Next = next });
 
     /// <summary>The log entry for the messages removed since the last call; null for none.</summary>
     public Remove? TakeRemoved()
@@ -285,89 +320,38 @@ internal sealed partial class StreamTail
     /// <summary>The id that a publisher may expect of the last message. Messages from other streams have their id only in their headers.</summary>
     private static ReadOnlySpan<byte> IdOf(in Record record, in PublishHeaders headers) => record.MessageId.IsEmpty ? headers.MessageId : record.MessageId;
 
-    /// <summary>
-    /// Judges a message from another stream. Its publisher's expectations are ignored, but it is accepted only once and in order: after a message that found no
-    /// room, the rest of the batch is refused too.
-    /// </summary>
-    private PublishVerdict? JudgeSourced(in Record record, ulong last, ulong count, ulong size, long now, int place)
+    private RecordBatchBuilder BeginCounting()
     {
-        if (_verdicts is [.., { Reason: not PublishRefusal.Duplicate } refused])
-        {
-            return refused with { Place = place };
-        }
-
-        if (Settings.IsSealed)
-        {
-            return new(place, PublishRefusal.Sealed);
-        }
-
-        if (SourceHeader.TryRead(record.Headers, out var source, out var sequence)
-            && Sources.TryGetValue(source, out var known) && sequence <= known.Origin)
-        {
-            return new(place, PublishRefusal.Duplicate, known.Own);
-        }
-
-        return Settings.DiscardsNew ? JudgeRoom(record, count, size + SizeOf(record, last + 1, now), place) : null;
+        (_counters ??= new Counters(this)).Begin();
+        return new RecordBatchBuilder();
     }
 
-    private PublishVerdict? Judge(in Record record, in PublishHeaders headers, ulong last, ulong count, ulong size, long now, int place)
+    /// <summary>Adds an increment to its counter, and the message with the new total to <paramref name="counted"/>.</summary>
+    private PublishVerdict? Count(scoped in Record increment, ulong sequence, bool isSourced, int place, RecordBatchBuilder counted, out Record stored)
     {
-        if (Settings.IsSealed)
+        if (_counters!.Add(increment, sequence, isSourced, out stored) is not { } total)
         {
-            return new(place, PublishRefusal.Sealed);
+            // A source passes over a duplicate, but would offer a refused message for ever.
+            return new(place, isSourced ? PublishRefusal.Duplicate : PublishRefusal.CounterBroken);
         }
 
-        if (!record.MessageId.IsEmpty && _ids.TryFind(record.MessageId, out var original))
-        {
-            return new(place, PublishRefusal.Duplicate, original);
-        }
-
-        if (headers.ExpectedLastSubjectSequence is { } expectedOfSubject)
-        {
-            ulong newest;
-            if (headers.ExpectedSubject.IsEmpty)
-            {
-                _subjects.TryFindNewest(SubjectOf(record), out newest, out _);
-            }
-            else
-            {
-                _subjects.TryFindNewest(new SubjectFilter(headers.ExpectedSubject.ToArray()), out newest, out _);
-            }
-
-            if (newest != expectedOfSubject)
-            {
-                return new(place, PublishRefusal.WrongLastSequence, newest);
-            }
-        }
-
-        if (headers.ExpectedLastSequence is { } expected && expected != last)
-        {
-            return new(place, PublishRefusal.WrongLastSequence, last);
-        }
-
-        if (!headers.ExpectedLastMessageId.IsEmpty && !headers.ExpectedLastMessageId.SequenceEqual(_lastId))
-        {
-            return new(place, PublishRefusal.WrongLastMessageId, 0, Encoding.UTF8.GetString(_lastId));
-        }
-
-        if (headers.Rollup != Rollup.None && !Settings.AllowsRollup)
-        {
-            return new(place, PublishRefusal.RollupNotAllowed);
-        }
-
-        return Settings.DiscardsNew ? JudgeRoom(record, count, size + SizeOf(record, last + 1, now), place) : null;
+        counted.AddAsIs(stored.Subject, [], stored.MessageId, stored.Headers, stored.Payload, stored.IsEncrypted);
+        return isSourced ? null : new(place, PublishRefusal.None, Detail: total);
     }
 
-    /// <summary>Judges whether a message fits the limits. A message that replaces an older one of its subject needs no room.</summary>
-    private PublishVerdict? JudgeRoom(in Record record, ulong count, ulong size, int place)
+    /// <summary>The batch for the log: the accepted records, or their totals, followed by what the leader says of them.</summary>
+    private Memory<byte> Finish(Memory<byte> bytes, in RecordBatch batch, RecordBatchBuilder? counted)
     {
-        var isSubjectFull = Settings.MaxMessagesPerSubject > 0 && _subjects.CountOf(SubjectOf(record)) >= Settings.MaxMessagesPerSubject;
-        return isSubjectFull && Settings.DiscardsNewPerSubject ? new(place, PublishRefusal.TooManyOfSubject)
-            : isSubjectFull ? null
-            : Settings.MaxMessages > 0 && count >= (ulong)Settings.MaxMessages ? new(place, PublishRefusal.TooManyMessages)
-            : Settings.MaxBytes > 0 && size > (ulong)Settings.MaxBytes
-                ? new(place, PublishRefusal.TooManyBytes)
-            : null;
+        if (_verdicts.Count == 0 && _scheduleTimes.Count == 0 && counted is null)
+        {
+            return bytes;
+        }
+
+        var verdicts = VerdictCodec.Encode(_verdicts, _scheduleTimes);
+        _scheduleTimes.Clear();
+        return counted is { Count: > 0 }
+            ? ChannelReplica.Read(counted.Build(batch.Origin, batch.BatchNumber, batch.Ahead)).Without(FrozenSet<int>.Empty, verdicts)
+            : batch.Without(_verdicts.Select(static verdict => verdict.Place).ToHashSet(), verdicts);
     }
 
     private void Take(in Record record, in PublishHeaders headers, ulong sequence, uint size, long now)
@@ -388,6 +372,12 @@ internal sealed partial class StreamTail
             _early.Add(subject, sequence, size);
         }
 
+        Timers.OnTaken(now);
+        if (headers.Features != PublishFeatures.None)
+        {
+            TakeTimes(record.Headers, sequence, now);
+        }
+
         _lastId = IdOf(record, headers).ToArray();
         if (!record.MessageId.IsEmpty && HasWindow)
         {
@@ -399,6 +389,22 @@ internal sealed partial class StreamTail
             Remove(subject, sequence);
         }
     }
+
+    /// <summary>Notes when a new message falls due, and ends the schedule that it names.</summary>
+    private void TakeTimes(ReadOnlySpan<byte> headers, ulong sequence, long now)
+    {
+        StreamTimers.Find(headers, sequence, now, _onDue);
+        if (Settings.AllowsSchedules && EndedBy(headers) is { IsEmpty: false } ended && _subjects.TryFindNewest(ended, out var schedule, out _)
+            && schedule != sequence)
+        {
+            NoteSchedule(schedule, MessageSchedule.Never);
+            RemoveOldest(ended, keep: 0);
+        }
+    }
+
+    /// <summary>The subject of the schedule that a message ends; empty for none.</summary>
+    private static ReadOnlySpan<byte> EndedBy(ReadOnlySpan<byte> headers) =>
+        HeaderBlock.Find(headers, "Nats-Schedule-Next"u8).SequenceEqual("purge"u8) ? HeaderBlock.Find(headers, "Nats-Scheduler"u8) : [];
 
     /// <summary>
     /// Removes the messages that a new one displaces, and queues the new one for republishing. Not called for a message that interest retention drops at once.
@@ -452,4 +458,26 @@ internal sealed partial class StreamTail
             Remove(subject, oldest);
         }
     }
+}
+
+/// <summary>A stream's messages as they will be once everything that its leader has proposed is applied. On the channel's worker.</summary>
+internal interface ITailMessages
+{
+    /// <summary>Cipher of the store; null without encryption.</summary>
+    PayloadCipher? Cipher { get; }
+
+    /// <summary>Whether messages come only from elsewhere, with their sequences.</summary>
+    bool IsMirror { get; }
+
+    bool Holds(ulong sequence);
+
+    /// <summary>The first sequence from this one on that has not been removed; null if there is none.</summary>
+    ulong? NextHeld(ulong sequence);
+
+    /// <summary>Reads a stored or proposed message; false if there is none.</summary>
+    /// <exception cref="Storage.UnreadableException">The message cannot be read now.</exception>
+    bool TryRead(ulong sequence, out Record message);
+
+    /// <inheritdoc cref="ScheduleTimes.Find"/>
+    long? FindNextTime(ulong schedule);
 }

@@ -4,11 +4,12 @@ using Google.Protobuf;
 
 namespace Bayou.Grains.Streams;
 
-/// <summary>Encodes the verdicts that a batch carries: why some of its records were not stored.</summary>
+/// <summary>Encodes the verdicts that a batch carries: why some of its records were not stored, and how it moves schedules on.</summary>
 internal static class VerdictCodec
 {
-    public static byte[] Encode(IEnumerable<PublishVerdict> verdicts) => new VerdictList
+    public static byte[] Encode(IEnumerable<PublishVerdict> verdicts, IEnumerable<ScheduleTime>? schedules = null) => new VerdictList
     {
+        Schedules = { schedules ?? [] },
         Verdicts =
         {
             verdicts.Select(static verdict => new Verdict

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Configuration.Schema;
 

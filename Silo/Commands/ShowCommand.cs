@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using Bayou.Client;
 using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Commands;

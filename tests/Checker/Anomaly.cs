@@ -116,4 +116,13 @@ public enum Anomaly
 
     /// <summary>A publish was acknowledged before a quorum had it on disk.</summary>
     NotDurable,
+
+    /// <summary>A message is there after the end of its TTL.</summary>
+    Outlived,
+
+    /// <summary>A schedule has fired before its time, or twice for one time.</summary>
+    BeforeItsTime,
+
+    /// <summary>A part of an atomic batch is stored without the rest.</summary>
+    BatchTorn,
 }

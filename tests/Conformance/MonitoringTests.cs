@@ -172,7 +172,7 @@ public sealed class MonitoringTests(ServerPair servers) : IClassFixture<ServerPa
         var expected = JsonDocument.Parse(oracle.Info["INFO ".Length..]).RootElement;
         var actual = JsonDocument.Parse(gateway.Info["INFO ".Length..]).RootElement;
         JsonShape.AssertHasAllOf(expected, actual, "INFO");
-        Assert.Equal("2.10.27", actual.GetProperty("version").GetString());
+        Assert.Equal("2.14.5", actual.GetProperty("version").GetString());
         Assert.Matches("^N[A-Z2-7]{55}$", actual.GetProperty("server_id").GetString());
     }
 

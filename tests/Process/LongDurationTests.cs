@@ -23,6 +23,7 @@ public sealed class LongDurationTests
         var client = await StanClient.ConnectAsync(nats);
         await client.PublishAsync("long", "first");
         Assert.Single(await (await client.SubscribeAsync("long")).TakeAsync(1));
+        await StoreBatchAsync(nats);
         await ReceiveMuchAsync(nats);
         await WaitForPongAsync(server);
 
@@ -43,6 +44,7 @@ public sealed class LongDurationTests
         authorization { timeout: "8760h" }
         cluster { listen: "127.0.0.1:-1", authorization { timeout: "8760h" } }
         websocket { listen: "127.0.0.1:-1", no_tls: true, handshake_timeout: "8760h", ping_interval: "8760h", authorization { timeout: "8760h" } }
+        jetstream { limits { batch { timeout: "8760h" } } }
         streaming {
           dir: data
           hb_interval: "8760h"
@@ -56,6 +58,15 @@ public sealed class LongDurationTests
           channels { late { delivery_delay: "8760h", redelivery_waits: [ "8760h" ] } }
         }
         """);
+
+    private static async Task StoreBatchAsync(NatsConnection nats)
+    {
+        await nats.RequestAsync("$JS.API.STREAM.CREATE.S", """{"name":"S","allow_atomic":true}"""u8);
+        var acks = nats.Subscribe("acks");
+        nats.Send(Operations.PublishWithHeaders("S", "NATS/1.0\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence: 1\r\n\r\n", []));
+        nats.Send(Operations.PublishWithHeaders("S acks", "NATS/1.0\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence: 2\r\nNats-Batch-Commit: 1\r\n\r\n", []));
+        Assert.Equal(2, JsonElement.Parse((await acks.NextAsync()).Payload).GetProperty("count").GetInt32());
+    }
 
     /// <summary>Receives so much that the socket does not take it at once.</summary>
     private static async Task ReceiveMuchAsync(NatsConnection nats)

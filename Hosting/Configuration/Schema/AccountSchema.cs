@@ -47,7 +47,8 @@ internal static class AccountSchema
             .Means(MappingSchema.Meaning),
         Part("jetstream", StorageSchema.Keys, (o, entry, reader) => o with { Storage = StorageSchema.Read(entry, reader) })
             .Means("Let the account have [JetStream](FEATURES.md#jetstream): `true`, `enabled`, or a block of limits."),
-        Option.NotYet<Tenant>("msg_trace").Or("trace_dest"));
+        Part("msg_trace", AccountSharingSchema.Trace, (o, entry, reader) => o with { Trace = AccountSharingSchema.ReadTrace(entry, reader) }).Or("trace_dest")
+            .Means("Trace the messages that have a sampled `traceparent` header: the subject for the events, or a block."));
 
     public static readonly ConfigOption<ServerOptions> Accounts = new ConfigOption<ServerOptions>
     {

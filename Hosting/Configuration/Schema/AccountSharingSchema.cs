@@ -38,7 +38,14 @@ internal static class AccountSharingSchema
             Apply = static (e, entry, reader) => e with { Latency = ReadLatency(entry, reader) },
         }
             .Means("Subject of this account on which the time of each answer is published, as nats-server does it, or a block."),
-        Option.NotYet<ExportOptions>("allow_trace", OptionType.Boolean));
+        Option.Boolean<ExportOptions>("allow_trace", (e, value) => e with { AllowsTrace = value })
+            .Means("Let importers see the clients of this service when they trace a request."));
+
+    private static readonly OptionSchema<TraceOptions> TraceKeys = new(
+        Option.String<TraceOptions>("dest", (t, value) => t with { Destination = value })
+            .Means("Subject of this account on which the events are published."),
+        Option.Checked<TraceOptions>("sampling", OptionType.Any, (t, _, entry, reader) => t with { Sampling = ReadSampling(entry, reader) })
+            .Means("Percentage of these messages that are traced. Default: all."));
 
     private static readonly OptionSchema<ConfiguredImport> OriginKeys = new(
         Option.String<ConfiguredImport>("account", (i, value) => i with { Options = i.Options with { Account = value } })
@@ -57,11 +64,27 @@ internal static class AccountSharingSchema
             .Means("Subject in this account. `$1` is the first wildcard of the subject there. Default: the same subject."),
         Option.Boolean<ConfiguredImport>("share", (i, value) => i with { Options = i.Options with { IsShared = value } })
             .Means("Tell the service which client asks, in the header `Nats-Request-Info`, and not the account alone."),
-        Option.NotYet<ConfiguredImport>("allow_trace", OptionType.Boolean));
+        Option.Boolean<ConfiguredImport>("allow_trace", (i, value) => i with { Options = i.Options with { AllowsTrace = value } })
+            .Means("Let the exporter see the clients of this stream when it traces a message."));
 
     public static IOptionNames Exports => ExportKeys;
 
     public static IOptionNames Imports => ImportKeys;
+
+    public static IOptionNames Trace => TraceKeys;
+
+    public static TraceOptions ReadTrace(ConfigEntry entry, SchemaReader reader)
+    {
+        var trace = OptionValue.Typed(entry.Value) is ConfigString subject
+            ? new TraceOptions(subject.Text)
+            : reader.ReadBlock(TraceKeys, entry, entry.Key, new TraceOptions(""));
+        if (!SubjectRules.IsValidLiteral(Encoding.UTF8.GetBytes(trace.Destination)))
+        {
+            reader.AddError(entry, $"{entry.Key} needs a subject without wildcards, not \"{trace.Destination}\"");
+        }
+
+        return trace;
+    }
 
     public static IReadOnlyList<ExportOptions> ReadExports(ConfigEntry entry, SchemaReader reader)
     {

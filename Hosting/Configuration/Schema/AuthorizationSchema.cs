@@ -20,7 +20,8 @@ internal static class AuthorizationSchema
         IReadOnlyList<ConfiguredUser>? Users = null,
         ConfigEntry? DefaultPlace = null,
         UserPermissions? Default = null,
-        CalloutOptions? Callout = null)
+        CalloutOptions? Callout = null,
+        bool? IsProxyRequired = null)
     {
         public bool HasUser => User is not null || Password is not null;
     }
@@ -47,7 +48,8 @@ internal static class AuthorizationSchema
         Option.Block<Credentials>("auth_callout", CalloutSchema.Keys, static (c, entry, reader) => c with { Callout = CalloutSchema.Read(entry, reader) })
             .Or("auth_hook")
             .Means("[Service](FEATURES.md#accounts) that decides who may log in."),
-        Option.Refused<Credentials>("proxy_required", UserSchema.WithoutProxies, OptionType.Boolean));
+        Option.Boolean<Credentials>("proxy_required", (c, value) => c with { IsProxyRequired = value })
+            .Means("All clients must come through one of the `proxies`.", "false"));
 
     public static readonly ConfigOption<ServerOptions> Authorization = Option.Block<ServerOptions>("authorization", Keys, Read)
         .Means("Credentials of clients. Without this block everybody may connect.");
@@ -71,6 +73,7 @@ internal static class AuthorizationSchema
 
         var gateway = given.Timeout is { } timeout ? options.Gateway with { AuthTimeout = timeout } : options.Gateway;
         gateway = given.Callout is { } callout ? gateway with { Callout = callout } : gateway;
+        gateway = gateway with { IsProxyRequired = given.IsProxyRequired ?? gateway.IsProxyRequired };
         var hasSeveral = gateway.Users.Count > 0;
         if (given.Users is { } users)
         {

@@ -16,8 +16,20 @@ internal static class JetStreamSchema
     private static readonly string[] TuningOfNatsServer =
     [
         "max_outstanding_catchup", "max_buffered_size", "max_buffered_msgs", "request_queue_limit", "info_queue_limit", "meta_compact", "meta_compact_size",
-        "meta_compact_sync", "max_concurrent_io", "extension_hint", "unique_tag", "strict",
+        "meta_compact_sync", "max_concurrent_io", "extension_hint", "unique_tag",
     ];
+
+    private static readonly OptionSchema<BatchLimits> Batch = new(
+        Option.Int32<BatchLimits>("max_msgs", (b, value) => value == 0 ? b : b with { MaxMessages = value }).Within(0, int.MaxValue)
+            .Means("Messages of an atomic batch.", "1000"),
+        Option.Int32<BatchLimits>("max_bytes", (b, value) => b with { MaxBytes = value }).Within(1, 128 << 20)
+            .Means("Bytes of an atomic batch. All open batches together may have eight times as many.", "32MB"),
+        Option.Int32<BatchLimits>("max_inflight_per_stream", (b, value) => b with { MaxOpenPerStream = value }).Within(0, int.MaxValue)
+            .Means("Open batches of a stream at one server; 0 is 50 atomic and 1,000 fast ones.", "0"),
+        Option.Int32<BatchLimits>("max_inflight_total", (b, value) => b with { MaxOpen = value }).Within(0, int.MaxValue)
+            .Means("Open batches at one server; 0 is 1,000 atomic and 50,000 fast ones.", "0"),
+        Option.Duration<BatchLimits>("timeout", (b, value) => value > TimeSpan.Zero ? b with { Timeout = value } : b)
+            .Means("Time without a message after which a batch is abandoned.", "10s"));
 
     private static readonly OptionSchema<JetStreamLimits> Limits = new(
         Option.Int32<JetStreamLimits>("max_ack_pending", (l, value) => l with { MaxAckPending = value }).Within(0, int.MaxValue)
@@ -27,7 +39,8 @@ internal static class JetStreamSchema
         Option.Duration<JetStreamLimits>("duplicate_window", (l, value) => l with { DuplicateWindow = value })
             .Means("Longest `duplicate_window` of a stream; 0 is no limit.", "0s"),
         Option.NotYet<JetStreamLimits>("max_ha_assets", OptionType.Integer),
-        Option.NotYet<JetStreamLimits>("batch"));
+        Option.Block<JetStreamLimits>("batch", Batch, (l, entry, reader) => l with { Batch = reader.ReadBlock(Batch, entry, "batch", l.Batch) })
+            .Means("Limits for [batches](FEATURES.md#batches)."));
 
     private static readonly OptionSchema<JetStreamOptions> Block = new(
     [
@@ -43,6 +56,8 @@ internal static class JetStreamSchema
             .Means("Disk space for the streams of all accounts. One whose `max_bytes` are more than is left is refused. Default: no limit."),
         Option.Checked<JetStreamOptions>("domain", OptionType.String, SetDomain)
             .Means("Second name of the API: `$JS.<domain>.API`."),
+        Option.Boolean<JetStreamOptions>("strict", (j, value) => j with { IsStrict = value })
+            .Means("Refuse a request if an unknown field of it has a value. `false` ignores such fields.", "true"),
         Option.Block<JetStreamOptions>("limits", Limits, (j, entry, reader) => j with { Limits = reader.ReadBlock(Limits, entry, "limits", j.Limits) })
             .Means("Limits for the settings of streams and consumers."),
 
@@ -69,6 +84,8 @@ internal static class JetStreamSchema
             .Means("Serve JetStream clients: `true`, `enabled`, or a block. See [JetStream](FEATURES.md#jetstream).", "false"),
         Option.String<ServerOptions>("store_dir", (o, value) => With(o, j => SetDirectory(j, value))).Or("storedir")
             .Means("The same as `jetstream.store_dir`."),
+        Option.Checked<ServerOptions>("feature_flags", OptionType.Block, (o, _, entry, _) => With(o, j => ReadFlags(j, entry)))
+            .Means("`js_ack_fc_v2: true` puts domain and account into the subjects of acks. Other flags have no effect."),
     ];
 
     /// <summary>Reads the switch or the block. A block enables JetStream unless it says otherwise.</summary>
@@ -87,6 +104,12 @@ internal static class JetStreamSchema
                 return options;
         }
     }
+
+    private static JetStreamOptions ReadFlags(JetStreamOptions options, ConfigEntry entry) => options with
+    {
+        HasLongAckSubjects = OptionValue.Typed(entry.Value) is ConfigMap flags
+            && flags.Entries.Any(static flag => flag.Key == "js_ack_fc_v2" && OptionValue.Typed(flag.Value) is ConfigBoolean { IsTrue: true }),
+    };
 
     private static JetStreamOptions SetDirectory(JetStreamOptions options, string value) => options with { StoreDirectory = value.Length == 0 ? null : value };
 

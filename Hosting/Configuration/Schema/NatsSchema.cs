@@ -1,6 +1,7 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.Language;
 using Bayou.Hosting.Logging;
 using static Bayou.Hosting.Configuration.Schema.OptionType;
@@ -148,9 +149,9 @@ internal static class NatsSchema
         NotYet("reconnect_error_reports", OptionType.Integer),
         NotYet("no_fast_producer_stall", OptionType.Boolean),
         .. OcspSchema.Options,
-        NotYet("feature_flags", OptionType.Block),
-        NotYet("proxy_protocol", OptionType.Boolean),
-        NotYet("proxies", OptionType.Block),
+        Gateway<bool>("proxy_protocol", Option.Boolean, (g, value) => g with { UsesProxyProtocol = value })
+            .Means("Each client's connection begins with a PROXY header, version 1 or 2, whose address counts as the client's.", "false"),
+        ProxySchema.Proxies,
     ];
 
     private static ServerOptions SetListen(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)

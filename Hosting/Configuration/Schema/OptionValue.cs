@@ -1,4 +1,5 @@
 using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Tls;
+using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.Language;
 using static Bayou.Hosting.Configuration.Schema.OptionType;
 

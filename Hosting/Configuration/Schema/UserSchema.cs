@@ -6,9 +6,6 @@ namespace Bayou.Hosting.Configuration.Schema;
 /// <summary>The list of <c>users</c>, a map for each.</summary>
 internal static class UserSchema
 {
-    /// <summary>Advice for operators who want clients to connect only through a proxy.</summary>
-    public const string WithoutProxies = "let a firewall accept the proxy alone";
-
     /// <summary>Connection types that nats-server knows; only the first two exist here.</summary>
     private static readonly string[] ConnectionTypes = ["STANDARD", "WEBSOCKET", "LEAFNODE", "LEAFNODE_WS", "MQTT", "MQTT_WS", "IN_PROCESS"];
 
@@ -24,7 +21,8 @@ internal static class UserSchema
             .Means("Kinds of connections that the user may open. `STANDARD` and `WEBSOCKET` count. Default: both."),
         Option.Checked<ConfiguredUser>("nkey", OptionType.String, (u, value, entry, reader) => SetKey(u, (string)value, entry, reader))
             .Means("Public key `U…` instead of a name and password. The client signs the `nonce` of INFO with the private key."),
-        Option.Refused<ConfiguredUser>("proxy_required", WithoutProxies, OptionType.Boolean));
+        Option.Boolean<ConfiguredUser>("proxy_required", (u, value) => u with { NeedsProxy = value })
+            .Means("The user must come through one of the `proxies`."));
 
     /// <summary>The keys of a user.</summary>
     public static IOptionNames Keys => UserKeys;
@@ -122,6 +120,9 @@ internal sealed record ConfiguredUser(string Name = "", string? Password = null,
     /// <inheritdoc cref="GatewayUser.MayUseWebSocket"/>
     public bool MayUseWebSocket { get; init; } = true;
 
+    /// <inheritdoc cref="GatewayUser.NeedsProxy"/>
+    public bool NeedsProxy { get; init; }
+
     public bool IsKey => Key is not null;
 
     /// <summary>The user, with these permissions where it has none of its own.</summary>
@@ -132,6 +133,7 @@ internal sealed record ConfiguredUser(string Name = "", string? Password = null,
         Password = Password,
         MayConnectPlainly = MayConnectPlainly,
         MayUseWebSocket = MayUseWebSocket,
+        NeedsProxy = NeedsProxy,
         Permissions = Permissions ?? permissions,
     };
 }

@@ -5,13 +5,13 @@ namespace Bayou.Conformance.Routes;
 /// <summary>INFO about the cluster, as clients get it.</summary>
 internal static class ClientInfo
 {
-    /// <summary>Reads the next INFO, and skips everything before it.</summary>
+    /// <summary>Reads the next INFO about a change, and skips everything before it.</summary>
     public static async Task<string> ReadAsync(RawClient client)
     {
         while (true)
         {
             var line = await client.ReadUntilAsync("\r\n");
-            if (line.StartsWith("INFO ", StringComparison.Ordinal))
+            if (line.StartsWith("INFO ", StringComparison.Ordinal) && !line.Contains("\"connect_info\":true", StringComparison.Ordinal))
             {
                 return line;
             }

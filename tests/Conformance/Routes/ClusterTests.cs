@@ -85,7 +85,7 @@ public sealed class ClusterTests
         await client.RoundTripAsync("CONNECT {\"verbose\":false,\"protocol\":1}\r\n");
 
         var added = await mesh.AddAsync(third);
-        Assert.Equal(Urls(mesh), ClientInfo.UrlsOf(await client.ReadUntilAsync("\r\n")));
+        Assert.Equal(Urls(mesh), ClientInfo.UrlsOf(await ClientInfo.ReadAsync(client)));
         string[] left = [.. Urls(mesh).Where(url => url != $"127.0.0.1:{added.Server.Port}")];
         await added.StopAsync();
         Assert.Equal(left, ClientInfo.UrlsOf(await ClientInfo.ReadAsync(client)));
@@ -125,7 +125,9 @@ public sealed class ClusterTests
         await mesh.AddAsync('B');
         await mesh.SettleAsync();
         Assert.Equal("", await early.RoundTripAsync());
-        Assert.Equal(Urls(mesh), ClientInfo.UrlsOf(await early.ReadUntilAsync("\r\n")));
+        var first = await early.ReadUntilAsync("\r\n");
+        Assert.Equal(Urls(mesh), ClientInfo.UrlsOf(first));
+        Assert.Contains("\"connect_info\":true,\"remote_account\":\"$G\"", first, StringComparison.Ordinal);
         Assert.Equal("", await old.RoundTripAsync());
     }
 

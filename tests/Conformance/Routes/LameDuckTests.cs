@@ -33,7 +33,7 @@ public sealed class LameDuckTests
         server.Services.GetRequiredService<LameDuck>().Enter();
         foreach (var client in clients)
         {
-            var info = JsonSerializer.Deserialize<JsonElement>((await client.ReadUntilAsync("\r\n"))["INFO ".Length..]);
+            var info = JsonSerializer.Deserialize<JsonElement>((await ClientInfo.ReadAsync(client))["INFO ".Length..]);
             Assert.True(info.GetProperty("ldm").GetBoolean());
             Assert.Empty(info.GetProperty("connect_urls").EnumerateArray());
         }

@@ -16,13 +16,27 @@ namespace Bayou.Simulation.Hosting;
 internal sealed partial class HostChannelService
 {
     /// <summary>Creates a stream, unless there is one of its name.</summary>
-    public Task<ServiceReply> CreateStreamAsync(StreamSettings stream) => ChangeStreamAsync(() => _host.Metadata.CreateStreamAsync(stream));
+    public Task<ServiceReply> CreateStreamAsync(StreamSettings stream) => ChangeStreamAsync(stream, () => _host.Metadata.CreateStreamAsync(stream));
 
-    public Task<ServiceReply> UpdateStreamAsync(StreamSettings stream) => ChangeStreamAsync(() => _host.Metadata.UpdateStreamAsync(stream));
+    public Task<ServiceReply> UpdateStreamAsync(StreamSettings stream) => ChangeStreamAsync(stream, () => _host.Metadata.UpdateStreamAsync(stream));
 
     /// <summary>Reads the newest message of a subject.</summary>
     public Task<ServiceReply> ReadAsync(string channel, string subject) => AskAsync(channel, async replica =>
         ServiceReply.Served with { Message = await MessageLookup.FindAsync(replica, new MessageQuery(Subject: subject)) });
+
+    /// <summary>Reads all messages of a stream.</summary>
+    public Task<ServiceReply> ScanAsync(string channel) => AskAsync(channel, async replica =>
+    {
+        var asked = _environment.Time.GetUtcNow();
+        var page = await MessageScans.ReadAsync(replica, new MessageScan { Filters = [ChannelPattern.All], Count = int.MaxValue });
+        return ServiceReply.Served with { Scan = new StreamScan(page.Messages, asked, replica.CountAfter(0)) };
+    });
+
+    /// <summary>Stores a batch; served once the stream has stored or refused its messages.</summary>
+    public async Task<ServiceReply> StoreAsync(string channel, byte[] batch) =>
+        await ((IPublishPort)this).PublishAsync(new ChannelName(channel), new BatchBytes(batch)) is { Error: null }
+            ? ServiceReply.Served
+            : ServiceReply.Elsewhere(null);
 
     public Task<ServiceReply> PutConsumerAsync(string channel, ConsumerSettings consumer) => ChangeAsync(channel, replica =>
         ConsumersOf(replica).PutAsync(consumer, ConsumerIntent.CreateOrUpdate));
@@ -53,11 +67,12 @@ internal sealed partial class HostChannelService
     public Task<ServiceReply> InspectAsync(string channel, string consumer) => AskAsync(channel, async replica =>
         ServiceReply.Served with { Consumer = await (await FindAsync(replica, consumer)).InspectAsync() });
 
-    private async Task<ServiceReply> ChangeStreamAsync(Func<Task<MetadataResult>> change)
+    private async Task<ServiceReply> ChangeStreamAsync(StreamSettings stream, Func<Task<MetadataResult>> change)
     {
         try
         {
-            return await _host.RequireLevelAsync(FormatLevels.Streams) is null && (await change()).Error is null
+            return await _host.RequireLevelAsync(stream.AllowsTtl ? FormatLevels.CurrentJetStream : FormatLevels.Streams) is null
+                && (await change()).Error is null
                 ? ServiceReply.Served
                 : ServiceReply.Elsewhere(null);
         }

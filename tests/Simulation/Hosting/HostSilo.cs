@@ -249,7 +249,7 @@ internal sealed class HostSilo(SiloEnvironment environment) : IVirtualEndpoint
 
     private void StartService(ReplicaHost host)
     {
-        if (environment.Plan.Subscribers.Subscribers.Count + environment.Plan.Streams.Streams.Count > 0)
+        if (environment.Plan.Subscribers.Subscribers.Count + environment.Plan.Streams.Streams.Count > 0 || environment.Plan.HasTimers)
         {
             _service = new HostChannelService(environment, host);
             _service.Start();

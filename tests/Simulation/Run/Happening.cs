@@ -98,4 +98,7 @@ public enum Happening
 
     /// <summary>A client read the newest revision of a key.</summary>
     KeyRead,
+
+    /// <summary>A client read and judged a stream with TTLs, schedules and atomic batches.</summary>
+    TimersJudged,
 }

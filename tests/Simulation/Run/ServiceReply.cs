@@ -15,7 +15,15 @@ public readonly record struct ServiceReply(bool IsServed, SubscribeResult? Resul
     /// <summary>Position of a consumer.</summary>
     public ConsumerFigures? Consumer { get; init; }
 
+    /// <summary>All messages of a stream.</summary>
+    public StreamScan? Scan { get; init; }
+
     public static ServiceReply Served { get; } = new(IsServed: true);
 
     public static ServiceReply Elsewhere(string? leader) => new(IsServed: false, Leader: leader);
 }
+
+/// <param name="Messages">The messages that a reader is shown.</param>
+/// <param name="Asked">The leader's time before the read.</param>
+/// <param name="Stored">The number of messages that the stream holds.</param>
+public sealed record StreamScan(IReadOnlyList<StoredMessage> Messages, DateTimeOffset Asked, ulong Stored);

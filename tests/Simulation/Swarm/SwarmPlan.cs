@@ -61,6 +61,9 @@ public sealed record SwarmPlan
     /// </summary>
     public bool Compacts => Variation % 5 < 2;
 
+    /// <summary>Whether there is a stream with TTLs, schedules and atomic batches. Its client cannot judge times where clocks jump.</summary>
+    public bool HasTimers => Variation % 7 == 3 && !Has(FaultKind.ClockJump);
+
     /// <summary>Part of the elections and changes of members that a fault follows at once.</summary>
     public required double Ambush { get; init; }
 
@@ -124,7 +127,7 @@ public sealed record SwarmPlan
     }
 
     public override string ToString() =>
-        $"{Silos.Count} silos, {Replicas} replicas, {Channels.Count} channels, {Workload}, {Subscribers}, {Streams}, "
+        $"{Silos.Count} silos, {Replicas} replicas, {Channels.Count} channels, {Workload}, {Subscribers}, {Streams}, {(HasTimers ? "timers, " : "")}"
             + $"sync {SyncTime.TotalMilliseconds} ms, down "
             + $"{DownTime.TotalSeconds} s, "
         + $"{(HasTinyFiles ? "tiny" : "small")} files, ambush {Ambush:F2}, faults: "

@@ -21,6 +21,7 @@ internal sealed class StreamClients
     private readonly List<SimulatedWriter> _writers = [];
     private readonly List<SimulatedKeyClient> _keyClients = [];
     private readonly List<SimulatedConsumer> _consumers = [];
+    private readonly SimulatedTimerClient? _timers;
 
     public StreamClients(RunServices services, IReadOnlyList<SimulatedGateway> gateways, Random random)
     {
@@ -45,6 +46,8 @@ internal sealed class StreamClients
             _consumers.AddRange(Enumerable.Range(1, consumer.Clients)
                 .Select(number => new SimulatedConsumer(number, consumer, services, _book, new Random(random.Next()))));
         }
+
+        _timers = services.Plan.HasTimers ? new SimulatedTimerClient(services, new Random(random.Next())) : null;
     }
 
     /// <summary>Whether every message was acknowledged.</summary>
@@ -80,7 +83,12 @@ internal sealed class StreamClients
             _calls.Ask($"create {stream}", silo => silo.CreateStreamAsync(settings), _ => created++);
         }
 
-        if (!_services.Loop.RunUntil(() => created == Plan.Streams.Count, _services.Loop.Now + CreateWithin))
+        if (_timers is not null)
+        {
+            _calls.Ask("create the stream with timers", silo => silo.CreateStreamAsync(_timers.Settings), _ => created++);
+        }
+
+        if (!_services.Loop.RunUntil(() => created == Plan.Streams.Count + (_timers is null ? 0 : 1), _services.Loop.Now + CreateWithin))
         {
             throw new SimulationFailureException($"The streams were not created within {CreateWithin}.");
         }
@@ -91,6 +99,7 @@ internal sealed class StreamClients
         _writers.ForEach(static writer => writer.Start());
         _keyClients.ForEach(static client => client.Start());
         _consumers.ForEach(static consumer => consumer.Start());
+        _timers?.Start();
     }
 
     /// <summary>Stops the publishers, and makes the consumers acknowledge everything.</summary>
@@ -99,12 +108,14 @@ internal sealed class StreamClients
         _writers.ForEach(static writer => writer.Stop());
         _keyClients.ForEach(static client => client.Stop());
         _consumers.ForEach(static consumer => consumer.Settle());
+        _timers?.Stop();
         _services.Cluster.Consumers.LossRate = 0;
     }
 
     /// <summary>Gives the consumers enough time: the checker says what is missing, and they themselves must find that nothing is.</summary>
     public void Drain(TimeSpan limit)
     {
+        _timers?.Drain(limit);
         foreach (var consumer in Plan.Consumers)
         {
             _book.Close(consumer.Name);

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration;
 using CsCheck;
 using Xunit;

@@ -37,6 +37,8 @@ public sealed class OptionKeyTests
         ("{0}: 7", "max_sub_tokens max_subscription_tokens", "Gateway.MaxSubscriptionTokens=7"),
         ("{0}: '1m30s'", "ping_interval", "Gateway.PingInterval=00:01:30"),
         ("{0}: 3", "ping_max", "Gateway.MaxPingsOut=3"),
+        ("{0}: true", "proxy_protocol", "Gateway.UsesProxyProtocol=True"),
+        ("authorization {{ {0}: true }}", "proxy_required", "Gateway.IsProxyRequired=True"),
         ("{0}: '2s'", "write_deadline", "Gateway.WriteDeadline=00:00:02"),
         ("{0}: '30s'", "lame_duck_duration", "Gateway.LameDuckDuration=00:00:30"),
         ("{0}: '1s'", "lame_duck_grace_period", "Gateway.LameDuckGracePeriod=00:00:01"),
@@ -247,8 +249,8 @@ public sealed class OptionKeyTests
         string[] tried =
         [
             "authorization.timeout", "bayou.channels.delivery_delay", "bayou.majority_timeout", "bayou.request_timeout", "bayou.scrub_interval",
-            "cluster.authorization.timeout", "cluster.tls.timeout", "lame_duck_duration", "lame_duck_grace_period", "ping_interval",
-            "streaming.hb_interval", "streaming.hb_timeout", "streaming.store_limits.channels.max_age",
+            "cluster.authorization.timeout", "cluster.tls.timeout", "jetstream.limits.batch.timeout", "lame_duck_duration", "lame_duck_grace_period",
+            "ping_interval", "streaming.hb_interval", "streaming.hb_timeout", "streaming.store_limits.channels.max_age",
             "streaming.store_limits.channels.max_inactivity", "streaming.store_limits.max_age", "streaming.store_limits.max_inactivity",
             "tls.timeout", "websocket.authorization.timeout", "websocket.handshake_timeout", "websocket.ping_interval", "websocket.tls.timeout",
             "write_deadline",
@@ -286,7 +288,6 @@ public sealed class OptionKeyTests
 
     [Theory]
     [InlineData("jetstream { tpm { keys_file: a } }", "jetstream.tpm")]
-    [InlineData("authorization { proxy_required: true }", "authorization.proxy_required")]
     [Trait("Features", "A1")]
     public void AskingForProtectionThatIsNotThere_IsRefusedUnlessMeant(string text, string name)
     {

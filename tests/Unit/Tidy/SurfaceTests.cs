@@ -13,7 +13,7 @@ public sealed class SurfaceTests
     [
         // Subscribing and publishing inside the server.
         "IInternalSubscriber", "InterestScope", "InternalPublisher", "InternalPublishers", "InternalSubscription", "PublishOutcome", "PublishedMessage",
-        "SubjectPredicate", "SubjectRouter", "Subscription",
+        "SubjectPredicate", "SubjectRouter", "Subscription", "TracedStore",
 
         // The sender of a message.
         "ClientConnection", "ConnectOptions", "Connection", "ConnectionPermissions", "ConnectionReader", "IOpenRequests",
@@ -22,13 +22,13 @@ public sealed class SurfaceTests
         "Account", "AccountOptions", "AccountTable", "GatewayUser", "Secret", "StorageLimits", "UserPermissions",
 
         // The server and its settings.
-        "ClientGate", "ClusterOptions", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment", "ServerIdentity",
+        "BatchLimits", "ClientGate", "ClusterOptions", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment", "ServerIdentity",
 
         // Pages.
         "DashboardConnection", "IJetStreamReports", "MonitoringQuery", "MonitoringQueryException",
 
         // Subjects and texts as nats-server has them.
-        "GoDuration", "GoFormat", "GoQuote", "ServerWriter", "SubjectRules", "Utf8KeyComparer",
+        "GoFormat", "GoQuote", "ServerWriter", "SubjectRules", "Utf8KeyComparer",
     ];
 
     [Fact]

@@ -53,6 +53,12 @@ internal sealed class StreamClient : IAsyncDisposable
     public async Task<ulong> PublishAsync(string subject, string id, byte[] payload) =>
         (await RepeatAsync("publish", subject, $"NATS/1.0\r\nNats-Msg-Id: {id}\r\n\r\n", payload, errors: [])).GetProperty("seq").GetUInt64();
 
+    /// <summary>Publishes a message for each block of headers, all again and again until the last one is acknowledged or gets one of the errors.</summary>
+    public Task PublishAsync(string subject, string[] headers, params IReadOnlyList<int> errors) => _surroundings.RepeatAsync("publish", subject, async () =>
+        await AwaitAnswerAsync(inbox =>
+            [.. headers.SelectMany((block, place) => Operations.PublishWithHeaders(place < headers.Length - 1 ? subject : $"{subject} {inbox}", block, []))])
+            is { } answer ? Read(answer, errors) : (default, "no answer"));
+
     /// <summary>Asks a consumer for messages once, and returns those that came before the end of the request, or of the connection.</summary>
     public async Task<IReadOnlyList<NatsMessage>> PullAsync(string stream, string consumer, Pull pull)
     {

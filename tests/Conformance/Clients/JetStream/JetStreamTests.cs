@@ -18,6 +18,10 @@ public sealed class JetStreamTests(StreamingServer server, NodePrograms programs
     [InlineData("old")]
     [InlineData("moving")]
     [InlineData("backups")]
+    [InlineData("levels")]
+    [InlineData("timers")]
+    [InlineData("batches")]
+    [InlineData("steering")]
     public async Task Client_has_what_it_asks_for(string program) => await programs.RunAsync($"JetStream/{program}.mjs", "all", (await server.GetAsync()).Port);
 
     [Fact]

@@ -1,14 +1,9 @@
 // What a publisher can ask of a stream, and what it is told.
 import assert from "node:assert/strict";
-import { headers } from "@nats-io/transport-node";
-import { milliseconds, check, refused, sequences, stream, take, texts, until } from "./shared.mjs";
+import { milliseconds, check, refused, sequences, stream, take, texts, until, withHeaders } from "./shared.mjs";
 
 const ack = ({ seq, duplicate }) => [seq, duplicate];
-const withHeader = (name, value) => {
-  const all = headers();
-  all.set(name, value);
-  return { headers: all };
-};
+const withHeader = (name, value) => withHeaders({ [name]: value });
 
 await check({
   async message_ids({ js, jsm }) {

@@ -1,8 +1,8 @@
 // What the programs on JetStream share. Each has many checks, which run side by side on one connection, each with streams of its own:
 //   node streams.mjs <all, or the name of one> <port>
-// They hold on nats-server 2.10 as well.
+// They hold on nats-server 2.10 as well, unless a program names a later version.
 import assert from "node:assert/strict";
-import { connect } from "@nats-io/transport-node";
+import { connect, headers } from "@nats-io/transport-node";
 import { AckPolicy, jetstream, jetstreamManager } from "@nats-io/jetstream";
 import { soon, unique } from "../support.mjs";
 
@@ -51,6 +51,16 @@ export async function fill(js, name, first, last) {
   for (let i = first; i <= last; i++) acks.push(js.publish(`${name}.${"cab"[i % 3]}`, String(i)));
   await Promise.all(acks);
 }
+
+/** Options of a publish with these headers. */
+export function withHeaders(values) {
+  const all = headers();
+  for (const [name, value] of Object.entries(values)) all.set(name, value);
+  return { headers: all };
+}
+
+/** The answer of the API to a request, as it is on the wire. */
+export const ask = async (nc, subject, body, options) => (await nc.request(`$JS.API.${subject}`, JSON.stringify(body), { timeout: 30_000, ...options })).json();
 
 /** What an iterator yields, up to a number of items. */
 export async function take(iterator, count = Infinity) {

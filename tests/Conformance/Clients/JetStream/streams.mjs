@@ -20,7 +20,7 @@ await check({
         name, description: "all of it", subjects: [`${name}.>`], retention: "limits", max_consumers: -1, max_msgs: -1, max_bytes: -1, max_age: 0,
         max_msgs_per_subject: -1, max_msg_size: -1, discard: "old", storage: "file", num_replicas: 1, duplicate_window: seconds(120),
         compression: "none", allow_direct: false, mirror_direct: false, sealed: false, deny_delete: false, deny_purge: false, allow_rollup_hdrs: false,
-        consumer_limits: {}, metadata: { owner: "me" },
+        allow_msg_ttl: false, consumer_limits: {}, metadata: { owner: "me" },
       },
     );
     assert.deepEqual([created.state.messages, created.state.first_seq, created.state.last_seq, created.state.consumer_count], [0, 0, 0, 0]);

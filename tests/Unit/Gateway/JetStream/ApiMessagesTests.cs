@@ -75,7 +75,7 @@ public sealed class ApiMessagesTests
     public void Get_AsksForOneMessage(string body, bool isRefused)
     {
         Assert.True(ApiJson.TryReadOptional<MessageGetRequest>(Encoding.UTF8.GetBytes(body), out var request));
-        Assert.Equal(isRefused ? ApiErrors.BadRequest : null, request.Check());
+        Assert.Equal(isRefused, request.IsEmpty || request.HasConflict);
     }
 
     [Fact]
@@ -155,7 +155,7 @@ public sealed class ApiMessagesTests
         const string Stream = """
             "config":{"name":"S","subjects":["b.>"],"retention":"limits","max_consumers":-1,"max_msgs":-1,"max_bytes":-1,"max_age":0,"max_msgs_per_subject":-1,
             "max_msg_size":-1,"discard":"old","storage":"file","num_replicas":1,"duplicate_window":120000000000,"compression":"none","allow_direct":false,
-            "mirror_direct":false,"sealed":false,"deny_delete":false,"deny_purge":false,"allow_rollup_hdrs":false,"consumer_limits":{}},
+            "mirror_direct":false,"sealed":false,"deny_delete":false,"deny_purge":false,"allow_rollup_hdrs":false,"consumer_limits":{},"allow_msg_ttl":false},
             "created":"2026-12-22T12:00:00Z","state":{"messages":1,"bytes":70,"first_seq":1,"first_ts":"2026-12-22T12:00:00.0000001Z","last_seq":1,
             "last_ts":"2026-12-22T12:00:00Z","num_subjects":1,"consumer_count":0}
             """;

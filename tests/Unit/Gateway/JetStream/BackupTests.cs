@@ -33,13 +33,41 @@ public sealed class BackupTests
     {
         using var backup = new StreamBackupReader(new MemoryStream(Bytes(OfNatsServer)));
         Assert.Equal(("OLD", 4UL), (backup.Stream!.Name, backup.LastSequence));
-        Assert.Equal(2026, backup.Created.Year);
+        Assert.Equal(2026, backup.Created?.Year);
         Assert.Equal(new ConsumerPosition(1, 1), Assert.Single(backup.Consumers).Value.Position);
         Assert.Equal("worker", backup.Consumers["worker"].Config.DurableName);
-        StoredMessage[] messages = [.. backup.ReadMessages(first: 1).SelectMany(static block => block)];
+        StoredMessage[] messages = [.. backup.ReadMessages(first: 1)];
         Assert.Equal(["1 old.a one", "3 old.a three three three three three three three three", "4 old.b four"], messages.Select(Describe));
         Assert.Equal("NATS/1.0\r\nKind: first\r\n\r\n", Encoding.UTF8.GetString(messages[0].Headers));
-        Assert.Equal(["4 old.b four"], backup.ReadMessages(first: 4).SelectMany(static block => block).Select(Describe));
+        Assert.Equal(["4 old.b four"], backup.ReadMessages(first: 4).Select(Describe));
+    }
+
+    [Fact]
+    public void AnArchiveOfNatsServer215_IsRead_UnlessItBreaksOff()
+    {
+        byte[] entries =
+        [
+            .. "NATSARC1"u8, .. Entry("state.json", 0, "", """{"messages":2,"first_seq":3,"last_seq":9}"""),
+            .. Entry("consumers/c", 0, "", """{"config":{"durable_name":"c"},"state":{"ack_floor":{"consumer_seq":1,"stream_seq":3}}}"""),
+            .. Entry("s.a", 3, "NATS/1.0\r\n\r\n", "three"), .. Entry("s.b", 7, "", "seven"),
+        ];
+        using var backup = new StreamBackupReader(Packed([.. entries, .. Entry("", 0, "", "")]));
+        Assert.Equal((9UL, new ConsumerPosition(1, 3)), (backup.LastSequence, backup.Consumers["c"].Position));
+        Assert.Equal(["3 s.a three", "7 s.b seven"], backup.ReadMessages(first: 1).Select(Describe));
+        Assert.Throws<InvalidDataException>(() => new StreamBackupReader(Packed(entries)));
+
+        // All numbers are below 128, and take one byte.
+        static byte[] Entry(string name, byte sequence, string headers, string payload) =>
+            [(byte)name.Length, 2, sequence, (byte)headers.Length, (byte)payload.Length, .. Encoding.ASCII.GetBytes(name + headers + payload)];
+
+        static MemoryStream Packed(byte[] archive)
+        {
+            var packed = new MemoryStream();
+            packed.Write(S2Format.Start);
+            S2Format.Write(packed, archive);
+            packed.Position = 0;
+            return packed;
+        }
     }
 
     /// <summary>Floor 5; message 6 is pending; 6 was delivered twice, and 3, whose distance to the floor wraps around, four times.</summary>
@@ -57,7 +85,7 @@ public sealed class BackupTests
         var files = Unpack(Bytes(OfNatsServer));
         using var backup = new StreamBackupReader(new MemoryStream(Bytes(OfNatsServer)));
         var hash = NatsBlockFormat.HashOf("OLD", block: 1);
-        foreach (var message in backup.ReadMessages(first: 1).SelectMany(static block => block))
+        foreach (var message in backup.ReadMessages(first: 1))
         {
             using var written = new MemoryStream();
             NatsBlockFormat.Write(written, message, hash);
@@ -81,9 +109,7 @@ public sealed class BackupTests
         backup.Output.Position = 0;
         using var read = new StreamBackupReader(backup.Output);
         Assert.Equal(("S", Noon, 500UL), (read.Stream!.Name, read.Created, read.LastSequence));
-        var blocks = read.ReadMessages(first: 1).ToList();
-        Assert.InRange(blocks.Count, 2, 10);
-        Assert.Equal(messages.Select(Describe), blocks.SelectMany(static block => block).Select(Describe));
+        Assert.Equal(messages.Select(Describe), read.ReadMessages(first: 1).Select(Describe));
     }
 
     /// <summary>Damage in data that the file has twice may change nothing.</summary>

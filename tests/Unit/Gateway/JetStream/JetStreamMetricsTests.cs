@@ -26,7 +26,7 @@ public sealed class JetStreamMetricsTests
     {
         ServerId = "ID",
         Now = Noon,
-        Config = new JetStreamLimitsReport(-1, -1, StoreDir: null),
+        Config = new JetStreamLimitsReport(-1, -1, StoreDir: null, Strict: true),
         Streams = 1,
         AccountDetails =
         [

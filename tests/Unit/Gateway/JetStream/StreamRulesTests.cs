@@ -11,7 +11,7 @@ public sealed class StreamRulesTests
     private const string Usual = """
         {"name":"S","subjects":["S"],"retention":"limits","max_consumers":-1,"max_msgs":-1,"max_bytes":-1,"max_age":0,"max_msgs_per_subject":-1,
         "max_msg_size":-1,"discard":"old","storage":"file","num_replicas":1,"duplicate_window":120000000000,"compression":"none","allow_direct":false,
-        "mirror_direct":false,"sealed":false,"deny_delete":false,"deny_purge":false,"allow_rollup_hdrs":false,"consumer_limits":{}}
+        "mirror_direct":false,"sealed":false,"deny_delete":false,"deny_purge":false,"allow_rollup_hdrs":false,"consumer_limits":{},"allow_msg_ttl":false}
         """;
 
     private static readonly JetStreamLimits Alone = new();
@@ -201,7 +201,7 @@ public sealed class StreamRulesTests
     [Theory]
     [InlineData("", "", "{}")]
     [InlineData("", "\"name\":\"T\"", "400/10056 stream name in subject does not match request")]
-    [InlineData("", "\"max_consumers\":5", "500/10052 stream configuration update can not change MaxConsumers")]
+    [InlineData("", "\"max_consumers\":5", """{"max_consumers":5}""")]
     [InlineData("", "\"storage\":\"memory\"", "500/10052 stream configuration update can not change storage type")]
     [InlineData("", "\"retention\":\"interest\"", """{"retention":"interest"}""")]
     [InlineData("", "\"retention\":\"workqueue\"", "500/10052 stream configuration update can not change retention policy to/from workqueue")]

@@ -122,7 +122,7 @@ public sealed class OperatorUsersTests : IDisposable
         var inBrowsers = _operator.SignUser(_user, new { allowed_connection_types = new[] { "WEBSOCKET", "MQTT" } });
         Assert.True(LogIn(inBrowsers, isWebSocket: true).IsTrue());
         Refuse("Connection type", inBrowsers);
-        Refuse("Connection type", _operator.SignUser(_user, new { proxy_required = true }));
+        Assert.True(LogIn(_operator.SignUser(_user, new { proxy_required = true })).NeedsProxy);
     }
 
     [Fact]

@@ -174,7 +174,10 @@ public sealed class DeliveryPumpTests
     {
         var consumer = new ConsumerDelivery(
             _channel, settings, new ConsumerOrigin(After: 0, State: null, Newest: null, Matches: null), number: 1, (_, inbox) => _inboxes[inbox],
-            _channel.Turns, _channel.Time, FakeChannel.Fail);
+            _channel.Turns, _channel.Time, FakeChannel.Fail)
+        {
+            CreatePinId = static () => "pin",
+        };
         for (var receiver = 1; receiver <= receivers; receiver++)
         {
             _channel.Run(consumer.PullAsync(new PullOrder($"_INBOX.{receiver}", int.MaxValue, MaxBytes: 0, default, HasToWait: true, Heartbeat: default)));

@@ -124,6 +124,8 @@ internal sealed class FakeChannel : IChannelView, IReplicaScheduler
 
     public ulong NextHeld(ulong sequence) => Step(_removed.NextOutside(Math.Max(sequence, FirstSequence)));
 
+    public bool HasExpired(ReadOnlySpan<byte> headers, long timestamp) => false;
+
     public ulong CountBetween(ulong after, ulong until)
     {
         after = Math.Max(after, FirstSequence - 1);

@@ -90,8 +90,9 @@ public sealed class LinkedChannelsTests : IAsyncDisposable
     {
         await FindAsync(Orders);
 
-        // The gateway does not know the leader yet, so the first acks are left to the grain. The next ones go straight to the leader.
-        Assert.False(await _channels.TryAcknowledgeAsync(Subscription, Acks));
+        // The first acks go to any silo, which names the leader. The next ones go straight there, and no longer to the silos by turns.
+        await _channels.TryAcknowledgeAsync(Subscription, Acks);
+        Assert.True(await _channels.TryAcknowledgeAsync(Subscription, Acks));
         Assert.True(await _channels.TryAcknowledgeAsync(Subscription, Acks));
         Assert.Equal((Subscription.Number, Acks.Secret), (_second.Acks!.Subscription, _second.Acks.Secret));
         Assert.Equal(Acks.Ranges, SubscriptionLink.Decode(_second.Acks).Ranges);

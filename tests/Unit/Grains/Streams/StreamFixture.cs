@@ -141,6 +141,23 @@ internal sealed class StreamFixture : IDisposable
         return VerdictCodec.Decode(Append(builder.Build(origin: 0, batchNumber: 0), now: Second).Verdicts.Span) ?? [];
     }
 
+    /// <summary>Runs one turn of the timers, and returns the subjects of the messages that it has stored.</summary>
+    public string[] RunTimers(long now)
+    {
+        var subjects = new List<string>();
+        if (Stream.Timers.Run(now, hasRoom: true) is { IsEmpty: false } bytes)
+        {
+            _index++;
+            foreach (var message in Append(bytes, now, isOwn: true))
+            {
+                subjects.Add(Encoding.UTF8.GetString(message.Subject));
+            }
+        }
+
+        ApplyRemoved();
+        return [.. subjects];
+    }
+
     /// <summary>Leaves out some sequences, as a copy does.</summary>
     public void Skip(int count)
     {
@@ -176,9 +193,9 @@ internal sealed class StreamFixture : IDisposable
         }
     }
 
-    private RecordBatch Append(Memory<byte> bytes, long now)
+    private RecordBatch Append(Memory<byte> bytes, long now, bool isOwn = false)
     {
-        var batch = ChannelReplica.Read(_tail.Stamp(bytes, term: 1, now));
+        var batch = ChannelReplica.Read(_tail.Stamp(bytes, term: 1, now, isOwn));
         if (Machine.Apply(batch) && batch.Count > 0)
         {
             _log.Append(batch, _index);

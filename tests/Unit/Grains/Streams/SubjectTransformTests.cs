@@ -64,7 +64,7 @@ public sealed class SubjectTransformTests
     [InlineData("a.*", "s.*", "invalid subject")]
     [InlineData("a..b", "s", "invalid subject")]
     [InlineData("a.*", "s.", "invalid subject")]
-    [InlineData("a.*", "s.{{partition(3)}}", "invalid mapping destination: not enough arguments passed to the function in {{partition(3)}}")]
+    [InlineData("a.*", "s.{{partition()}}", "invalid mapping destination: not enough arguments passed to the function in {{partition()}}")]
     [InlineData("a.*", "s.{{partition(x,1)}}", "invalid mapping destination: function argument is invalid or in the wrong format in {{partition(x,1)}}")]
     [InlineData("a.*", "s.{{partition(3,x)}}", "invalid mapping destination: function argument is invalid or in the wrong format in {{partition(3,x)}}")]
     [InlineData("a.*", "s.{{partition(3,1,2)}}", "invalid mapping destination: wildcard index out of range in {{partition(3,1,2)}}: [2]")]

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 
-namespace Bayou.Gateway.Protocol;
+namespace Bayou.Grains.Interfaces;
 
 /// <summary>
 /// Durations as Go writes them: <c>1h30m</c>, <c>500ms</c>, <c>1.5s</c>, <c>-2m</c>, <c>0</c>. Units are ns, us (or µs), ms, s,

@@ -1,0 +1,107 @@
+using System.Globalization;
+using System.Text;
+using Bayou.Gateway.Connections;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.JetStream;
+
+/// <summary>Answers <c>DIRECT.GET</c> with the messages themselves, plus headers that say where they are stored.</summary>
+internal sealed class DirectGets(
+    StreamRequests streams, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, CurrentSettings settings, TimeProvider time)
+{
+    /// <summary>A batch goes on once the client's connection has fewer bytes than this waiting to be written.</summary>
+    private const long RoomBytes = 2 << 20;
+
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
+
+    /// <summary>Returns the only message or the status that ends the request. The messages of a batch are sent before it.</summary>
+    public async Task<ApiReply> HandleAsync(ApiSubject subject, byte[] body, string replyTo)
+    {
+        if (await streams.FindAsync(subject.Stream) is not { } stream || !SettingsCodec.ConfigOf(stream).AllowDirect)
+        {
+            return ApiReply.Status("503");
+        }
+
+        if (FindProblem(subject.Filter, body, out var request) is { } problem)
+        {
+            return ApiReply.Status(problem);
+        }
+
+        return request.Batch > 0 || request.NewestOf is not null ? await SendBatchAsync(stream, request, Encoding.UTF8.GetBytes(replyTo))
+            : await streams.ReadAsync(stream, request) is { } message ? new ApiReply(HeadersOf(stream, request, message, ""), message.Payload)
+            : ApiReply.Status("404 Message Not Found");
+    }
+
+    /// <summary>Reads a request. If its subject names a message's subject, its body may not select anything itself.</summary>
+    private static string? FindProblem(string filter, byte[] body, out MessageGetRequest request)
+    {
+        MessageGetRequest? read = null;
+        var isRead = body.Length == 0 || ApiJson.TryRead(body, out read);
+        request = read ?? new MessageGetRequest();
+        var isAmbiguous = filter.Length > 0 && request is not { IsEmpty: true, UpToSequence: 0, UpToTime: null };
+        request = filter.Length > 0 ? request with { LastOf = filter } : request;
+        return !isRead ? "408 Malformed Request"
+            : request.IsEmpty ? "408 Empty Request"
+            : isAmbiguous || request.HasConflict || request.NewestOf?.All(SubjectNames.IsSubject) == false ? "408 Bad Request"
+            : null;
+    }
+
+    private static byte[] HeadersOf(StreamSettings stream, MessageGetRequest request, StoredMessage message, string others) =>
+        request.NoHeaders ? [] : PlaceHeaders.Add(message.Headers, stream.Name, message.Subject, message.Sequence, message.Timestamp, others);
+
+    private static string Progress(ulong pending, ulong previous) =>
+        string.Create(CultureInfo.InvariantCulture, $"Nats-Num-Pending: {pending}\r\nNats-Last-Sequence: {previous}");
+
+    private async Task<ApiReply> SendBatchAsync(StreamSettings stream, MessageGetRequest request, byte[] inbox)
+    {
+        var scan = request.ToScan();
+        var (room, previous) = (request.MaxBytes > 0 ? request.MaxBytes : settings.Options.MaxPendingBytes, 0UL);
+        while (true)
+        {
+            var page = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ScanAsync(scan)) ?? new ScanPage([], 0);
+            if (previous == 0 && page is { Messages: [], UpTo: 0 })
+            {
+                return ApiReply.Status(page.AreTooMany ? "413 Too Many Results" : scan.IsNewestOnly ? "404 No Results" : "404 Message Not Found");
+            }
+
+            var (pending, outcome) = (page.PendingCount + (ulong)page.Messages.Length, default(PublishOutcome));
+            var publisher = replies.Rent();
+            foreach (var message in page.Messages.Select(stored.Open).TakeWhile(_ => room > 0))
+            {
+                var headers = HeadersOf(stream, request, message, Progress(--pending, previous) + "\r\n");
+                outcome = publisher.Publish(new PublishedMessage { Subject = inbox, Headers = headers, Payload = message.Payload });
+                (room, previous) = (room - message.Subject.Length - message.Headers.Length - message.Payload.Length, message.Sequence);
+            }
+
+            publisher.Flush();
+            replies.Return(publisher);
+            scan = scan with { From = previous + 1, Since = 0, UpTo = page.UpTo, Before = 0, Count = scan.Count - page.Messages.Length };
+            if (pending == 0 || room <= 0 || scan.Count <= 0 || outcome.ReceiverCount == 0 || !await HasRoomAsync(outcome.MostPending))
+            {
+                var upTo = scan.IsNewestOnly ? string.Create(CultureInfo.InvariantCulture, $"\r\nNats-UpTo-Sequence: {page.UpTo}") : "";
+                return ApiReply.Status($"204 EOB\r\n{Progress(pending, previous)}{upTo}");
+            }
+        }
+    }
+
+    /// <summary>Waits for a client to read. If it does not, its batch ends early, and the number of pending messages tells it so.</summary>
+    private async Task<bool> HasRoomAsync(Connection? receiver)
+    {
+        using var deadline = new CancellationTokenSource(LongestWait, time);
+        try
+        {
+            if (receiver is not null)
+            {
+                await receiver.WaitUntilDrainedAsync(RoomBytes, deadline.Token);
+            }
+
+            return true;
+        }
+        catch (OperationCanceledException)
+        {
+            return false;
+        }
+    }
+}

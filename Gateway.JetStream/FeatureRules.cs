@@ -1,0 +1,85 @@
+using Bayou.Grains.Interfaces.Streams;
+using static Bayou.Gateway.JetStream.ApiErrors;
+
+namespace Bayou.Gateway.JetStream;
+
+/// <summary>Rules for a stream's settings for TTLs, markers, schedules, counters and batches. The errors are in nats-server's words.</summary>
+internal static class FeatureRules
+{
+    /// <summary>Turns on the settings that markers and schedules need.</summary>
+    public static StreamConfig WithNeeds(StreamConfig config) => config.MarkerTtl <= TimeSpan.Zero && !config.AllowSchedules ? config : config with
+    {
+        AllowTtl = config.AllowTtl || config.MarkerTtl > TimeSpan.Zero,
+        AllowRollup = true,
+        DenyPurge = config.DenyPurge && config.AllowRollup,
+    };
+
+    public static ApiError? Check(StreamConfig config) => config switch
+    {
+        { PersistMode: not (null or "async") and var mode } => InvalidJsonBecause($"can not unmarshal \"{mode}\""),
+        _ when FindConflict(config) is { } reason => StreamInvalidConfig(reason),
+        { Mirror: not null, IsCounter: true } => MirrorWithCounters,
+        { Mirror: not null, AllowAtomic: true } => MirrorWithAtomicPublish,
+        { Mirror: not null, AllowBatched: true } => MirrorWithBatchPublish,
+        { Mirror: not null, AllowSchedules: true } => MirrorWithMsgSchedules,
+        { Sources: not null, AllowSchedules: true } => SourceWithMsgSchedules,
+        _ => null,
+    };
+
+    /// <summary>Refuses what <see cref="WithNeeds"/> would turn on, for a pedantic request.</summary>
+    public static ApiError? CheckNeeds(StreamConfig requested) => requested switch
+    {
+        { MarkerTtl.Ticks: > 0, AllowTtl: false } => StreamInvalidConfig("subject delete marker cannot be set if message TTLs are disabled"),
+        { MarkerTtl.Ticks: > 0, AllowRollup: false } => StreamInvalidConfig("subject delete marker cannot be set if roll-ups are disabled"),
+        { AllowSchedules: true, AllowRollup: false } => StreamInvalidConfig("message scheduling cannot be set if roll-ups are disabled"),
+        _ => null,
+    };
+
+    public static string? FindForbiddenChange(StreamConfig current, StreamConfig changed) => changed switch
+    {
+        { AllowTtl: false } when current.AllowTtl => "message TTL status can not be disabled",
+        _ when changed.IsCounter != current.IsCounter => "stream configuration update can not change message counter setting",
+        { AllowSchedules: false } when current.AllowSchedules => "message schedules can not be disabled",
+        _ when changed.PersistMode != current.PersistMode => "stream configuration update can not change persist mode",
+        _ => null,
+    };
+
+    /// <summary>Gives a configuration that an earlier version stored the features that a client asks for: that version dropped them without a word.</summary>
+    public static StreamConfig WithFeaturesOf(StreamConfig stored, StreamConfig requested) => WithNeeds(stored with
+    {
+        AllowTtl = requested.AllowTtl,
+        MarkerTtl = requested.MarkerTtl,
+        IsCounter = requested.IsCounter,
+        AllowAtomic = requested.AllowAtomic,
+        AllowSchedules = requested.AllowSchedules,
+        PersistMode = requested.PersistMode,
+        AllowBatched = requested.AllowBatched,
+    });
+
+    /// <summary>Whether a leader below <see cref="Grains.Interfaces.FormatLevels.CurrentJetStream"/> would get a valid configuration wrong.</summary>
+    public static bool NeedsCurrentLevel(StreamConfig config)
+    {
+        var origins = config.Mirror is { } mirror ? [mirror] : config.Sources ?? [];
+        var mappings = origins.SelectMany(static origin => origin.ToOrigin().Mappings)
+            .Append(new(config.SubjectTransform?.Source ?? "", config.SubjectTransform?.Destination ?? ""))
+            .Append(new(config.Republish?.Source ?? "", config.Republish?.Destination ?? ""));
+        return config.AllowTtl || config.AllowSchedules || config.IsCounter || config.AllowAtomic || origins.Any(static origin => origin.Consumer is not null)
+            || mappings.Any(static mapping => mapping.Destination.Length > 0 && SubjectTransform.Of(mapping).IsRecent);
+    }
+
+    private static string? FindConflict(StreamConfig config) => config switch
+    {
+        { IsCounter: true, Discard: DiscardPolicy.New } => "counter stream cannot use discard new",
+        { IsCounter: true, AllowTtl: true } => "counter stream cannot use message TTLs",
+        { IsCounter: true, AllowSchedules: true } => "counter stream cannot use message schedules",
+        { IsCounter: true, Retention: not RetentionPolicy.Limits } => "counter stream can only use limits retention",
+        { MarkerTtl.Ticks: < 0 } => "subject delete marker TTL must not be negative",
+        { MarkerTtl.TotalSeconds: > 0 and < 1 } => "subject delete marker TTL must be at least 1 second",
+        { MarkerTtl.Ticks: > 0, Mirror: not null } => "subject delete markers forbidden on mirrors",
+        { AllowSchedules: true, Discard: DiscardPolicy.New } => "message scheduling cannot use discard new",
+        { PersistMode: not null, Storage: not StorageType.File } => "async persist mode is only supported on file storage",
+        { PersistMode: not null, Replicas: > 1 } => "async persist mode is not supported on replicated streams",
+        { PersistMode: not null, AllowAtomic: true } => "async persist mode is not supported with atomic batch publish",
+        _ => null,
+    };
+}

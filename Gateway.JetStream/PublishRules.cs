@@ -1,0 +1,105 @@
+using System.Globalization;
+using System.Text;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
+using static Bayou.Gateway.JetStream.ApiErrors;
+
+namespace Bayou.Gateway.JetStream;
+
+/// <summary>
+/// Checks a published message against one version of its stream's settings, and makes what is stored of it. Rules that depend on the stream's messages are the
+/// leader's. Any thread.
+/// </summary>
+internal sealed class PublishRules(string stream, StreamConfig config, SubjectTransform? transform, StoredMessages messages)
+{
+    private readonly byte[] _name = Encoding.UTF8.GetBytes(stream);
+
+    public StreamConfig Config => config;
+
+    /// <summary>Returns why a message is refused, or gives its stored form, which is valid until the next call on this thread.</summary>
+    public ApiError? Prepare(in PublishedMessage message, in PublishHeaders headers, out IncomingMessage stored)
+    {
+        var subject = transform?.TryApply(message.ShownSubject, out var transformed) == true ? transformed : message.ShownSubject;
+        var isPlain = headers.Features == PublishFeatures.None && !config.IsCounter;
+        var refusal = Check(message, headers) ?? (isPlain ? null : CheckFeatures(message, headers, subject));
+        stored = refusal is not null ? default : new IncomingMessage
+        {
+            Subject = subject,
+            MessageId = headers.MessageId,
+            Headers = messages.SealHeaders(isPlain ? message.Headers : Complete(message.Headers, headers)),
+            Payload = message.Payload,
+        };
+        return refusal;
+    }
+
+    private static bool IsLiteral(string subject) => SubjectNames.IsSubject(subject) && SubjectNames.IsLiteral(subject);
+
+    private ApiError? Check(in PublishedMessage message, in PublishHeaders headers) =>
+        !headers.ExpectedStream.IsEmpty && !headers.ExpectedStream.SequenceEqual(_name) ? StreamNotMatch
+        : !headers.ExpectedSubject.IsEmpty && headers.ExpectedLastSubjectSequence is null ? StreamExpectedLastSeqPerSubjectInvalid
+        : config.MaxMessageBytes > 0 && message.Headers.Length + message.Payload.Length > config.MaxMessageBytes ? StreamMessageExceedsMaximum
+        : headers.Rollup == Rollup.Unknown && (headers.Features & PublishFeatures.Schedule) == 0 ? StreamRollupFailed(
+            config.AllowRollup ? $"rollup value invalid: \"{HeaderBlock.FindText(message.Headers, "Nats-Rollup"u8)}\"" : "rollup not permitted")
+        : null;
+
+    private ApiError? CheckFeatures(in PublishedMessage message, in PublishHeaders headers, ReadOnlySpan<byte> subject) =>
+        ((headers.Features & PublishFeatures.Increment) != 0 ? CheckIncrement(message, headers) : config.IsCounter ? MessageIncrMissing : null)
+        ?? ((headers.Features & PublishFeatures.Ttl) != 0 ? CheckTtl(message.Headers) : null)
+        ?? ((headers.Features & PublishFeatures.Schedule) != 0 ? CheckSchedule(message.Headers, headers.Rollup, Encoding.UTF8.GetString(subject)) : null)
+        ?? ((headers.Features & PublishFeatures.Scheduler) != 0 ? CheckEnding(message.Headers, Encoding.UTF8.GetString(subject)) : null);
+
+    private ApiError? CheckIncrement(in PublishedMessage message, in PublishHeaders headers) =>
+        PublishHeaders.ReadInteger(HeaderBlock.FindText(message.Headers, "Nats-Incr"u8)) is null ? MessageIncrInvalid
+        : !config.IsCounter ? MessageIncrDisabled
+        : !message.Payload.IsEmpty ? MessageIncrPayload
+        : headers.Rollup != Rollup.None || message.Headers.IndexOf("\r\nNats-Expected-"u8) >= 0 ? MessageIncrInvalid
+        : null;
+
+    private ApiError? CheckTtl(ReadOnlySpan<byte> headers) => !config.AllowTtl ? MessageTTLDisabled : MessageTtl.Of(headers) is null ? MessageTTLInvalid : null;
+
+    private ApiError? CheckSchedule(ReadOnlySpan<byte> headers, Rollup rollup, string subject)
+    {
+        var target = HeaderBlock.FindText(headers, "Nats-Schedule-Target"u8);
+        var ttl = HeaderBlock.Find(headers, "Nats-Schedule-TTL"u8);
+        return !config.AllowSchedules ? MessageSchedulesDisabled
+            : !MessageSchedule.TryFindZone(headers, out _) ? MessageSchedulesTimeZoneInvalid
+            : MessageSchedule.Read(headers) is not { CanFire: true } ? MessageSchedulesPatternInvalid
+            : !ttl.IsEmpty && MessageTtl.Parse(ttl) is null ? MessageSchedulesTTLInvalid
+            : HeaderBlock.FindText(headers, "Nats-Schedule-Rollup"u8) is not (null or "sub") ? MessageSchedulesRollupInvalid
+            : !ttl.IsEmpty && !config.AllowTtl ? MessageTTLDisabled
+            : target is null || target == subject || !IsOwn(target) ? MessageSchedulesTargetInvalid
+            : HeaderBlock.FindText(headers, "Nats-Schedule-Source"u8) is { } source && (source == subject || source == target || !IsOwn(source))
+                ? MessageSchedulesSourceInvalid
+            : rollup is Rollup.None or Rollup.Subject ? null
+            : MessageSchedulesRollupInvalid;
+    }
+
+    /// <summary>A client may use the headers of a schedule's copy only to end the schedule of another subject.</summary>
+    private ApiError? CheckEnding(ReadOnlySpan<byte> headers, string subject) =>
+        HeaderBlock.FindText(headers, "Nats-Schedule-Next"u8) != "purge" || HeaderBlock.FindText(headers, "Nats-Scheduler"u8) is not { } schedule
+            || schedule == subject || !IsLiteral(schedule) ? MessageSchedulesSchedulerInvalid
+        : config.AllowSchedules ? null
+        : MessageSchedulesDisabled;
+
+    private bool IsOwn(string subject) => IsLiteral(subject) && config.Subjects.Any(pattern => ChannelPattern.Matches(pattern, subject));
+
+    /// <summary>Adds the headers that the stream's rules imply, and takes out those that were meant for the way to the stream.</summary>
+    private ReadOnlySpan<byte> Complete(ReadOnlySpan<byte> block, in PublishHeaders headers)
+    {
+        // A message that expired before the marker of its subject would leave no marker of its own.
+        var shortest = config.MarkerTtl.Ticks / TimeSpan.TicksPerSecond;
+        if (shortest > 0 && config.MaxMessagesPerSubject != 1 && MessageTtl.Of(block)?.TotalSeconds < shortest)
+        {
+            block = HeaderBlock.Rewrite(block, string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {shortest}\r\n"), "Nats-TTL:");
+        }
+
+        if ((headers.Features & PublishFeatures.Schedule) != 0 && headers.Rollup == Rollup.None)
+        {
+            block = HeaderBlock.Rewrite(block, "Nats-Rollup: sub\r\n");
+        }
+
+        return (headers.Features & PublishFeatures.Passing) != 0 ? HeaderBlock.Rewrite(block, "", "Nats-Trace-", ApiLevels.RequiredHeader) : block;
+    }
+}

@@ -1,0 +1,171 @@
+using System.Text;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+using Bayou.Storage;
+using Bayou.Storage.Subjects;
+
+namespace Bayou.Grains.Streams;
+
+/// <summary>The reasons for which a stream refuses a message. Nothing here changes the stream.</summary>
+internal sealed partial class StreamTail
+{
+    /// <summary>Whether a batch is stored whole or not at all. A gateway sends the messages of a client's atomic batch together, and without others.</summary>
+    private static bool IsAtomic(in RecordBatch batch)
+    {
+        var offset = 0;
+        return !IsOfStreams(batch) && batch.TryReadAt(ref offset, 0, out var first) && HeaderBlock.Find(first.Headers, "Nats-Batch-Sequence"u8) is [(byte)'1']
+            && !HeaderBlock.Find(first.Headers, "Nats-Batch-Id"u8).IsEmpty;
+    }
+
+    /// <summary>
+    /// Judges an atomic batch against the stream as it is before the batch, and returns its first refusal. So no message may depend on an earlier one of the
+    /// batch, and the room that one would make does not count.
+    /// </summary>
+    private PublishVerdict? JudgeWhole(in RecordBatch batch, ulong last, ulong count, ulong size, long now)
+    {
+        var (ids, written) = (new HashSet<UInt128>(), new SubjectIndex());
+        foreach (var record in batch)
+        {
+            var headers = PublishHeaders.Read(record.Headers);
+            var subject = SubjectOf(record);
+            var isRepeated = !record.MessageId.IsEmpty && !ids.Add(MessageIds.HashOf(record.MessageId));
+            var verdict = isRepeated ? new(0, PublishRefusal.DuplicateInBatch)
+                : JudgeAfter(written, subject, headers, last) ?? Judge(record, headers, last, count, size, now, place: 0);
+            if (verdict is not null)
+            {
+                return verdict is { Reason: PublishRefusal.Duplicate } ? new(0, PublishRefusal.DuplicateInBatch) : verdict;
+            }
+
+            if (Settings.IsCounter && !_counters!.CanAdd(record))
+            {
+                return new(0, PublishRefusal.CounterBroken);
+            }
+
+            var bytes = SizeOf(record, ++last, now);
+            written.Add(subject, last, bytes);
+            (count, size) = (count + 1, size + bytes);
+        }
+
+        return null;
+    }
+
+    /// <summary>Judges a message of an atomic batch against the messages before it in the batch.</summary>
+    private PublishVerdict? JudgeAfter(SubjectIndex written, ReadOnlySpan<byte> subject, in PublishHeaders headers, ulong last)
+    {
+        var earlier = written.CountOf(subject);
+        var isOvertaken = headers.ExpectedLastSubjectSequence is not null
+            && (headers.ExpectedSubject.IsEmpty ? earlier > 0 : written.TryFindNewest(new SubjectFilter(headers.ExpectedSubject.ToArray()), out _, out _));
+        return written.MessageCount == 0 ? null
+            : isOvertaken || headers.ExpectedLastSequence == last ? new(0, PublishRefusal.ExpectationInBatch)
+            : headers.Rollup == Rollup.All ? new(0, PublishRefusal.RollupInBatch, Detail: "all")
+            : headers.Rollup == Rollup.Subject && earlier > 0 ? new(0, PublishRefusal.RollupInBatch, Detail: "sub")
+            : Settings.DiscardsNewPerSubject && earlier + _subjects.CountOf(subject) >= Settings.MaxMessagesPerSubject ? new(0, PublishRefusal.TooManyOfSubject)
+            : null;
+    }
+
+    /// <summary>
+    /// Judges a message from another stream. Its publisher's expectations are ignored, but it is accepted only once and in order: after a message that found no
+    /// room, the rest of the batch is refused too.
+    /// </summary>
+    private PublishVerdict? JudgeSourced(in Record record, ulong last, ulong count, ulong size, long now, int place)
+    {
+        if (_verdicts is [.., { Reason: not PublishRefusal.Duplicate } refused])
+        {
+            return refused with { Place = place };
+        }
+
+        if (Settings.IsSealed)
+        {
+            return new(place, PublishRefusal.Sealed);
+        }
+
+        if (SourceHeader.TryRead(record.Headers, out var source, out var sequence)
+            && Sources.TryGetValue(source, out var known) && sequence <= known.Origin)
+        {
+            return new(place, PublishRefusal.Duplicate, known.Own);
+        }
+
+        return Settings.DiscardsNew ? JudgeRoom(record, count, size + SizeOf(record, last + 1, now), place) : null;
+    }
+
+    private PublishVerdict? Judge(in Record record, in PublishHeaders headers, ulong last, ulong count, ulong size, long now, int place)
+    {
+        if (Settings.IsSealed)
+        {
+            return new(place, PublishRefusal.Sealed);
+        }
+
+        if (!record.MessageId.IsEmpty && _ids.TryFind(record.MessageId, out var original))
+        {
+            return new(place, PublishRefusal.Duplicate, original);
+        }
+
+        if (headers.ExpectedLastSubjectSequence is { } expectedOfSubject)
+        {
+            ulong newest;
+            if (headers.ExpectedSubject.IsEmpty)
+            {
+                _subjects.TryFindNewest(SubjectOf(record), out newest, out _);
+            }
+            else
+            {
+                _subjects.TryFindNewest(new SubjectFilter(headers.ExpectedSubject.ToArray()), out newest, out _);
+            }
+
+            if (newest != expectedOfSubject)
+            {
+                return new(place, PublishRefusal.WrongLastSequence, newest);
+            }
+        }
+
+        if (headers.ExpectedLastSequence is { } expected && expected != last)
+        {
+            return new(place, PublishRefusal.WrongLastSequence, last);
+        }
+
+        if (!headers.ExpectedLastMessageId.IsEmpty && !headers.ExpectedLastMessageId.SequenceEqual(_lastId))
+        {
+            return new(place, PublishRefusal.WrongLastMessageId, 0, Encoding.UTF8.GetString(_lastId));
+        }
+
+        if (headers.Rollup != Rollup.None && !Settings.AllowsRollup)
+        {
+            return new(place, PublishRefusal.RollupNotAllowed);
+        }
+
+        if ((headers.Features & PublishFeatures.Scheduler) != 0 && HasOtherThanSchedule(EndedBy(record.Headers)))
+        {
+            return new(place, PublishRefusal.NoSchedule);
+        }
+
+        return Settings.DiscardsNew ? JudgeRoom(record, count, size + SizeOf(record, last + 1, now), place) : null;
+    }
+
+    /// <summary>Judges whether a message fits the limits. A message that replaces an older one of its subject needs no room.</summary>
+    private PublishVerdict? JudgeRoom(in Record record, ulong count, ulong size, int place)
+    {
+        var isSubjectFull = Settings.MaxMessagesPerSubject > 0 && _subjects.CountOf(SubjectOf(record)) >= Settings.MaxMessagesPerSubject;
+        return isSubjectFull && Settings.DiscardsNewPerSubject ? new(place, PublishRefusal.TooManyOfSubject)
+            : isSubjectFull ? null
+            : Settings.MaxMessages > 0 && count >= (ulong)Settings.MaxMessages ? new(place, PublishRefusal.TooManyMessages)
+            : Settings.MaxBytes > 0 && size > (ulong)Settings.MaxBytes
+                ? new(place, PublishRefusal.TooManyBytes)
+            : null;
+    }
+
+    /// <summary>Whether the newest message of a subject is known not to be a schedule. One from the batch that is being judged cannot be read yet.</summary>
+    private bool HasOtherThanSchedule(ReadOnlySpan<byte> subject)
+    {
+        try
+        {
+            return !subject.IsEmpty && _subjects.TryFindNewest(subject, out var newest, out _) && Messages.TryRead(newest, out var message)
+                && HeaderBlock.Find(message.Headers, "Nats-Schedule"u8).IsEmpty;
+        }
+        catch (UnreadableException)
+        {
+            // The reader has reported the damage. Until it is repaired, the message must not be removed on a guess.
+            return true;
+        }
+    }
+}

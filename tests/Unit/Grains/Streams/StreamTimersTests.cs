@@ -1,0 +1,97 @@
+using System.Globalization;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+using Xunit;
+using static Bayou.Unit.Grains.Streams.StreamFixture;
+
+namespace Bayou.Unit.Grains.Streams;
+
+public sealed class StreamTimersTests
+{
+    private static readonly StreamSettings Timed = new()
+    {
+        Name = "ORDERS",
+        Channel = "*ORDERS",
+        Subjects = ["orders.>"],
+        AllowsTtl = true,
+        AllowsSchedules = true,
+        AllowsRollup = true,
+    };
+
+    [Fact]
+    public void Messages_EndInTheOrderOfTheirTimes_UnderAnyLeader()
+    {
+        using var stream = new StreamFixture(Timed);
+        foreach (var ttl in (string[])["30", "10s", "never", "20"])
+        {
+            stream.Publish(["orders.a"], Headers($"Nats-TTL: {ttl}"));
+        }
+
+        stream.RunTimers((11 * Second) - 1);
+        Assert.Equal([1UL, 2, 3, 4], stream.Messages);
+        stream.RunTimers(11 * Second);
+        Assert.Equal([1UL, 3, 4], stream.Messages);
+
+        stream.Lead(Timed);
+        Assert.Equal(21 * Second, stream.Stream.Timers.NextDue);
+        stream.RunTimers(1000 * Second);
+        Assert.Equal([3UL], stream.Messages);
+    }
+
+    [Fact]
+    public void Times_AreFoundInTheIndexesOfSealedSegments()
+    {
+        using var stream = new StreamFixture(Timed);
+        while (stream.Segments.Count < 3)
+        {
+            stream.Publish([.. Enumerable.Repeat("orders.a", 20)], Headers("Nats-TTL: 5"));
+        }
+
+        stream.Settle();
+        stream.Lead(Timed);
+        Assert.Equal(stream.Messages.Count(), stream.Stream.Timers.Count);
+    }
+
+    [Fact]
+    public void LastMessageOfASubject_LeavesAMarker_AndTheMarkerNone()
+    {
+        using var stream = new StreamFixture(Timed with { MarkerTtl = TimeSpan.FromSeconds(60) });
+        stream.Publish(["orders.a", "orders.b"], Headers("Nats-TTL: 60"));
+        stream.Publish(["orders.b"]);
+        Assert.Equal(["orders.a"], stream.RunTimers(61 * Second));
+        Assert.Equal([3UL, 4], stream.Messages);
+        Assert.Empty(stream.RunTimers(121 * Second));
+        Assert.Equal([3UL], stream.Messages);
+    }
+
+    [Fact]
+    public void RepeatingSchedule_FiresOnceAfterAnOutage_AndNotAgainUnderANewLeader()
+    {
+        using var stream = new StreamFixture(Timed);
+        stream.Publish(["orders.plan"], Headers("Nats-Schedule: @every 10s\r\nNats-Schedule-Target: orders.due"));
+        Assert.Empty(stream.RunTimers(10 * Second));
+        Assert.Equal(["orders.due"], stream.RunTimers(500 * Second));
+
+        stream.Lead(Timed, 501 * Second);
+        Assert.Empty(stream.RunTimers(501 * Second));
+        Assert.Equal(["orders.due"], stream.RunTimers(510 * Second));
+    }
+
+    [Theory]
+    [InlineData("0 30 9 * * *", "Europe/Berlin", "2027-03-28T07:30:00Z")]
+    [InlineData("@weekly", null, "2027-03-28T00:00:00Z")]
+    [InlineData("@monthly", null, "2027-04-01T00:00:00Z")]
+    [InlineData("0 0 0 15 * mon", null, "2027-03-29T00:00:00Z")]
+    [InlineData("*/20 * * * * *", null, "2027-03-27T12:00:20Z")]
+    [InlineData("@at 2030-01-01T01:00:00+01:00", null, "2030-01-01T00:00:00Z")]
+    public void Pattern_NamesItsFirstTime(string pattern, string? zone, string expected)
+    {
+        var headers = Headers($"Nats-Schedule: {pattern}" + (zone is null ? "" : $"\r\nNats-Schedule-Time-Zone: {zone}"));
+        var first = MessageSchedule.Read(System.Text.Encoding.UTF8.GetBytes(headers))!.First(Time("2027-03-27T12:00:00Z"));
+        Assert.Equal(Time(expected), first);
+    }
+
+    private static long Time(string text) => UnixTime.ToNanoseconds(DateTimeOffset.Parse(text, CultureInfo.InvariantCulture));
+
+    private static string Headers(string lines) => $"NATS/1.0\r\n{lines}\r\n\r\n";
+}
