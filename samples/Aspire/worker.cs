@@ -1,5 +1,5 @@
 #:package Bayou.Client@0.1.0
-#:package NATS.Net@3.3.2
+#:package NATS.Net@3.4.0
 
 using Bayou.Client;
 using NATS.Client.Core;

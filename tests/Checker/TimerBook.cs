@@ -60,7 +60,7 @@ public sealed class TimerBook(string stream)
         }
     }
 
-    /// <summary>What must never be, in a read of the whole stream that began at <paramref name="asked"/>.</summary>
+    /// <summary>Finds the faults in a read of the whole stream that began at <paramref name="asked"/>.</summary>
     public IEnumerable<(Anomaly Anomaly, string What)> Judge(IReadOnlyList<TimedMessage> seen, DateTimeOffset asked)
     {
         var bySubject = seen.ToLookup(static message => message.Subject, StringComparer.Ordinal);
@@ -68,7 +68,7 @@ public sealed class TimerBook(string stream)
             .Concat(bySubject.SelectMany(messages => Judge(messages.Key, [.. messages], asked)));
     }
 
-    /// <summary>What is still to happen after the last publish; null once all is done. <paramref name="stored"/> is the stream's own count.</summary>
+    /// <summary>Finds a change that is still due after the last publish; null for none. <paramref name="stored"/> is the stream's own count.</summary>
     public (Anomaly Anomaly, string What)? FindOpen(IReadOnlyList<TimedMessage> seen, ulong stored) =>
         _awaited.Except(seen.Select(static message => message.Subject), StringComparer.Ordinal).FirstOrDefault() is { } missing
             ? (Anomaly.NeverDelivered, $"{missing} was scheduled and has not come")

@@ -68,7 +68,7 @@ public sealed class PackageTests(PackageFolder packages) : IClassFixture<Package
     {
         var source = await File.ReadAllTextAsync(Path.Combine(PackageFolder.Repository, "samples/Embedded/Program.cs"), TestContext.Current.CancellationToken);
         source = source.Replace("builder.AddBayou(", "builder.AddBayouDashboard().AddBayou(", StringComparison.Ordinal);
-        var program = await packages.CreateProjectAsync("Embedded", source, "Bayou.Hosting", "Bayou.Dashboard", "Bayou.Client", "NATS.Net 3.3.2");
+        var program = await packages.CreateProjectAsync("Embedded", source, "Bayou.Hosting", "Bayou.Dashboard", "Bayou.Client", "NATS.Net 3.4.0");
         var message = await StartAndReadAsync(program);
         Assert.Equal(message, await StartAndReadAsync(program));
     }

@@ -45,6 +45,22 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
     }
 
     [Fact]
+    public async Task Leader_steps_down_for_the_preferred_server()
+    {
+        var cluster = await nodes.GetAsync();
+        await using var connection = await ServerCluster.ConnectAsync(cluster.Nodes);
+        await StreamApi.CreateAsync(connection, _stream, replicas: 3);
+        await UntilAsync(connection, current: 2);
+        var preferred = (await InspectAsync(connection)).Followers[0].GetProperty("name").GetString();
+        using var unknown = await StreamApi.TryAskAsync(connection, "STREAM.LEADER.STEPDOWN." + _stream, new { placement = new { preferred = "z" } });
+        Assert.Equal(10005, StreamApi.ErrorOf(unknown!));
+
+        using var answer = await StreamApi.AskAsync(connection, "STREAM.LEADER.STEPDOWN." + _stream, new { placement = new { preferred } });
+        Assert.Equal(preferred, (await InspectAsync(connection)).Leader);
+        using var deleted = await StreamApi.AskAsync(connection, "STREAM.DELETE." + _stream, request: null);
+    }
+
+    [Fact]
     public async Task Stream_that_is_given_three_replicas_says_who_has_them_and_outlives_its_first_server()
     {
         var cluster = await nodes.GetAsync();

@@ -14,8 +14,8 @@ public sealed class MessageTraceTests
     public async Task EachServer_ReportsItsPartOfThePath(bool isProbe)
     {
         await using var mesh = await Mesh.StartAsync("BB");
-        await using var publisher = await mesh[0].ConnectAsync();
-        await using var subscriber = await mesh[1].ConnectAsync();
+        var publisher = await mesh[0].ConnectAsync();
+        var subscriber = await mesh[1].ConnectAsync();
         var (events, messages) = (publisher.Subscribe("path"), subscriber.Subscribe("orders.*"));
         await publisher.RoundTripAsync();
         await subscriber.RoundTripAsync();
@@ -35,8 +35,8 @@ public sealed class MessageTraceTests
     {
         await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, $$"""
             accounts {
-              A { users: [ { user: a, password: p } ], exports: [ { stream: "orders.*" } ] }
-              B { users: [ { user: b, password: p } ], imports: [ { stream: { account: A, subject: "orders.*" }, allow_trace: {{isAllowed}} } ] }
+              A { users: [ { user: a, password: a } ], exports: [ { stream: "orders.*" } ] }
+              B { users: [ { user: b, password: b } ], imports: [ { stream: { account: A, subject: "orders.*" }, allow_trace: {{isAllowed}} } ] }
             }
             """);
         await using var publisher = await NatsConnection.ConnectAsync(server.Port, user: "a");

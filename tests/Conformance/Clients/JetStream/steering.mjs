@@ -43,10 +43,10 @@ await check({
 
   async overflow({ nc, js, jsm }) {
     const name = await consumer({ js, jsm }, 4, grouped("overflow"));
-    const fetching = await (await js.consumers.get(name, "c")).fetch({ max_messages: 1, group: "g", min_pending: 5 });
+    const fetching = take(await (await js.consumers.get(name, "c")).fetch({ max_messages: 1, group: "g", min_pending: 5 }));
     await waiting(jsm, name, 1);
     await fill(js, name, 5, 6);
-    assert.deepEqual(sequences(await take(fetching)), [1]);
+    assert.deepEqual(sequences(await fetching), [1]);
     assert.equal((await first(pull(nc, name, { batch: 1 }))).headers.description, "Bad Request - Priority Group missing");
     assert.equal((await first(pull(nc, name, { batch: 1, group: "h" }))).headers.description, "Bad Request - Invalid Priority Group");
   },

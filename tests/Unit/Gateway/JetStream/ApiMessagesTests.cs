@@ -188,7 +188,7 @@ public sealed class ApiMessagesTests
         AssertAnswer("""
             {"type":"io.nats.jetstream.api.v1.account_info_response","memory":0,"storage":0,"reserved_memory":0,"reserved_storage":0,"streams":0,"consumers":0,
             "limits":{"max_memory":-1,"max_storage":-1,"max_streams":-1,"max_consumers":-1,"max_ack_pending":-1,"memory_max_stream_bytes":-1,
-            "storage_max_stream_bytes":-1,"max_bytes_required":false},"api":{"total":0,"errors":0}}
+            "storage_max_stream_bytes":-1,"max_bytes_required":false},"api":{"level":4,"total":0,"errors":0}}
             """,
             ApiAnswer.Write(ApiOperation.AccountInfo, new AccountInfo()));
     }
