@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -57,14 +58,35 @@ internal sealed class Rfc3339 : JsonConverter<DateTimeOffset>
     /// <summary>
     /// Refuses a time without a zone, which is ambiguous. Fractions of a tick are rounded up, so that a message just before the time is not included.
     /// </summary>
-    public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+    public static DateTimeOffset Read(ref Utf8JsonReader reader) =>
         reader.GetString() is { Length: >= 20 } text && (text[^1] == 'Z' || text[^6] is '+' or '-')
-            ? reader.GetDateTimeOffset().AddTicks(HasPartOfTick(text) ? 1 : 0)
+            ? reader.GetDateTimeOffset().AddTicks(PartOfTick(text).Length > 0 ? 1 : 0)
             : throw new JsonException();
 
-    private static bool HasPartOfTick(string text) =>
-        text.IndexOf('.') is > 0 and var point && text.Skip(point + 1).TakeWhile(char.IsAsciiDigit).Skip(TickDigits).Any(static digit => digit != '0');
+    /// <summary>The digits of a time beyond those of a tick, without zeros at their end.</summary>
+    public static string PartOfTick(string text) =>
+        text.IndexOf('.') is > 0 and var point ? string.Concat(text.Skip(point + 1).TakeWhile(char.IsAsciiDigit).Skip(TickDigits)).TrimEnd('0') : "";
+
+    public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => Read(ref reader);
 
     public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) =>
         writer.WriteStringValue(GoFormat.Time(value));
+}
+
+/// <summary>A time that is answered to the nanosecond, since Go clients compare it with the time that they sent.</summary>
+/// <param name="Time">The time in UTC, rounded up to a tick.</param>
+/// <param name="PartOfTick">The digits that were rounded.</param>
+[JsonConverter(typeof(Converter))]
+internal readonly record struct ExactTime(DateTimeOffset Time, string? PartOfTick = null)
+{
+    internal sealed class Converter : JsonConverter<ExactTime>
+    {
+        public override ExactTime Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            new(Rfc3339.Read(ref reader).ToUniversalTime(), Rfc3339.PartOfTick(reader.GetString()!));
+
+        public override void Write(Utf8JsonWriter writer, ExactTime value, JsonSerializerOptions options) => writer.WriteStringValue(
+            string.IsNullOrEmpty(value.PartOfTick)
+                ? GoFormat.Time(value.Time)
+                : string.Create(CultureInfo.InvariantCulture, $"{value.Time.AddTicks(-1):yyyy-MM-dd'T'HH:mm:ss.fffffff}{value.PartOfTick}Z"));
+    }
 }

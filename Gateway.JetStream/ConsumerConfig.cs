@@ -104,7 +104,7 @@ internal sealed record ConsumerConfig
     public IReadOnlyDictionary<string, string>? GivenMetadata { get => IsShown ? ApiLevels.Show(Metadata, ApiLevel) : Metadata; init => Metadata = value; }
 
     /// <summary>Nothing is delivered before this time. Once the consumer exists, only a request to pause changes it.</summary>
-    public DateTimeOffset? PauseUntil { get; init => field = value == DateTimeOffset.MinValue ? null : value?.ToUniversalTime(); }
+    public ExactTime? PauseUntil { get; init => field = value?.Time == DateTimeOffset.MinValue ? null : value; }
 
     public IReadOnlyList<string>? PriorityGroups { get; init => field = Optional.Of(value); }
 

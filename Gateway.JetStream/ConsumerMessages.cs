@@ -66,11 +66,11 @@ internal sealed record PriorityGroupInfo(string Group, string? PinnedClientId, [
 /// <summary><c>CONSUMER.PAUSE</c>: no time, or one in the past, ends the pause.</summary>
 internal sealed record PauseRequest
 {
-    public DateTimeOffset? PauseUntil { get; init; }
+    public ExactTime? PauseUntil { get; init; }
 }
 
 internal sealed record PauseResult(
-    bool Paused, DateTimeOffset PauseUntil, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] TimeSpan PauseRemaining);
+    bool Paused, ExactTime PauseUntil, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] TimeSpan PauseRemaining);
 
 /// <summary><c>CONSUMER.UNPIN</c>.</summary>
 internal sealed record UnpinRequest

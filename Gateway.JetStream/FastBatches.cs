@@ -64,7 +64,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
 
     /// <summary>Whether the leader may refuse a message for its headers. In a batch without gaps nothing may follow it before that is known.</summary>
     private static bool IsConditional(in PublishHeaders headers) => headers.ExpectedLastSequence is not null || headers.ExpectedLastSubjectSequence is not null
-        || !headers.ExpectedLastMessageId.IsEmpty || headers.Rollup != Rollup.None || (headers.Features & PublishFeatures.Scheduler) != 0;
+        || !headers.ExpectedLastMessageId.IsEmpty || headers.Rollup != Rollup.None || headers.Features.HasFlag(PublishFeatures.Scheduler);
 
     private Batch? Find(ReadOnlySpan<byte> id)
     {
@@ -87,7 +87,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
             batch.Watch = Watch(batch);
         }
 
-        if ((headers.Features & PublishFeatures.Passing) != 0 && ApiLevels.AreTooLow(message.Headers))
+        if (headers.Features.HasFlag(PublishFeatures.Passing) && ApiLevels.AreTooLow(message.Headers))
         {
             (batch.Refusal, batch.EndInbox) = (RequiredApiLevel, message.ReplyTo.ToArray());
         }

@@ -40,15 +40,15 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
         !headers.ExpectedStream.IsEmpty && !headers.ExpectedStream.SequenceEqual(_name) ? StreamNotMatch
         : !headers.ExpectedSubject.IsEmpty && headers.ExpectedLastSubjectSequence is null ? StreamExpectedLastSeqPerSubjectInvalid
         : config.MaxMessageBytes > 0 && message.Headers.Length + message.Payload.Length > config.MaxMessageBytes ? StreamMessageExceedsMaximum
-        : headers.Rollup == Rollup.Unknown && (headers.Features & PublishFeatures.Schedule) == 0 ? StreamRollupFailed(
+        : headers.Rollup == Rollup.Unknown && !headers.Features.HasFlag(PublishFeatures.Schedule) ? StreamRollupFailed(
             config.AllowRollup ? $"rollup value invalid: \"{HeaderBlock.FindText(message.Headers, "Nats-Rollup"u8)}\"" : "rollup not permitted")
         : null;
 
     private ApiError? CheckFeatures(in PublishedMessage message, in PublishHeaders headers, ReadOnlySpan<byte> subject) =>
-        ((headers.Features & PublishFeatures.Increment) != 0 ? CheckIncrement(message, headers) : config.IsCounter ? MessageIncrMissing : null)
-        ?? ((headers.Features & PublishFeatures.Ttl) != 0 ? CheckTtl(message.Headers) : null)
-        ?? ((headers.Features & PublishFeatures.Schedule) != 0 ? CheckSchedule(message.Headers, headers.Rollup, Encoding.UTF8.GetString(subject)) : null)
-        ?? ((headers.Features & PublishFeatures.Scheduler) != 0 ? CheckEnding(message.Headers, Encoding.UTF8.GetString(subject)) : null);
+        (headers.Features.HasFlag(PublishFeatures.Increment) ? CheckIncrement(message, headers) : config.IsCounter ? MessageIncrMissing : null)
+        ?? (headers.Features.HasFlag(PublishFeatures.Ttl) ? CheckTtl(message.Headers) : null)
+        ?? (headers.Features.HasFlag(PublishFeatures.Schedule) ? CheckSchedule(message.Headers, headers.Rollup, Encoding.UTF8.GetString(subject)) : null)
+        ?? (headers.Features.HasFlag(PublishFeatures.Scheduler) ? CheckEnding(message.Headers, Encoding.UTF8.GetString(subject)) : null);
 
     private ApiError? CheckIncrement(in PublishedMessage message, in PublishHeaders headers) =>
         PublishHeaders.ReadInteger(HeaderBlock.FindText(message.Headers, "Nats-Incr"u8)) is null ? MessageIncrInvalid
@@ -95,11 +95,11 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
             block = HeaderBlock.Rewrite(block, string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {shortest}\r\n"), "Nats-TTL:");
         }
 
-        if ((headers.Features & PublishFeatures.Schedule) != 0 && headers.Rollup == Rollup.None)
+        if (headers.Features.HasFlag(PublishFeatures.Schedule) && headers.Rollup == Rollup.None)
         {
             block = HeaderBlock.Rewrite(block, "Nats-Rollup: sub\r\n");
         }
 
-        return (headers.Features & PublishFeatures.Passing) != 0 ? HeaderBlock.Rewrite(block, "", "Nats-Trace-", ApiLevels.RequiredHeader) : block;
+        return headers.Features.HasFlag(PublishFeatures.Passing) ? HeaderBlock.Rewrite(block, "", "Nats-Trace-", ApiLevels.RequiredHeader) : block;
     }
 }

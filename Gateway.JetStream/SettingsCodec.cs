@@ -104,7 +104,7 @@ internal static class SettingsCodec
         BytesPerSecond = (long)(config.RateLimitBits / 8),
         IsPaced = config.ReplayPolicy == ReplayPolicy.Original,
         TakesOver = config.Metadata?.GetValueOrDefault(ChannelWishes.TakesOver) ?? string.Empty,
-        PausedUntil = config.PauseUntil is { } until ? Math.Max(0, UnixTime.ToNanoseconds(until)) : 0,
+        PausedUntil = config.PauseUntil is { } until ? Math.Max(0, UnixTime.ToNanoseconds(until.Time)) : 0,
         Priority = config.Priority ?? PullPriority.None,
         PinTimeout = config.PriorityTimeout,
     };

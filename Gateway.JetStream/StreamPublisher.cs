@@ -32,7 +32,7 @@ internal sealed class StreamPublisher(
     {
         var rules = _rules;
         var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
-        if ((headers.Features & PublishFeatures.Batch) != 0)
+        if (headers.Features.HasFlag(PublishFeatures.Batch))
         {
             Atomic.OnMessage(message, headers, rules);
         }

@@ -37,7 +37,7 @@ public sealed partial class ChannelGrain : IStreamGrain
             FirstSequence = machine.FirstSequence,
             LastSequence = machine.LastSequence,
             LastTimestamp = machine.LastTimestamp,
-            ConsumerCount = machine.LastingConsumerCount,
+            ConsumerCount = machine.LastingConsumerCount + deliveries.CountVolatileConsumers(channel.Group),
             SubjectCount = machine.MessageCount > 0 ? 1 : 0,
             RemovedCount = (long)machine.Removed.Count,
             Removed = question.ListsRemoved

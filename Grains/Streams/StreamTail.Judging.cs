@@ -134,7 +134,7 @@ internal sealed partial class StreamTail
             return new(place, PublishRefusal.RollupNotAllowed);
         }
 
-        if ((headers.Features & PublishFeatures.Scheduler) != 0 && HasOtherThanSchedule(EndedBy(record.Headers)))
+        if (headers.Features.HasFlag(PublishFeatures.Scheduler) && HasOtherThanSchedule(EndedBy(record.Headers)))
         {
             return new(place, PublishRefusal.NoSchedule);
         }

@@ -6,7 +6,6 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Operators;
 using Bayou.Gateway.Pages.Administration;
-using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Tls;
 using Bayou.Gateway.WebSockets;
 using Bayou.Grains.Channels;

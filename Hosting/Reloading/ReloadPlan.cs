@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Net;
-using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Configuration.Schema;

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using NATS.Client.JetStream;
 using NATS.Client.KeyValueStore;

@@ -3,7 +3,6 @@ using System.CommandLine.Parsing;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Bayou.Client;
-using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using NATS.Client.Core;
 

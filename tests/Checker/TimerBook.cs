@@ -76,6 +76,9 @@ public sealed class TimerBook(string stream)
         : stored > (ulong)seen.Count ? (Anomaly.Outlived, $"{stored - (ulong)seen.Count} messages have ended and are not removed")
         : null;
 
+    /// <summary>TTLs and schedules are promises about the time of day.</summary>
+    private static bool IsBefore(DateTimeOffset one, DateTimeOffset other) => one.UtcTicks < other.UtcTicks;
+
     private static string KindOf(string subject) => subject.Split('.')[1];
 
     private static TimedPublish Schedule(string subject, string pattern, string target) =>
@@ -89,10 +92,11 @@ public sealed class TimerBook(string stream)
 
     private IEnumerable<(Anomaly Anomaly, string What)> Judge(string subject, TimedMessage[] messages, DateTimeOffset asked) => KindOf(subject) switch
     {
-        "short" when messages[0].Time + ShortLife + Grace < asked => [(Anomaly.Outlived, $"{subject} of {messages[0].Time:O} is seen at {asked:O}")],
+        "short" when IsBefore(messages[0].Time + ShortLife + Grace, asked) =>
+            [(Anomaly.Outlived, $"{subject} of {messages[0].Time:O} is seen at {asked:O}")],
         "due" when messages.Length > 1 => [(Anomaly.Duplicate, $"{subject} has come {messages.Length} times")],
-        "due" when messages[0].Time < _planned[subject] => [(Anomaly.BeforeItsTime, $"{subject} has come at {messages[0].Time:O}")],
-        "tick" => messages.Zip(messages.Skip(1)).Where(static pair => pair.Second.Time < NextOf(pair.First))
+        "due" when IsBefore(messages[0].Time, _planned[subject]) => [(Anomaly.BeforeItsTime, $"{subject} has come at {messages[0].Time:O}")],
+        "tick" => messages.Zip(messages.Skip(1)).Where(static pair => IsBefore(pair.Second.Time, NextOf(pair.First)))
             .Select(static pair => (Anomaly.BeforeItsTime, $"the copy {pair.Second.Sequence} has come before {NextOf(pair.First):O}")),
         "batch" when messages.Length != BatchSize || messages[^1].Sequence - messages[0].Sequence != BatchSize - 1 =>
             [(Anomaly.BatchTorn, $"{subject} is at {string.Join(", ", messages.Select(static message => message.Sequence))}")],

@@ -1,4 +1,3 @@
-using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Hosting.Configuration.Language;

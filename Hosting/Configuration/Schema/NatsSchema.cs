@@ -1,6 +1,5 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.Language;
 using Bayou.Hosting.Logging;

@@ -2,7 +2,6 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Tls;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.Language;

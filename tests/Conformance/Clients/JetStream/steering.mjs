@@ -1,7 +1,7 @@
 // Steering consumers: pause and priority groups (nats-server 2.11 and 2.12), reset (2.14).
 import assert from "node:assert/strict";
 import { unique } from "../support.mjs";
-import { AckPolicy, check, fill, milliseconds, refused, sequences, stream, take, until } from "./shared.mjs";
+import { AckPolicy, ask, check, fill, milliseconds, refused, sequences, stream, take, until } from "./shared.mjs";
 
 async function consumer(context, count, settings = {}) {
   const name = await stream(context, count);
@@ -32,6 +32,18 @@ await check({
     assert.equal((await jsm.consumers.resume(name, "c")).paused, false);
     assert.equal((await first(answers)).string(), "1");
     assert.deepEqual((await take(advisories, 2)).map((advisory) => advisory.json().paused), [true, false]);
+  },
+
+  async end_of_a_pause_keeps_its_nanoseconds({ nc, js, jsm }) {
+    const [name, pause_until] = [await consumer({ js, jsm }, 0), "2100-01-01T00:00:59.771272903Z"];
+    assert.equal((await ask(nc, `CONSUMER.PAUSE.${name}.c`, { pause_until })).pause_until, pause_until);
+    assert.equal((await jsm.consumers.info(name, "c")).config.pause_until, pause_until);
+  },
+
+  async consumer_in_memory_is_counted({ js, jsm }) {
+    const name = await stream({ js, jsm });
+    await jsm.consumers.add(name, { ack_policy: AckPolicy.None, mem_storage: true, inactive_threshold: milliseconds(600_000) });
+    assert.equal((await jsm.streams.info(name)).state.consumer_count, 1);
   },
 
   async pause_ends_by_itself({ js, jsm }) {

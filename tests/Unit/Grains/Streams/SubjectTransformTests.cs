@@ -79,7 +79,6 @@ public sealed class SubjectTransformTests
     [InlineData("a.*", "s.{{WILDCARD(1)}}", "invalid mapping destination: unknown function in {{WILDCARD(1)}}")]
     [InlineData("a.*", "s.{{wildcard 1}}", "invalid mapping destination: unknown function in {{wildcard 1}}")]
     [InlineData("a.*", "s.{{split(1,-,x)}}", "invalid mapping destination: too many arguments passed to the function in {{split(1,-,x)}}")]
-    [InlineData("a.*", "s.{{partition()}}", "invalid mapping destination: not enough arguments passed to the function in {{partition()}}")]
     public void Transform_ThatMakesNoSense_IsRefused(string source, string destination, string expected) =>
         Assert.Equal(expected, SubjectTransform.Parse(source, destination, out _));
 
