@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
@@ -106,24 +107,14 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
             Send(ProtocolErrors.Line(ProtocolError.InvalidPublishSubject));
         }
 
-        var message = new PublishedMessage
-        {
-            Publisher = Connection,
-            Subject = command.Subject,
-            ReplyTo = command.ReplyTo,
-            Headers = command.Headers,
-            Payload = command.Payload,
-            HeaderSizeDigits = command.HeaderSizeDigits,
-            TotalSizeDigits = command.TotalSizeDigits,
-        };
         if (RefusePublish(command))
         {
-            ReportRefusal(message);
+            ReportRefusal(command);
             return ProtocolError.None;
         }
 
         AcknowledgeIfVerbose();
-        var outcome = command.Headers.IsEmpty ? Connection.Dispatcher.Dispatch(message) : DispatchWithHeaders(message);
+        var outcome = command.Headers.IsEmpty ? Connection.Dispatcher.Dispatch(MessageOf(command)) : DispatchWithHeaders(command);
         if (outcome.ReceiverCount == 0 && options.NoResponders && !command.ReplyTo.IsEmpty)
         {
             session.SendNoResponders(command.ReplyTo);
@@ -132,9 +123,23 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
         return session.Reader.Watch(outcome.MostPending);
     }
 
-    /// <summary>Dispatches a message whose headers may ask for a span or a trace.</summary>
-    private PublishOutcome DispatchWithHeaders(in PublishedMessage message)
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private PublishedMessage MessageOf(in PublishCommand command) => new()
     {
+        Publisher = Connection,
+        Subject = command.Subject,
+        ReplyTo = command.ReplyTo,
+        Headers = command.Headers,
+        Payload = command.Payload,
+        HeaderSizeDigits = command.HeaderSizeDigits,
+        TotalSizeDigits = command.TotalSizeDigits,
+    };
+
+    /// <summary>Dispatches a message whose headers may ask for a span or a trace. Not inlined, so that plain publishes need not clear its locals.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private PublishOutcome DispatchWithHeaders(in PublishCommand command)
+    {
+        var message = MessageOf(command);
         var trace = PathTracing.Begin(Connection, Connection.Account, message.Headers, session.Services.Time);
         if (trace is not null && !MayReport(trace))
         {
@@ -154,8 +159,10 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
         return outcome;
     }
 
-    private void ReportRefusal(in PublishedMessage message)
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void ReportRefusal(in PublishCommand command)
     {
+        var message = MessageOf(command);
         if (PathTracing.Begin(Connection, Connection.Account, message.Headers, session.Services.Time) is { } trace && MayReport(trace))
         {
             trace.OnArrived(Connection, message.Subject, $"Permissions Violation for Publish to {GoQuote.Quote(message.Subject)}");
