@@ -10,7 +10,7 @@ internal sealed class CheckpointRequests
     private static readonly long Pause = TimeSpan.FromSeconds(2).Ticks;
 
     /// <summary>Minimum time before a checkpoint that only frees space: deletions come in bulk, and each needs two checkpoints.</summary>
-    private static readonly long LongPause = TimeSpan.FromSeconds(10).Ticks;
+    private static readonly long LongPause = TimeSpan.FromSeconds(4).Ticks;
 
     private int _isWanted;
     private int _isWantedLater;

@@ -13,8 +13,8 @@ public sealed class CheckpointRequestsTests
         _requests.WantLater();
         Assert.True(TryTake(second: 0));
         _requests.WantLater();
-        Assert.False(TryTake(second: 9));
-        Assert.True(TryTake(second: 10));
+        Assert.False(TryTake(second: 3));
+        Assert.True(TryTake(second: 4));
         Assert.False(TryTake(second: 100));
     }
 
