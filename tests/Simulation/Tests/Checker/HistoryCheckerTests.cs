@@ -27,7 +27,8 @@ public sealed class HistoryCheckerTests
     {
         // The first is found in a trace of the disk, the others by clients of the chaos runs, which know what they wait for.
         Anomaly[] foundElsewhere = [Anomaly.NotDurable, Anomaly.AcknowledgedMissing, Anomaly.CameBack, Anomaly.LateAnswer];
-        Assert.Empty(Enum.GetValues<Anomaly>().Except(BadHistories.All.Select(row => row.Data.Item2)).Except(foundElsewhere));
+        var shown = BadHistories.All.Select(row => row.Data.Item2).Concat(TimerBookTests.BadStreams.Select(row => row.Data.Item2));
+        Assert.Empty(Enum.GetValues<Anomaly>().Except(shown).Except(foundElsewhere));
     }
 
     [Theory]
