@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Bayou.Simulation.Tests.Checker;
 
-/// <summary>Streams are written as their messages, <c>kind@second</c>, and read at second 10. Each copy of the ticker names second 8 as its next time.</summary>
+/// <summary>Messages are written as <c>kind@second</c>, and read at second 10. Each copy of the ticker names second 8 as its next time.</summary>
 public sealed class TimerBookTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
