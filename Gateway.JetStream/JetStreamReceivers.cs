@@ -197,6 +197,8 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
         private InternalPublisher Publisher => _publisher ??= receivers._replies.Rent();
 
+        public IDisposable Watch(Action onSubscribed) => receivers._router.Watches.Add(_inbox, onSubscribed);
+
         public bool TryWrite(in Record message, in DeliveryNumbers numbers)
         {
             if (!IsHeardBy(Publisher))

@@ -49,6 +49,7 @@ internal sealed class RouteSubscriptions(RouteConnection route)
             var added = new RouteSubscription(route, router, subject.ToArray(), queueGroup.IsEmpty ? null : queueGroup.ToArray()) { Weight = weight };
             _byKey.Add(key, added);
             router.Tree.Insert(added);
+            router.Watches.OnSubscribed(added.Subject);
         }
     }
 

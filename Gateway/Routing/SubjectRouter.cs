@@ -35,6 +35,9 @@ public sealed class SubjectRouter
     /// <summary>Whether messages can be sent to clients; false while the uplink is disconnected.</summary>
     public bool ReachesClients => _uplink is not { Connection: null };
 
+    /// <summary>Waits for subscriptions to certain subjects.</summary>
+    public SubscriberWatches Watches { get; } = new();
+
     /// <summary>The account's name, as sent to other servers.</summary>
     internal byte[] Account { get; }
 
@@ -108,6 +111,7 @@ public sealed class SubjectRouter
     {
         Tree.Insert(subscription);
         Announce(subscription);
+        Watches.OnSubscribed(subscription.Subject);
     }
 
     /// <summary>

@@ -41,6 +41,9 @@ public interface IReceiverWriter
     /// <summary>Whether a client subscribes to the receiver's inbox now.</summary>
     bool IsHeard { get; }
 
+    /// <summary>Calls back on any thread when a client subscribes to the inbox, until the result is disposed of. Null if the protocol cannot tell.</summary>
+    IDisposable? Watch(Action onSubscribed) => null;
+
     /// <summary>Bytes of a message as its receiver counts them.</summary>
     long SizeOf(in Record message, in DeliveryNumbers numbers) => message.Subject.Length + message.Headers.Length + message.Payload.Length;
 

@@ -434,13 +434,13 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     {
         var turns = new SerialTurns(services.Scheduler, OnFailed);
         var delivery = await turns.RunAsync(() => Task.FromResult(new ConsumerDelivery(
-            channel, settings, origin, number, (consumer, inbox) => port.Open(channel.Name, consumer, inbox), turns, services.Time, OnFailed)
+            channel, settings, origin, number, (consumer, inbox) => port.Open(channel.Name, consumer, inbox),
+            () => services.Random.GetHexString(PinIdLength), turns, services.Time, OnFailed)
         {
             Abandoned = () => services.Scheduler.RunLong(() => EndAbandonedAsync(settings.Name)),
             GivenUp = (sequence, deliveries) => port.GiveUp(settings, sequence, deliveries),
             Sampled = acknowledged => port.Sample(settings, acknowledged),
             Advised = port.Advise,
-            CreatePinId = () => services.Random.GetHexString(PinIdLength),
         }));
         NoteVolatility(delivery, settings);
         return delivery;

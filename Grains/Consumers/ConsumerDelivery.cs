@@ -75,12 +75,13 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <param name="start">The consumer's start position and the messages that it gets.</param>
     /// <param name="number">The consumer's number in the log; null for a volatile consumer, which reports no progress.</param>
     /// <param name="open">Opens a writer to a receiver.</param>
+    /// <param name="createPinId">Makes the id of a pin, which no earlier leader may have used.</param>
     /// <param name="turns">Runs the delivery's work, one turn at a time.</param>
     /// <param name="time">The clock.</param>
     /// <param name="onFailed">Called with failures that no caller waits for.</param>
     public ConsumerDelivery(
         IChannelView channel, ConsumerSettings settings, ConsumerOrigin start, ulong? number, Func<ConsumerSettings, string, IReceiverWriter> open,
-        ITurns turns, TimeProvider time, Action<Exception> onFailed)
+        Func<string> createPinId, ITurns turns, TimeProvider time, Action<Exception> onFailed)
         : base(channel, turns, time, onFailed)
     {
         _matches = start.Matches;
@@ -90,7 +91,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         _reader = new RecordReader(channel.OpenScan());
         _number = number;
         Begin(new ConsumerPlan(settings, start.State, start.After, Now));
-        _group = new PriorityGroup(group => new ConsumerPin(CreatePinId!(), group, UnixNow), (what, pin) => Advised(Settings, what, pin));
+        _group = new PriorityGroup(group => new ConsumerPin(createPinId(), group, UnixNow), (what, pin) => Advised(Settings, what, pin));
         _receivers = new ConsumerReceivers(settings, open, Pump, onFailed, _group);
         _listening = Listen(start.Matches);
         _lastUse = Now;
@@ -99,7 +100,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         {
             // An earlier leader has announced the pause.
             _pausedUntil = settings.PausedUntil > UnixNow ? settings.PausedUntil : 0;
-            _receivers.BeginPush(Now);
+            _receivers.BeginPush(Now, OnSubscribed);
         }
     }
 
@@ -114,9 +115,6 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 
     /// <summary>Called in the delivery's turns when a pause begins or ends, and when a client gets or loses the pin.</summary>
     public Action<ConsumerSettings, ConsumerEvent, ConsumerPin?> Advised { get; set; } = static (_, _, _) => { };
-
-    /// <summary>Makes the id of a pin, which no earlier leader may have used.</summary>
-    public required Func<string> CreatePinId { get; init; }
 
     public ConsumerSettings Settings { get; private set; }
 
@@ -152,7 +150,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 
         if (!IsStopped)
         {
-            _receivers.BeginPush(Now);
+            _receivers.BeginPush(Now, OnSubscribed);
             Pump();
         }
     });
@@ -362,6 +360,12 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 
         return Channel.Listen(OnNews);
     }
+
+    private void OnSubscribed() => Turns.Post(() =>
+    {
+        _receivers.LookAtAddress(Now);
+        Pump();
+    });
 
     /// <summary>Called by the replica's worker when messages were stored or removed.</summary>
     private void OnNews()

@@ -46,6 +46,7 @@ internal sealed class ConsumerReceivers(
 
     private ConsumerSettings _settings = settings;
     private ConsumerReceiver? _address;
+    private IDisposable? _addressWatch;
 
     /// <summary>Number of free and busy receivers; absent ones do not count.</summary>
     public int Count { get; private set; }
@@ -69,18 +70,32 @@ internal sealed class ConsumerReceivers(
         if (_address is { } former)
         {
             _address = null;
+            _addressWatch?.Dispose();
             Leave(former);
             Finish(former);
         }
     }
 
     /// <summary>From now on messages are pushed to the consumer's address, if it has one.</summary>
-    public void BeginPush(long now)
+    /// <param name="now">The time.</param>
+    /// <param name="onSubscribed">Called on any thread when a client subscribes to the address; must lead to <see cref="LookAtAddress"/>.</param>
+    public void BeginPush(long now, Action onSubscribed)
     {
         if (_address is null && _settings.Address.Length > 0)
         {
             _address = new ConsumerReceiver(open(_settings, _settings.Address), order: null, now);
+            _addressWatch = _address.Writer.Watch(onSubscribed);
             Admit(_address, now);
+        }
+    }
+
+    /// <summary>Finds out now whether the address has got a subscriber.</summary>
+    public void LookAtAddress(long now)
+    {
+        if (_address is { } address && address.Place.List == _absent)
+        {
+            Leave(address);
+            Admit(address, now);
         }
     }
 
@@ -248,6 +263,7 @@ internal sealed class ConsumerReceivers(
     /// <summary>Removes all receivers. Pull requests are told the reason, if one is given.</summary>
     public void Clear(ReceiverNotice? reason)
     {
+        _addressWatch?.Dispose();
         foreach (var receiver in _free.Concat(_busy).Concat(_absent).ToList())
         {
             Leave(receiver);

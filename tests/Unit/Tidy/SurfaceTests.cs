@@ -13,7 +13,7 @@ public sealed class SurfaceTests
     [
         // Subscribing and publishing inside the server.
         "IInternalSubscriber", "InterestScope", "InternalPublisher", "InternalPublishers", "InternalSubscription", "PublishOutcome", "PublishedMessage",
-        "SubjectPredicate", "SubjectRouter", "Subscription", "TracedStore",
+        "SubjectPredicate", "SubjectRouter", "SubscriberWatches", "Subscription", "TracedStore",
 
         // The sender of a message.
         "ClientConnection", "ConnectOptions", "Connection", "ConnectionPermissions", "ConnectionReader", "IOpenRequests",

@@ -71,6 +71,9 @@ await check({
     const withoutDeletes = await bucket.watch({ ignoreDeletes: true });
     const withoutValues = await bucket.watch({ headers_only: true });
     const resumed = await bucket.watch({ resumeFromRevision: 3 });
+
+    // The next change of "a" pushes its first value out of the history.
+    await until(() => history.getReceived() === 3, "the history");
     await bucket.delete("a");
     await bucket.put("b", "5");
     const [a1, a2, b3, gone, b5] = [["a", "1", 1, "PUT"], ["a", "2", 2, "PUT"], ["b", "3", 3, "PUT"], ["a", "", 4, "DEL"], ["b", "5", 5, "PUT"]];

@@ -44,6 +44,23 @@ public sealed class JetStreamReceiversTests
         Assert.Equal((isReceiver, isReceiver), (writer.IsHeard, TryWrite(writer)));
     }
 
+    [Fact]
+    public void Subscriptions_ToTheAddress_AreNoticedHereAndElsewhere()
+    {
+        var (writer, heard) = (Open("to.d"), new List<bool>());
+        using var here = new FakeClient(_router);
+        using var elsewhere = new FakeRoute(_router).As("N1");
+        using (writer.Watch(() => heard.Add(writer.IsHeard)))
+        {
+            here.Subscribe("to.other", sid: "other");
+            here.Connection.Subscriptions.Remove(here.Subscribe("to.d"));
+            elsewhere.Want("to.d");
+        }
+
+        here.Subscribe("to.d");
+        Assert.Equal([true, true], heard);
+    }
+
     /// <summary>The client may be connected to another server, and its answer comes from there.</summary>
     [Fact]
     public async Task ClientWithFlowControl_IsSentMoreWhenItHasReadSoFar()

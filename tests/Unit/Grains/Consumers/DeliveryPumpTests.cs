@@ -148,6 +148,25 @@ public sealed class DeliveryPumpTests
         return _channel.Steps - before;
     }
 
+    [Fact]
+    public void ClientThatSubscribesLate_GetsItsMessagesAtOnce()
+    {
+        var inbox = _inboxes["_INBOX.1"];
+        inbox.Rest = 0;
+        var consumer = BeginConsumer(Worker with { Address = "_INBOX.1" }, receivers: 0);
+        consumer.Resume();
+        _channel.Publish();
+        _channel.Run(TimeSpan.FromSeconds(1.5));
+
+        inbox.Subscribe();
+        _channel.Run();
+        Assert.Equal(1, inbox.MessageCount);
+
+        consumer.Stop(ReceiverNotice.ConsumerDeleted);
+        _channel.Run();
+        Assert.False(inbox.IsWatched);
+    }
+
     private int Arrivals(int receivers) => Enumerable.Range(1, receivers).Sum(receiver => _inboxes[$"_INBOX.{receiver}"].MessageCount);
 
     private (Action<ulong> Acknowledge, Func<Task> Leave) Begin(Kind kind, int receivers)
@@ -174,10 +193,7 @@ public sealed class DeliveryPumpTests
     {
         var consumer = new ConsumerDelivery(
             _channel, settings, new ConsumerOrigin(After: 0, State: null, Newest: null, Matches: null), number: 1, (_, inbox) => _inboxes[inbox],
-            _channel.Turns, _channel.Time, FakeChannel.Fail)
-        {
-            CreatePinId = static () => "pin",
-        };
+            static () => "pin", _channel.Turns, _channel.Time, FakeChannel.Fail);
         for (var receiver = 1; receiver <= receivers; receiver++)
         {
             _channel.Run(consumer.PullAsync(new PullOrder($"_INBOX.{receiver}", int.MaxValue, MaxBytes: 0, default, HasToWait: true, Heartbeat: default)));

@@ -48,11 +48,14 @@ internal sealed class Inbox : IReceiverWriter, IDeliveryWriter
     private readonly List<Arrival> _written = [];
     private readonly List<Arrival> _arrived = [];
     private readonly List<(int Count, TaskCompletionSource Reached)> _waiting = [];
+    private Action? _onSubscribed;
 
     /// <summary>Messages after which the subscription ends.</summary>
     public int Rest { get; set; } = int.MaxValue;
 
     public bool IsHeard => Rest > 0;
+
+    public bool IsWatched => _onSubscribed is not null;
 
     /// <summary>Messages that have arrived, without notices.</summary>
     public int MessageCount
@@ -81,6 +84,19 @@ internal sealed class Inbox : IReceiverWriter, IDeliveryWriter
         {
             return [.. _arrived];
         }
+    }
+
+    /// <summary>Begins a subscription without a maximum.</summary>
+    public void Subscribe()
+    {
+        Rest = int.MaxValue;
+        _onSubscribed?.Invoke();
+    }
+
+    public IDisposable Watch(Action onSubscribed)
+    {
+        _onSubscribed = onSubscribed;
+        return new Watching(this);
     }
 
     public bool TryWrite(in Record message, in DeliveryNumbers numbers)
@@ -140,6 +156,11 @@ internal sealed class Inbox : IReceiverWriter, IDeliveryWriter
             _waiting.Remove(waiting);
             waiting.Reached.SetResult();
         }
+    }
+
+    private sealed class Watching(Inbox inbox) : IDisposable
+    {
+        public void Dispose() => inbox._onSubscribed = null;
     }
 }
 
