@@ -9,7 +9,9 @@ internal static class ApiLevels
 {
     public const string RequiredHeader = "Nats-Required-Api-Level:";
 
-    private static readonly string[] Keys = ["_nats.level", "_nats.req.level", "_nats.ver"];
+    private const string LevelKey = "_nats.level";
+    private const string RequiredKey = "_nats.req.level";
+    private const string VersionKey = "_nats.ver";
 
     /// <summary>Whether a message requires a level that this server lacks, or one that is not a number.</summary>
     public static bool AreTooLow(ReadOnlySpan<byte> headers) => HeaderBlock.Find(headers, "Nats-Required-Api-Level"u8) is { IsEmpty: false } value
@@ -19,12 +21,12 @@ internal static class ApiLevels
     public static IReadOnlyDictionary<string, string>? Show(IReadOnlyDictionary<string, string>? metadata, int required) => Optional.Of(
         new Dictionary<string, string>(metadata ?? new Dictionary<string, string>(), StringComparer.Ordinal)
         {
-            [Keys[0]] = ServerIdentity.ApiLevel.ToString(CultureInfo.InvariantCulture),
-            [Keys[1]] = required.ToString(CultureInfo.InvariantCulture),
-            [Keys[2]] = ServerIdentity.NatsVersion,
+            [LevelKey] = ServerIdentity.ApiLevel.ToString(CultureInfo.InvariantCulture),
+            [RequiredKey] = required.ToString(CultureInfo.InvariantCulture),
+            [VersionKey] = ServerIdentity.NatsVersion,
         });
 
     /// <summary>Removes those keys: clients send back what they were shown, and that must not count as a change.</summary>
     public static IReadOnlyDictionary<string, string>? Hide(IReadOnlyDictionary<string, string>? metadata) =>
-        Optional.Of(metadata?.Where(static pair => !Keys.Contains(pair.Key)).ToDictionary(StringComparer.Ordinal));
+        Optional.Of(metadata?.Where(static pair => pair.Key is not (LevelKey or RequiredKey or VersionKey)).ToDictionary(StringComparer.Ordinal));
 }

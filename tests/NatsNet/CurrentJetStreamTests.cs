@@ -1,3 +1,5 @@
+using Bayou.Testing;
+using Bayou.TestKit;
 using NATS.Client.Core;
 using NATS.Client.JetStream;
 using NATS.Client.JetStream.Models;
@@ -44,6 +46,26 @@ public sealed class CurrentJetStreamTests(JetStreamTests.Connected server) : ICl
         Assert.Equal((2UL, "5"), (ack.Seq, ack.Value));
         var total = await stream.GetDirectAsync<string>(new StreamMsgGetRequest { LastBySubj = "money.ann" }, cancellationToken: Token);
         Assert.Equal("""{"val":"-5"}""", total.Data);
+    }
+
+    [Fact]
+    public async Task Settings_allow_unknown_fields_and_make_ack_subjects_long()
+    {
+        using var directory = new TemporaryDirectory();
+        var file = directory.File("server.conf");
+        await File.WriteAllTextAsync(file, "jetstream { strict: false, domain: hub }\nfeature_flags { js_ack_fc_v2: true }", Token);
+        await using var lenient = await BayouTestServer.StartAsync("-c", file);
+        await using var connection = new NatsConnection(new NatsOpts { Url = lenient.Url.ToString() });
+        await connection.RequestAsync<string, string>("$JS.API.STREAM.CREATE.S", """{"name":"S","unknown":1}""", cancellationToken: Token);
+        var jetStream = new NatsJSContext(connection);
+        var consumer = await jetStream.CreateOrUpdateConsumerAsync("S", new ConsumerConfig("c"), Token);
+        await jetStream.PublishAsync("S", "one", cancellationToken: Token);
+
+        var message = (await consumer.NextAsync<string>(cancellationToken: Token))!;
+        Assert.Equal(("hub", "S", 1UL), (message.Metadata!.Value.Domain, message.Metadata.Value.Stream, message.Metadata.Value.Sequence.Stream));
+        await message.AckAsync(new AckOpts { DoubleAck = true }, Token);
+        await consumer.RefreshAsync(Token);
+        Assert.Equal(1UL, consumer.Info.AckFloor.StreamSeq);
     }
 
     [Fact]

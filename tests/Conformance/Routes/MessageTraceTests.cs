@@ -50,6 +50,23 @@ public sealed class MessageTraceTests
         Assert.Equal("orders.2", (await messages.NextAsync()).Subject);
     }
 
+    [Fact]
+    public async Task Account_TracesMessagesWithASampledParent()
+    {
+        await using var server = await ReloadingServer.StartAsync(
+            ServerKind.Gateway, "accounts { A { users: [ { user: a, password: a } ], msg_trace { dest: path, sampling: 100 } } }");
+        await using var client = await NatsConnection.ConnectAsync(server.Port, user: "a");
+        var (events, messages) = (client.Subscribe("path"), client.Subscribe("orders.*"));
+        foreach (var flags in (string[])["00", "01"])
+        {
+            var headers = $"NATS/1.0\r\ntraceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-{flags}\r\n\r\n";
+            client.Send(Operations.PublishWithHeaders($"orders.{flags}", headers, "x"u8));
+            Assert.Equal($"orders.{flags}", (await messages.NextAsync()).Subject);
+        }
+
+        Assert.Equal("orders.01", JsonElement.Parse((await events.NextAsync()).Payload).GetProperty("events")[0].GetProperty("subj").GetString());
+    }
+
     private static string Headers(bool isProbe) => $"NATS/1.0\r\nNats-Trace-Dest: path\r\n{(isProbe ? "Nats-Trace-Only: true\r\n" : "")}\r\n";
 
     /// <summary>The types of an event's steps, with the kind of their connections: 0 for a client, 1 for a route.</summary>

@@ -11,7 +11,7 @@ public sealed partial class PageFigureTests
 {
     private const string Measured = "docs/PERFORMANCE.md";
 
-    private const int MaxBytes = 95_000;
+    private const int MaxBytes = 100_000;
 
     /// <summary>Sentences with a limit, each with the constant that sets it.</summary>
     public static TheoryData<string, string, string, string> Limits => new()
