@@ -58,7 +58,7 @@ services:
     profiles: [ telemetry ]
     image: prom/prometheus
     command: [ "--config.file=/etc/bayou/prometheus.yml" ]
-    volumes: [ "./deploy/compose:/etc/bayou:ro" ]
+    volumes: [ "./deploy/compose:/etc/bayou:ro", "./deploy/prometheus:/etc/bayou-rules:ro" ]
     ports: [ "9090:9090" ]
   otel-collector:
     profiles: [ telemetry ]

@@ -77,6 +77,19 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <inheritdoc cref="IStreamsGrain.StepDownAsync"/>
     public Task<string?> StepDownAsync(StreamSettings stream, string? successor) => Streams.StepDownAsync(stream.Channel, successor);
 
+    /// <summary>Begins to move the replica that the request's server has of a stream to another server; returns the error if it cannot.</summary>
+    public async Task<ApiError?> MoveAsync(string name, PeerRequest request) => request.FindAmong(await Streams.ListServersAsync()) is not { } server
+        ? ApiErrors.ClusterPeerNotMember
+        : await Streams.MoveReplicaAsync(KeyOf(name), server) switch
+        {
+            { Outcome: StreamOutcome.Done } => null,
+            { Outcome: StreamOutcome.NoServers } => ApiErrors.PeerRemap,
+            var refused => StreamRequests.ErrorOf(refused),
+        };
+
+    /// <inheritdoc cref="StreamCatalog.FindMirrors"/>
+    public IEnumerable<string> FindMirrors(string name) => catalog.FindMirrors(KeyOf(name));
+
     /// <inheritdoc cref="StreamCatalog.ReachAsync"/>
     public Task ReachAsync(string name, ulong? version, TimeSpan limit) => catalog.ReachAsync(KeyOf(name), version, limit);
 

@@ -21,6 +21,8 @@ internal static class ApiAnswer
         return [.. Encoding.UTF8.GetBytes(head), .. ApiJson.Write(content).AsSpan(1)];
     }
 
+    public static bool IsRefusal(byte[] answer) => answer.AsSpan(0, Math.Min(answer.Length, 128)).IndexOf("_response\",\"error\":"u8) >= 0;
+
     public static byte[] Refuse(ApiOperation operation, ApiError error)
     {
         var page = new Refusal(error) { Total = 0, Offset = 0, Limit = 0 };
@@ -114,11 +116,10 @@ internal sealed record AccountLimitsInfo
 
     public bool MaxBytesRequired { get; init; }
 
-    /// <summary>The account's limits, with the server's storage limits as the fallback.</summary>
-    public static AccountLimitsInfo Of(StorageLimits limits, JetStreamOptions server) => new()
+    public static AccountLimitsInfo Of(StorageLimits limits) => new()
     {
-        MaxMemory = limits.MaxMemoryBytes ?? server.MaxMemoryBytes ?? -1,
-        MaxStorage = limits.MaxFileBytes ?? server.MaxFileBytes ?? -1,
+        MaxMemory = limits.MaxMemoryBytes ?? -1,
+        MaxStorage = limits.MaxFileBytes ?? -1,
         MaxStreams = limits.MaxStreams ?? -1,
         MaxConsumers = limits.MaxConsumers ?? -1,
         MaxAckPending = limits.MaxAckPending ?? -1,
@@ -137,21 +138,20 @@ internal sealed record RequestCounts(long Total, long Errors)
 /// <summary>Counts API requests since this server started. An account's requests are added to <paramref name="server"/> too.</summary>
 internal sealed class ApiCounts(ApiCounts? server = null)
 {
-    private static readonly byte[] RefusalMark = [.. "_response\",\"error\":"u8];
     private long _total;
     private long _errors;
 
     public RequestCounts Current => new(Interlocked.Read(ref _total), Interlocked.Read(ref _errors));
 
     /// <summary>Counts an answer.</summary>
-    public byte[] Count(byte[] answer)
+    public void Count(byte[] answer)
     {
         Interlocked.Increment(ref _total);
-        if (answer.AsSpan(0, Math.Min(answer.Length, 128)).IndexOf(RefusalMark) >= 0)
+        if (ApiAnswer.IsRefusal(answer))
         {
             Interlocked.Increment(ref _errors);
         }
 
-        return server?.Count(answer) ?? answer;
+        server?.Count(answer);
     }
 }

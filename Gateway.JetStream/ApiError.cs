@@ -104,6 +104,10 @@ internal static class ApiErrors
     public static readonly ApiError ConsumerEmptyFilter = new(400, 10139, "consumer filter in FilterSubjects cannot be empty");
     public static readonly ApiError ConsumerAlreadyExists = new(400, 10148, "consumer already exists");
     public static readonly ApiError ConsumerDoesNotExist = new(400, 10149, "consumer does not exist");
+    public static readonly ApiError ClusterPeerNotMember = new(400, 10040, "peer not a member");
+    public static readonly ApiError ClusterServerNotMember = new(400, 10044, "server is not a member of the cluster");
+    public static readonly ApiError PeerRemap = new(503, 10075, "peer remap failed");
+    public static readonly ApiError RaftGeneral = new(500, 10041, "the cluster refuses the change");
     public static readonly ApiError ClusterRequired = new(503, 10010, "JetStream clustering support required");
     public static readonly ApiError ConsumerPriorityPolicyWithoutGroup =
         new(400, 10159, "Setting PriorityPolicy requires at least one PriorityGroup to be set");

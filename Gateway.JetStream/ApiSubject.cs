@@ -22,6 +22,8 @@ internal readonly record struct ApiSubject(ApiOperation Operation, string Stream
         ["STREAM", "MSG", "GET", var stream] => new(ApiOperation.StreamMsgGet, stream),
         ["STREAM", "MSG", "DELETE", var stream] => new(ApiOperation.StreamMsgDelete, stream),
         ["STREAM", "LEADER", "STEPDOWN", var stream] => new(ApiOperation.StreamLeaderStepdown, stream),
+        ["STREAM", "PEER", "REMOVE", var stream] => new(ApiOperation.StreamRemovePeer, stream),
+        ["STREAM", "PEER", "EVACUATE", var stream] => new(ApiOperation.StreamEvacuatePeer, stream),
         ["CONSUMER", "CREATE", var stream] => new(ApiOperation.ConsumerCreate, stream),
         ["CONSUMER", "CREATE", var stream, var consumer, .. var filter] =>
             new(ApiOperation.ConsumerCreate, stream, consumer, string.Join('.', filter)),
@@ -56,6 +58,8 @@ internal enum ApiOperation
     StreamSnapshot,
     StreamRestore,
     StreamLeaderStepdown,
+    StreamRemovePeer,
+    StreamEvacuatePeer,
     ConsumerCreate,
     ConsumerDurableCreate,
     ConsumerInfo,
@@ -68,4 +72,10 @@ internal enum ApiOperation
     ConsumerLeaderStepdown,
     ConsumerMsgNext,
     DirectGet,
+
+    // Requests of the system account.
+    MetaLeaderStepdown,
+    MetaServerRemove,
+    MetaServerEvacuate,
+    AccountPurge,
 }

@@ -249,7 +249,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         WaitingCount = consumer.WaitingCount,
         PendingCount = consumer.PendingCount,
         PushBound = consumer.IsBound,
-        Cluster = streams.DescribeCluster(consumer.Leader, consumer.Followers, consumer.Lags),
+        Cluster = streams.DescribeCluster(consumer.Group ?? GroupFigures.Of(consumer.Leader, consumer.Followers)),
         Paused = PauseLeftOf(consumer.Settings) > TimeSpan.Zero,
         PauseRemaining = PauseLeftOf(consumer.Settings),
         Time = time.GetUtcNow(),

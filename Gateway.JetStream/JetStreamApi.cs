@@ -4,6 +4,7 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.JetStream.Backups;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
@@ -17,11 +18,15 @@ namespace Bayou.Gateway.JetStream;
 /// </summary>
 internal sealed partial class JetStreamApi
 {
+    private static readonly string[] Deletions = [ApiSubject.Prefix + "STREAM.DELETE.", ApiSubject.Prefix + "ACCOUNT.PURGE."];
+
     private readonly SubjectRouter _router;
     private readonly ChannelClient _channels;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly string? _domain;
+    private readonly string _account;
+    private readonly string _serverName;
     private readonly StreamingConnection _server = new();
     private readonly bool _isStrict;
     private readonly DirectGets _gets;
@@ -37,7 +42,7 @@ internal sealed partial class JetStreamApi
         _channels = channels;
         _time = time;
         _logger = logger;
-        _domain = options.JetStream.Domain;
+        (_domain, _account, _serverName) = (options.JetStream.Domain, account.Name, identity.Name);
         Counts = new ApiCounts(counts);
         Replies = new InternalPublishers(_router);
         _isStrict = options.JetStream.IsStrict;
@@ -53,8 +58,8 @@ internal sealed partial class JetStreamApi
             Advisories, Counts);
         Consumers = new ConsumerRequests(Streams, grains, channels, time, Advisories);
         _gets = new DirectGets(Streams, grains, stored, Replies, settings, time);
-        _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, time);
-        _restores = new StreamRestores(Streams, grains, stored, Replies, time, logger);
+        _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, Advisories, time);
+        _restores = new StreamRestores(Streams, grains, stored, Replies, Advisories, time, logger);
     }
 
     public StreamRequests Streams { get; }
@@ -92,6 +97,48 @@ internal sealed partial class JetStreamApi
         service.Keep(StreamRestores.ChunkSubjects, _restores, scope: scope, router: _router);
     }
 
+    /// <summary>Answers a request that is handled elsewhere; without a handler it gets no responders.</summary>
+    public void Answer(in PublishedMessage message, (ApiOperation Operation, Func<Task<object>> Handle)? request)
+    {
+        if (message.ReplyTo.IsEmpty)
+        {
+            return;
+        }
+
+        var call = CallOf(message, ApiSubject.Prefix.Length);
+        _ = AnswerAsync(ClientOf(message), Encoding.UTF8.GetString(message.ReplyTo), async () =>
+        {
+            if (request is not var (operation, handle))
+            {
+                return ApiReply.Status("503");
+            }
+
+            try
+            {
+                return Conclude(call, ApiAnswer.Write(operation, call.NeedsHigherLevel ? ApiErrors.RequiredApiLevel : await handle()));
+            }
+            catch (Exception exception)
+            {
+                return Fail(call, operation, exception);
+            }
+        });
+    }
+
+    private ApiCall CallOf(in PublishedMessage message, int prefixLength)
+    {
+        var client = message.Publisher as ClientConnection;
+        return new ApiCall(ApiSubject.Prefix + Encoding.UTF8.GetString(message.Subject[prefixLength..]), message.Payload.ToArray(), () => Describe(client))
+        {
+            NeedsHigherLevel = ApiLevels.AreTooLow(message.Headers),
+        };
+    }
+
+    /// <summary>Describes a client for this account. Of a client of another account it tells only that account.</summary>
+    private RequestInfo? Describe(ClientConnection? client) =>
+        client is null ? null
+        : RequestInfo.Of(client, _serverName, Streams.Limits.ClusterName) is var info && info.Acc == _account ? info
+        : new RequestInfo { Acc = info.Acc };
+
     /// <summary>The state of the connection that sent a message; on its read loop. This server's own messages have a separate state.</summary>
     private StreamingConnection ClientOf(in PublishedMessage message) => message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : _server;
 
@@ -120,52 +167,55 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>Handles a client's request. Returns null if the reply is sent separately: by the consumer for a pull, or by the snapshot sender.</summary>
-    private async Task<ApiReply?> HandleAsync(string subject, byte[] body, string replyTo, bool needsHigherLevel = false)
+    private async Task<ApiReply?> HandleAsync(ApiCall call, string replyTo)
     {
+        if (ApiSubject.Parse(call.Subject) is not { } request)
+        {
+            return ApiReply.Status("503");
+        }
+
+        var body = call.Body;
         try
         {
-            if (ApiSubject.Parse(subject) is not { } request)
-            {
-                return ApiReply.Status("503");
-            }
-
             switch (request.Operation)
             {
                 case ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet when !Streams.Account.AreAllowed:
                     return ApiReply.Status("503");
-                case var operation when !Streams.Account.AreAllowed:
-                    return Count(ApiAnswer.Refuse(operation, ApiErrors.NotEnabledForAccount));
-                case ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet when needsHigherLevel:
+                case ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet when call.NeedsHigherLevel:
                     return ApiReply.Status("412 Required Api Level");
-                case var operation when (needsHigherLevel ? ApiErrors.RequiredApiLevel : _isStrict ? UnknownFields.Check(operation, body) : null) is { } error:
-                    return Count(ApiAnswer.Refuse(operation, error));
+                case var operation when Check(call, operation) is { } error:
+                    return Conclude(call, ApiAnswer.Refuse(operation, error));
                 case ApiOperation.ConsumerMsgNext:
                     return await Consumers.PullAsync(request.Stream, request.Consumer, body, replyTo) is { } status ? new ApiReply(status, []) : null;
                 case ApiOperation.StreamSnapshot:
-                    await _snapshots.HandleAsync(request.Stream, body, answer => Replies.SendWithHeaders(replyTo, headers: [], Counts.Count(answer)));
+                    await _snapshots.HandleAsync(request.Stream, call, answer => Replies.SendWithHeaders(replyTo, headers: [], Conclude(call, answer).Body));
                     return null;
                 case ApiOperation.StreamRestore:
-                    return Count(await _restores.HandleAsync(request.Stream, body));
+                    return Conclude(call, await _restores.HandleAsync(request.Stream, call));
                 case ApiOperation.DirectGet:
                     return await _gets.HandleAsync(request, body, replyTo);
-                case var _ when subject.StartsWith(ApiSubject.ConsumerPrefix, StringComparison.Ordinal):
-                    return Count(await Consumers.HandleAsync(request, body));
+                case var _ when call.Subject.StartsWith(ApiSubject.ConsumerPrefix, StringComparison.Ordinal):
+                    return Conclude(call, await Consumers.HandleAsync(request, body));
                 default:
-                    return Count(await Streams.HandleAsync(request, body));
+                    return Conclude(call, await Streams.HandleAsync(request, body));
             }
         }
         catch (Exception exception)
         {
-            LogRequestFailed(exception, subject);
-            var operation = ApiSubject.Parse(subject)?.Operation ?? ApiOperation.AccountInfo;
-            return Count(ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail));
+            return Fail(call, request.Operation, exception);
         }
     }
 
-    private async Task<ApiReply?> HandleEarlyAsync(Task<bool> held, string subject, byte[] body, string replyTo, bool needsHigherLevel) =>
-        await held ? await HandleAsync(subject, body, replyTo, needsHigherLevel)
-        : ApiSubject.Parse(subject)?.Operation is { } operation and not (ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet)
-            ? Count(ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail))
+    private ApiError? Check(ApiCall call, ApiOperation operation) =>
+        !Streams.Account.AreAllowed ? ApiErrors.NotEnabledForAccount
+        : call.NeedsHigherLevel ? ApiErrors.RequiredApiLevel
+        : _isStrict ? UnknownFields.Check(operation, call.Body)
+        : null;
+
+    private async Task<ApiReply?> HandleEarlyAsync(Task<bool> held, ApiCall call, string replyTo) =>
+        await held ? await HandleAsync(call, replyTo)
+        : ApiSubject.Parse(call.Subject)?.Operation is { } operation and not (ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet)
+            ? Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail))
             : ApiReply.Status("503");
 
     private void AcknowledgeUpTo(ConsumerSettings consumer, ulong sequence)
@@ -177,7 +227,28 @@ internal sealed partial class JetStreamApi
 
     private ConsumerAckCollector CollectAcks(string stream, string consumer) => new(() => Streams.FindAsync(stream), consumer, _channels, _logger);
 
-    private ApiReply Count(byte[] answer) => new(default, Counts.Count(answer));
+    /// <summary>Counts and audits a request. A deletion of streams is logged too, since its audit event may have had no subscriber.</summary>
+    private ApiReply Conclude(ApiCall call, byte[] answer)
+    {
+        Counts.Count(answer);
+        Advisories.Audit(call, answer, _serverName);
+        if (!ApiAnswer.IsRefusal(answer) && Array.Exists(Deletions, prefix => call.Subject.StartsWith(prefix, StringComparison.Ordinal)))
+        {
+            var client = call.DescribeClient();
+            LogDeleted(call.Subject, _account, GoQuote.Quote(Encoding.UTF8.GetBytes(client?.User ?? "")), client?.Host, client?.Id);
+        }
+
+        return new(default, answer);
+    }
+
+    private ApiReply Fail(ApiCall call, ApiOperation operation, Exception exception)
+    {
+        LogRequestFailed(exception, call.Subject);
+        return Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail));
+    }
+
+    [LoggerMessage(3207, LogLevel.Information, "{Subject} in account {Account} done for user {User} at {Host} - cid:{Client}")]
+    private partial void LogDeleted(string subject, string account, string user, string? host, ulong? client);
 
     [LoggerMessage(3203, LogLevel.Warning, "JetStream request on {Subject} failed without an answer")]
     private partial void LogRequestFailed(Exception exception, string subject);
@@ -189,12 +260,10 @@ internal sealed partial class JetStreamApi
         {
             if (!message.ReplyTo.IsEmpty)
             {
-                var subject = ApiSubject.Prefix + Encoding.UTF8.GetString(message.Subject[prefixLength..]);
-                var (body, replyTo) = (message.Payload.ToArray(), Encoding.UTF8.GetString(message.ReplyTo));
-                var needsHigherLevel = ApiLevels.AreTooLow(message.Headers);
+                var (call, replyTo) = (api.CallOf(message, prefixLength), Encoding.UTF8.GetString(message.ReplyTo));
                 _ = api.AnswerAsync(api.ClientOf(message), replyTo, () => hold is null
-                    ? api.HandleAsync(subject, body, replyTo, needsHigherLevel)
-                    : api.HandleEarlyAsync(hold(body.Length), subject, body, replyTo, needsHigherLevel));
+                    ? api.HandleAsync(call, replyTo)
+                    : api.HandleEarlyAsync(hold(call.Body.Length), call, replyTo));
             }
         }
 
@@ -244,9 +313,13 @@ internal sealed partial class JetStreamApi
                 ? last
                 : _last = Find(ack.Stream, ack.Consumer);
             var said = new ConsumerAck(ack.Numbers.StreamSequence, meaning, body.Delay ?? default, ack.Numbers.DeliveryCount);
-            var isFirst = replyTo is null ? target.Collector.Add(said, client)
-                : body.Kind == AckKind.Next ? AddAndPull(target, said, client, replyTo, isOwn, body.Argument.ToArray())
-                : AddAndConfirm(target, said, client, replyTo, isOwn);
+            var advise = meaning is AckMeaning.Again or AckMeaning.Ended
+                ? api.Advisories.PrepareRefusal(
+                    Encoding.UTF8.GetString(ack.Stream), Encoding.UTF8.GetString(ack.Consumer), ack.Numbers, meaning == AckMeaning.Ended, body.Argument)
+                : null;
+            var isFirst = replyTo is null && advise is null ? target.Collector.Add(said, client)
+                : body.Kind == AckKind.Next ? AddAndPull(target, said, client, replyTo!, isOwn, body.Argument.ToArray())
+                : AddAndConfirm(target, said, client, replyTo, isOwn, advise);
             if (isFirst)
             {
                 _touched.Enqueue(target.Collector);
@@ -269,13 +342,25 @@ internal sealed partial class JetStreamApi
         private bool AddAndPull(Target target, in ConsumerAck ack, StreamingConnection client, string replyTo, bool isOwn, byte[] request)
         {
             var subject = $"{ApiSubject.ConsumerPrefix}MSG.NEXT.{Encoding.UTF8.GetString(target.Stream)}.{Encoding.UTF8.GetString(target.Consumer)}";
+            var call = new ApiCall(subject, request, static () => null);
             return target.Collector.Add(
-                ack, client,
-                isTaken => _ = !isOwn && isTaken != true ? null : api.AnswerAsync(client, replyTo, () => api.HandleAsync(subject, request, replyTo)));
+                ack, client, isTaken => _ = !isOwn && isTaken != true ? null : api.AnswerAsync(client, replyTo, () => api.HandleAsync(call, replyTo)));
         }
 
-        private bool AddAndConfirm(Target target, in ConsumerAck ack, StreamingConnection client, string replyTo, bool isOwn) =>
-            target.Collector.Add(ack, client, isTaken => Confirm(client, replyTo, isOwn || isTaken == true ? isTaken : null), isConfirmed: true);
+        private bool AddAndConfirm(Target target, in ConsumerAck ack, StreamingConnection client, string? replyTo, bool isOwn, Action? advise)
+        {
+            return target.Collector.Add(ack, client, OnTaken, isConfirmed: replyTo is not null);
+
+            void OnTaken(bool? isTaken)
+            {
+                if (isTaken == true)
+                {
+                    advise?.Invoke();
+                }
+
+                Confirm(client, replyTo, isOwn || isTaken == true ? isTaken : null);
+            }
+        }
 
         /// <summary>Replies to an ack. If the outcome is unknown there is no reply, and the client times out.</summary>
         private void Confirm(StreamingConnection client, string? replyTo, bool? isTaken)

@@ -24,6 +24,8 @@ public sealed class JetStreamGateway : IDisposable
     private readonly StreamCatalog _catalog;
     private readonly ConditionalWeakTable<Account, JetStreamApi> _apis = [];
     private readonly Func<Account, JetStreamApi> _open;
+    private readonly Func<ClusterRequests> _openClusterRequests;
+    private readonly ReplicaAdvisories? _advisories;
     private readonly bool _hasStandbys;
     private readonly TimeProvider _time;
     private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -36,7 +38,7 @@ public sealed class JetStreamGateway : IDisposable
     internal JetStreamGateway(
         GatewayOptions options, StreamingOptions streaming, ServerIdentity identity, AccountTable accounts, IGrainFactory grains, ChannelClient channels,
         StreamingService service, PublishBacklog backlog, ClientGate gate, TimeProvider time, ILogger<JetStreamGateway> logger, PayloadCipher? cipher,
-        CurrentSettings settings)
+        CurrentSettings settings, IServerReplicas? replicas)
     {
         var stored = new StoredMessages(cipher, () => _catalog!.WantLevel(FormatLevels.EncryptedHeaders));
         var (counts, batches) = (new ApiCounts(), new BatchRoom(options.JetStream.Limits.Batch, time));
@@ -45,7 +47,11 @@ public sealed class JetStreamGateway : IDisposable
         _catalog = new StreamCatalog(accounts, grains, Listen, _hasStandbys ? InterestScope.Cluster : InterestScope.ThisServer, gate, time, logger);
         _open = account => new JetStreamApi(account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger);
         Receivers = new AccountReceivers(Find);
-        Page = new JetStreamPage(Find, _catalog, grains, options.JetStream, counts, identity, () => _needsCluster && !service.IsServing, time);
+        var isAlone = options.Cluster is null && !_hasStandbys;
+        var health = new JetStreamHealth(accounts, replicas, () => service.IsServing && _catalog.IsKnown, () => _needsCluster || isAlone);
+        Page = new JetStreamPage(Find, _catalog, grains, replicas, health, options, counts, identity, time);
+        _advisories = replicas is null ? null : new ReplicaAdvisories(replicas, accounts, options, identity, time, logger);
+        _openClusterRequests = () => new ClusterRequests(Find(accounts.System.Name), Find, grains, replicas);
 
         StreamPublisher Listen(StreamSettings stream)
         {
@@ -67,7 +73,11 @@ public sealed class JetStreamGateway : IDisposable
 
     internal JetStreamPage Page { get; }
 
-    public void Dispose() => _catalog.Dispose();
+    public void Dispose()
+    {
+        _advisories?.Dispose();
+        _catalog.Dispose();
+    }
 
     /// <summary>Tells clients that JetStream is not available, until it is. For a server that may wait long for its cluster.</summary>
     /// <param name="hasCluster">
@@ -95,9 +105,13 @@ public sealed class JetStreamGateway : IDisposable
     /// </summary>
     public void Serve()
     {
-        _accounts.Serve(
-            account => Find(account.Name).Offer(_service, _hasStandbys ? InterestScope.WithStandbys : InterestScope.OwnClients),
-            account => _service.Leave(account.Router));
+        var scope = _hasStandbys ? InterestScope.WithStandbys : InterestScope.OwnClients;
+        _accounts.Serve(account => Find(account.Name).Offer(_service, scope), account => _service.Leave(account.Router));
+        if (_accounts.System != _accounts.Global)
+        {
+            _openClusterRequests().Offer(_service, _accounts.System.Router, scope);
+        }
+
         _following = _catalog.FollowAsync();
         _begun.SetResult();
     }

@@ -1,5 +1,5 @@
-using System.Globalization;
 using System.Text;
+using Bayou.Gateway.Monitoring;
 using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream;
@@ -72,14 +72,7 @@ internal static class JetStreamMetrics
     {
         foreach (var (name, help, read) in metrics)
         {
-            text.Append(CultureInfo.InvariantCulture, $"# HELP jetstream_{name} {help}\n# TYPE jetstream_{name} gauge\n");
-            foreach (var (item, labels) in items)
-            {
-                if (read(item) is { } value)
-                {
-                    text.Append(CultureInfo.InvariantCulture, $"jetstream_{name}{{{labels}}} {value}\n");
-                }
-            }
+            PrometheusText.WriteGauge(text, $"jetstream_{name}", help, items.Select(one => (one.Labels, read(one.Item))));
         }
     }
 
@@ -87,11 +80,7 @@ internal static class JetStreamMetrics
     private static double? SecondsSince(SequenceInfo place, DateTimeOffset now) =>
         place.LastActive is { } last ? (UnixTime.ToNanoseconds(now) - UnixTime.ToNanoseconds(last)) / 1e9 : null;
 
-    private static string Label(string name, string value)
-    {
-        var escaped = new StringBuilder(value).Replace("\\", "\\\\").Replace("\"", "\\\"").Replace("\n", "\\n");
-        return $"{name}=\"{escaped}\"";
-    }
+    private static string Label(string name, string value) => PrometheusText.Labels((name, value));
 
     /// <param name="Name">The metric's name without the common prefix.</param>
     /// <param name="Help">The metric's help text.</param>

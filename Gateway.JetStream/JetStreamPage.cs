@@ -1,206 +1,170 @@
+using System.Text.Json;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary><c>/jsz</c> of a server with JetStream: lists the streams of the whole cluster by account, whichever server is asked.</summary>
+/// <summary>
+/// <c>/jsz</c> of a server with JetStream. It shows the streams that have a replica on this server, so that sums over servers are those of nats-server; only
+/// the page of metrics shows the whole cluster.
+/// </summary>
 internal sealed class JetStreamPage(
-    Func<string, JetStreamApi> find, StreamCatalog catalog, IGrainFactory grains, JetStreamOptions options, ApiCounts counts, ServerIdentity identity,
-    Func<bool> lacksCluster, TimeProvider time) : IJetStreamReports
+    Func<string, JetStreamApi> find, StreamCatalog catalog, IGrainFactory grains, IServerReplicas? replicas, JetStreamHealth health, GatewayOptions options,
+    ApiCounts counts, ServerIdentity identity, TimeProvider time) : IJetStreamReports
 {
     private const int DefaultLimit = 1024;
 
-    private static readonly TimeSpan SummaryPatience = TimeSpan.FromMilliseconds(500);
+    private JetStreamOptions Own => options.JetStream;
 
-    public bool LacksCluster => lacksCluster();
+    private JetStreamLimitsReport Config => new(Own.MaxMemoryBytes ?? -1, Own.MaxFileBytes ?? -1, Own.StoreDirectory, Own.IsStrict);
 
-    private JetStreamLimitsReport Limits => new(options.MaxMemoryBytes ?? -1, options.MaxFileBytes ?? -1, options.StoreDirectory, options.IsStrict);
+    private ServerLimits Limits => new(Own.Limits.MaxAckPending, Own.Limits.MaxRequestBatch, Own.Limits.DuplicateWindow);
 
-    private JetStreamTotals Totals => new() { Accounts = catalog.AccountCount, Api = counts.Current };
+    public Task<IReadOnlyList<HealthProblem>> CheckAsync(HealthQuestion question) => health.CheckAsync(question);
 
-    public async Task<object> SummarizeAsync()
+    public async Task<JsonElement> SummarizeAsync()
     {
-        var storage = 0L;
-        try
+        var totals = Sum(await ListAsync());
+        return JsonElement.Parse(ApiJson.Write(new JetStreamSummary(RoomOf(totals), totals, await DescribeMetaAsync(), Limits)));
+    }
+
+    public async Task<byte[]?> BuildAsync(IQueryCollection query)
+    {
+        var (wishes, isForLeader) = (JszWishes.Of(query), query.GetBool("leader-only"));
+        var (offset, limit) = (Math.Max(0, query.GetInt("offset")), query.GetInt("limit") is > 0 and var given ? given : DefaultLimit);
+        var hasAccounts = query.GetBool("accounts") || wishes.HasStreams;
+        var meta = await DescribeMetaAsync();
+        if (isForLeader && (replicas is null || meta is { Replicas: null }))
         {
-            storage = (await SumAsync().WaitAsync(SummaryPatience, time)).Bytes;
+            return null;
         }
-        catch (Exception)
+
+        var here = await ListAsync();
+        var byAccount = here.ToLookup(static replica => ChannelKey.Parse(replica.Stream.Name).Account, StringComparer.Ordinal);
+        var names = catalog.Accounts.Union(byAccount.Select(static account => account.Key), StringComparer.Ordinal).Order(StringComparer.Ordinal).ToList();
+        string[]? shown = query["acc"].ToString() is { Length: > 0 } one ? catalog.HasJetStream(one) || names.Contains(one) ? [one] : []
+            : hasAccounts ? [.. names.Skip(offset).Take(limit)]
+            : null;
+        var led = wishes.HasGroups ? here.Where(static replica => replica.IsLeading).ToList() : null;
+        var totals = Sum(here);
+        return ApiJson.Write(Report(totals) with
         {
-            // No silo answers at the moment; that is logged elsewhere.
-        }
-
-        return new JetStreamSummary(Limits, Totals with { Storage = storage });
+            Config = RoomOf(totals),
+            Streams = here.Count,
+            StreamsLeader = led?.Count,
+            Consumers = here.Sum(static replica => replica.Figures.ConsumerCount),
+            ConsumersLeader = led?.Sum(static replica => replica.Figures.ConsumerCount),
+            Messages = here.Sum(static replica => replica.Figures.Messages),
+            MetaCluster = meta,
+            AccountDetails = shown is null ? null : await Task.WhenAll(shown.Select(name => DescribeAsync(name, byAccount[name], wishes))),
+            Total = names.Count,
+        });
     }
 
-    public async Task<byte[]> BuildAsync(IQueryCollection query)
+    public async Task<byte[]> BuildAsync(Account account, IQueryCollection query) => ApiJson.Write(await DescribeAsync(
+        account.Name, (await ListAsync()).Where(replica => ChannelKey.Parse(replica.Stream.Name).Account == account.Name), JszWishes.Of(query)));
+
+    public async Task<string> BuildMetricsAsync()
     {
-        var (hasAccounts, hasStreams, hasConsumers) = (query.GetBool("accounts"), query.GetBool("streams"), query.GetBool("consumers"));
-        var hasConfig = query.GetBool("config");
-        var (offset, limit) = (Math.Max(0, query.GetInt("offset")), query.GetInt("limit"));
-
-        // These options are parsed but ignored: every server answers for the whole cluster, whether or not it is a leader.
-        query.GetBool("leader-only");
-        query.GetBool("raft");
-        query.GetBool("stream-leader-only");
-
-        return ApiJson.Write(await ReportAsync(hasAccounts, hasStreams, hasConsumers, hasConfig, offset, limit > 0 ? limit : DefaultLimit));
+        var sums = await grains.GetGrain<IMonitoringGrain>(0).GetTotalsAsync();
+        var everything = new JszWishes(HasStreams: true, HasConsumers: true, HasConfig: true, HasGroups: false, IsLedOnly: false);
+        var accounts = (await grains.GetGrain<IStreamsGrain>(0).ListAsync())
+            .GroupBy(static stream => ChannelKey.Parse(stream.Name).Account, StringComparer.Ordinal);
+        return JetStreamMetrics.Write(
+            Report(new JetStreamTotals { Storage = sums.Bytes }) with
+            {
+                Streams = sums.Channels,
+                Consumers = sums.Consumers,
+                Messages = sums.Messages,
+                AccountDetails = await Task.WhenAll(accounts.Select(async account => new JetStreamAccount
+                {
+                    Name = account.Key,
+                    StreamDetail = await Task.WhenAll(account.Select(stream => AskLeaderAsync(find(account.Key), AccountStreams.Shown(stream), everything))),
+                })),
+            },
+            identity.Name);
     }
 
-    public async Task<byte[]> BuildAsync(Account account, IQueryCollection query)
+    private static async Task<StreamDetail> AskLeaderAsync(JetStreamApi account, StreamSettings stream, JszWishes wishes) =>
+        StreamDetail.Of(await account.Streams.DescribeAsync(stream), wishes.HasConsumers ? await account.Consumers.DescribeAllAsync(stream) : null, wishes);
+
+    private JetStreamReport Report(JetStreamTotals totals) => new(totals) { ServerId = identity.Id, Now = time.GetUtcNow(), Config = Config, Limits = Limits };
+
+    /// <summary>The limits, or the machine's room where none is set: dashboards divide by these numbers.</summary>
+    private JetStreamLimitsReport RoomOf(JetStreamTotals totals) => Config with
     {
-        var (hasStreams, hasConsumers, hasConfig) = (query.GetBool("streams"), query.GetBool("consumers"), query.GetBool("config"));
-        var streams = (await grains.GetGrain<IStreamsGrain>(0).ListAsync()).Where(stream => ChannelKey.Parse(stream.Name).Account == account.Name);
-        return ApiJson.Write(await DescribeAsync(
-            account.Name, hasStreams ? (api, stream) => DetailAsync(api, stream, hasConsumers, hasConfig) : null, streams.Select(AccountStreams.Shown)));
-    }
+        MaxMemory = Own.MaxMemoryBytes ?? GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
+        MaxStorage = Own.MaxFileBytes ?? (replicas?.FreeBytes is { } free ? Math.Min(free, long.MaxValue - totals.Storage) + totals.Storage : -1),
+    };
 
-    public async Task<string> BuildMetricsAsync() => JetStreamMetrics.Write(
-        await ReportAsync(hasAccounts: true, hasStreams: true, hasConsumers: true, hasConfig: true, offset: 0, limit: int.MaxValue), identity.Name);
+    private async Task<IReadOnlyList<StreamReplica>> ListAsync() => replicas is null ? [] : await replicas.ListAsync();
 
-    private Task<StreamingTotals> SumAsync() => grains.GetGrain<IMonitoringGrain>(0).GetTotalsAsync();
-
-    private async Task<JetStreamReport> ReportAsync(bool hasAccounts, bool hasStreams, bool hasConsumers, bool hasConfig, int offset, int limit)
+    private JetStreamTotals Sum(IReadOnlyList<StreamReplica> here) => new()
     {
-        var sums = await SumAsync();
-        var totals = Totals;
-        var areShown = hasStreams || hasConsumers;
-        return new JetStreamReport
-        {
-            ServerId = identity.Id,
-            Now = time.GetUtcNow(),
-            Config = Limits,
-            Storage = sums.Bytes,
-            Accounts = totals.Accounts,
-            Api = totals.Api,
-            Streams = sums.Channels,
-            Consumers = sums.Consumers,
-            Messages = sums.Messages,
-            Bytes = sums.Bytes,
-            AccountDetails = hasAccounts || areShown
-                ? await DescribeAsync(areShown ? (account, stream) => DetailAsync(account, stream, hasConsumers, hasConfig) : null, offset, limit)
-                : null,
-        };
-    }
+        Storage = here.Sum(static replica => (long)replica.Figures.Bytes),
+        ReservedStorage = long.CreateSaturating(here.Sum(static replica => replica.Stream.IsCapturing ? (double)replica.Stream.MaxBytes : 0)),
+        Accounts = catalog.Accounts.Count(),
+        HaAssets = here.Count(static replica => replica.Stream.Replicas > 1),
+        Api = counts.Current,
+    };
 
-    private static async Task<StreamDetail> DetailAsync(JetStreamApi account, StreamSettings stream, bool hasConsumers, bool hasConfig)
+    /// <summary>Describes the group of the metadata; null for a gateway or a server alone.</summary>
+    private async Task<MetaClusterInfo?> DescribeMetaAsync()
     {
-        var info = await account.Streams.DescribeAsync(stream);
-        return new StreamDetail
-        {
-            Name = info.Config.Name,
-            Created = info.Created,
-            Cluster = info.Cluster,
-            Config = hasConfig ? info.Config : null,
-            State = info.State,
-            ConsumerDetail = hasConsumers ? await account.Consumers.DescribeAllAsync(stream) : null,
-            Mirror = info.Mirror,
-            Sources = info.Sources,
-        };
+        var group = replicas is null ? null : await replicas.DescribeAsync(channel: null);
+        var size = group is null ? 0 : group.Followers.Length + (group.Leader is null ? 0 : 1);
+
+        // Tools find the leader by comparing this name with the server's, which may differ from its node id.
+        var leader = group?.Leader is { } name && name == replicas!.Name ? identity.Name : group?.Leader;
+        return size < 2 ? null : new MetaClusterInfo(options.Cluster?.Name, leader, group!.Reign is null ? null : PeerInfo.Of(group), size);
     }
 
-    /// <summary>Describes the global account and the accounts that have streams, with one page of the streams if they are shown.</summary>
-    private async Task<IReadOnlyList<JetStreamAccount>> DescribeAsync(Func<JetStreamApi, StreamSettings, Task<StreamDetail>>? detail, int offset, int limit)
-    {
-        var streams = await grains.GetGrain<IStreamsGrain>(0).ListAsync();
-        var shown = streams.Skip(offset).Take(limit).ToLookup(static stream => ChannelKey.Parse(stream.Name).Account, AccountStreams.Shown);
-        var names = streams.Select(static stream => ChannelKey.Parse(stream.Name).Account).Prepend(ChannelKey.Global).Distinct();
-        return await Task.WhenAll(names.Select(name => DescribeAsync(name, detail, shown[name])));
-    }
-
-    private async Task<JetStreamAccount> DescribeAsync(
-        string name, Func<JetStreamApi, StreamSettings, Task<StreamDetail>>? detail, IEnumerable<StreamSettings> streams)
+    private async Task<JetStreamAccount> DescribeAsync(string name, IEnumerable<StreamReplica> here, JszWishes wishes)
     {
         var account = find(name);
-        var info = await account.Streams.DescribeAccountAsync();
+        var details = wishes.HasStreams
+            ? Task.WhenAll(here.Where(replica => replica.IsLeading || !wishes.IsLedOnly).Select(replica => DescribeAsync(account, replica, wishes)))
+            : null;
+        var info = await TryAsync(account.Streams.DescribeAccountAsync);
         return new JetStreamAccount
         {
             Name = name,
-            Storage = info.Storage,
-            Api = info.Api,
-            Limits = info.Tiers is null ? info.Limits : null,
-            Tiers = info.Tiers,
-            StreamDetail = detail is null ? null : await Task.WhenAll(streams.Select(stream => detail(account, stream))),
+            Storage = info?.Storage ?? here.Sum(static replica => (long)replica.Figures.Bytes),
+            Api = account.Counts.Current,
+            Limits = info?.Tiers is null ? info?.Limits : null,
+            Tiers = info?.Tiers,
+            StreamDetail = details is null ? null : await details,
         };
     }
-}
 
-/// <summary>Totals of JetStream.</summary>
-internal record JetStreamTotals
-{
-    /// <summary>Always 0: all streams are counted in <see cref="Storage"/>.</summary>
-    public long Memory { get; init; }
+    private async Task<StreamDetail> DescribeAsync(JetStreamApi account, StreamReplica replica, JszWishes wishes)
+    {
+        var stream = AccountStreams.Shown(replica.Stream);
+        var detail = await TryAsync(() => AskLeaderAsync(account, stream, wishes)) ?? StreamDetail.Of(
+            account.Streams.Describe(stream, replica.Figures with { Group = await replicas!.DescribeAsync(stream.Channel) }), consumers: null, wishes);
 
-    public long Storage { get; init; }
+        // As with nats-server, only the leader counts what is still to be delivered: dashboards add it up over all servers.
+        return detail.Cluster?.Replicas?.Any(follower => follower.Name == replicas!.Name) != true ? detail : detail with
+        {
+            ConsumerDetail = detail.ConsumerDetail?.Select(static consumer => consumer with { PendingCount = 0, WaitingCount = 0 }).ToList(),
+        };
+    }
 
-    public long ReservedMemory { get; init; }
-
-    public long ReservedStorage { get; init; }
-
-    public int Accounts { get; init; }
-
-    public int HaAssets { get; init; }
-
-    public RequestCounts Api { get; init; } = new(0, 0);
-}
-
-internal sealed record JetStreamReport : JetStreamTotals
-{
-    public required string ServerId { get; init; }
-
-    public required DateTimeOffset Now { get; init; }
-
-    public required JetStreamLimitsReport Config { get; init; }
-
-    public int Streams { get; init; }
-
-    public int Consumers { get; init; }
-
-    public long Messages { get; init; }
-
-    public long Bytes { get; init; }
-
-    public IReadOnlyList<JetStreamAccount>? AccountDetails { get; init; }
-}
-
-internal sealed record JetStreamSummary(JetStreamLimitsReport Config, JetStreamTotals Stats);
-
-/// <summary>Negative for no limit.</summary>
-internal sealed record JetStreamLimitsReport(long MaxMemory, long MaxStorage, string? StoreDir, bool Strict);
-
-internal sealed record JetStreamAccount : JetStreamTotals
-{
-    public string Name { get; init; } = ChannelKey.Global;
-
-    public string Id => Name;
-
-    public AccountLimitsInfo? Limits { get; init; }
-
-    public IReadOnlyDictionary<string, AccountTier>? Tiers { get; init; }
-
-    public IReadOnlyList<StreamDetail>? StreamDetail { get; init; }
-}
-
-internal sealed record StreamDetail
-{
-    public required string Name { get; init; }
-
-    public required DateTimeOffset Created { get; init; }
-
-    public ClusterInfo? Cluster { get; init; }
-
-    public StreamConfig? Config { get; init; }
-
-    public required StreamState State { get; init; }
-
-    public IReadOnlyList<ConsumerInfo>? ConsumerDetail { get; init; }
-
-    public OriginInfo? Mirror { get; init; }
-
-    public IReadOnlyList<OriginInfo>? Sources { get; init; }
+    /// <summary>Asks the cluster; null if it cannot answer now. An operator needs the page most when leaders are missing.</summary>
+    private static async Task<T?> TryAsync<T>(Func<Task<T>> ask)
+        where T : class
+    {
+        try
+        {
+            return await ask();
+        }
+        catch (Exception exception) when (LeaderCalls.IsPassing(exception))
+        {
+            return null;
+        }
+    }
 }

@@ -2,6 +2,7 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Monitoring;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records.Encryption;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -29,7 +30,8 @@ public static class JetStreamServices
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILogger<JetStreamGateway>>(),
             provider.GetService<PayloadCipher>(),
-            provider.GetRequiredService<CurrentSettings>()))
+            provider.GetRequiredService<CurrentSettings>(),
+            provider.GetService<IServerReplicas>()))
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Receivers)
         .AddSingleton<IJetStreamReports>(static provider => provider.GetRequiredService<JetStreamGateway>().Page);
 }

@@ -48,6 +48,7 @@ internal static class SettingsCodec
         MarkerTtl = config.MarkerTtl,
         AllowsSchedules = config.AllowSchedules,
         IsCounter = config.IsCounter,
+        Tags = config.Placement?.Tags?.ToArray(),
     };
 
     /// <summary>Whether a stream's configuration was stored by a version that dropped the fields of nats-server 2.11 and later.</summary>

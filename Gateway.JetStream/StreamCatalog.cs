@@ -25,18 +25,27 @@ internal sealed partial class StreamCatalog(
     private readonly ConcurrentDictionary<string, Entry> _streams = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private ILookup<string, string> _mirrors = Array.Empty<string>().ToLookup(static name => name);
     private ulong _version;
     private volatile int _level;
     private volatile int _wantedLevel;
 
-    /// <summary>Number of accounts that have such streams; the global account always counts.</summary>
-    public int AccountCount => _streams.Keys.Select(static stream => ChannelKey.Parse(stream).Account).Append(ChannelKey.Global).Distinct().Count();
+    /// <summary>The accounts that have such streams, and the global account.</summary>
+    public IEnumerable<string> Accounts => _streams.Keys.Select(static stream => ChannelKey.Parse(stream).Account).Append(ChannelKey.Global).Distinct();
 
     /// <summary>Servers that can have replicas; 1 for a server alone.</summary>
     public int ServerCount { get; private set; } = 1;
 
     /// <summary>The format level that is in force, as of a moment ago.</summary>
     public int Level => _level;
+
+    /// <summary>Whether the cluster has told its streams.</summary>
+    public bool IsKnown { get; private set; }
+
+    public bool HasJetStream(string account) => accounts.Find(account) is { HasJetStream: true };
+
+    /// <summary>The mirrors of a stream, under the names that they have in its account.</summary>
+    public IEnumerable<string> FindMirrors(string name) => Volatile.Read(ref _mirrors)[name];
 
     /// <summary>Finds a stream by name; null if this gateway does not know it.</summary>
     public StreamSettings? Find(string name) => _streams.TryGetValue(name, out var entry) ? entry.Stream : null;
@@ -131,7 +140,15 @@ internal sealed partial class StreamCatalog(
             Follow(stream);
         }
 
-        _version = news.Version;
+        if (news.IsComplete || news.Changed.Length > 0)
+        {
+            Volatile.Write(ref _mirrors, _streams.Select(static entry => entry.Value.Stream).Where(static stream => stream.Mirror is not null).ToLookup(
+                static stream => ChannelKey.PrefixOf(ChannelKey.Parse(stream.Name).Account) + stream.Mirror!.Name,
+                static stream => ChannelKey.Parse(stream.Name).Name,
+                StringComparer.Ordinal));
+        }
+
+        (_version, IsKnown) = (news.Version, true);
         ServerCount = Math.Max(1, news.ServerCount);
         Interlocked.Exchange(ref _changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }

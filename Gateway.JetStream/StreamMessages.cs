@@ -31,6 +31,9 @@ internal sealed record StreamInfo
 
     public IReadOnlyList<OriginInfo>? Sources { get; init; }
 
+    /// <summary>The streams that have the same messages, in a cluster.</summary>
+    public IReadOnlyList<Alternate>? Alternates { get; init; }
+
     /// <summary>When this description was made.</summary>
     [JsonPropertyName("ts")]
     public required DateTimeOffset Time { get; init; }
@@ -75,35 +78,8 @@ internal sealed record StreamState
     public int ConsumerCount { get; init; }
 }
 
-/// <summary>The leader and followers of a stream or a consumer.</summary>
-internal sealed record ClusterInfo
-{
-    public string? Name { get; init; }
-
-    public string? Leader { get; init; }
-
-    public IReadOnlyList<PeerInfo>? Replicas { get; init; }
-}
-
-internal sealed record PeerInfo
-{
-    public required string Name { get; init; }
-
-    /// <summary>Whether the follower is alive and has caught up with the leader.</summary>
-    public bool Current { get; init; }
-
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool Offline { get; init; }
-
-    /// <summary>Time since the last contact with the follower.</summary>
-    public TimeSpan Active { get; init; }
-
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public ulong Lag { get; init; }
-
-    /// <summary>The id that nats-servers have in their clusters: a hash of the name.</summary>
-    public string Peer => SubjectNames.Hash(Name);
-}
+/// <summary>The origin of a set of mirrors, or one of the mirrors.</summary>
+internal sealed record Alternate(string Name, string? Domain, string Cluster);
 
 /// <summary><c>STREAM.INFO</c>.</summary>
 internal sealed record StreamInfoRequest
@@ -151,12 +127,6 @@ internal sealed record PurgeRequest
 }
 
 internal sealed record PurgeResult(bool Success, ulong Purged);
-
-/// <summary><c>LEADER.STEPDOWN</c> of a stream or a consumer.</summary>
-internal sealed record StepDownRequest
-{
-    public Placement? Placement { get; init; }
-}
 
 /// <summary>
 /// <c>STREAM.MSG.GET</c> and <c>DIRECT.GET</c>: by sequence or time, the last of a subject, or the next of a subject from there on. Only a direct get can ask

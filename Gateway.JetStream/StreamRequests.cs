@@ -18,7 +18,7 @@ internal sealed class StreamRequests(
     public AccountStreams Account => account;
 
     /// <summary>The current limits for the configurations that clients request.</summary>
-    public JetStreamLimits Limits => options.Limits with { MaxReplicas = account.ServerCount };
+    public JetStreamLimits Limits => options.Limits with { MaxReplicas = account.ServerCount, ClusterName = clusterName };
 
     private DateTimeOffset Now => time.GetUtcNow();
 
@@ -47,6 +47,7 @@ internal sealed class StreamRequests(
         ApiOperation.StreamMsgGet => GetAsync(stream, body),
         ApiOperation.StreamMsgDelete => EraseAsync(stream, body),
         ApiOperation.StreamLeaderStepdown => StepDownAsync(stream, body),
+        ApiOperation.StreamRemovePeer or ApiOperation.StreamEvacuatePeer => RemovePeerAsync(stream, body),
         _ => throw new NotSupportedException($"{operation} is no request about a stream."),
     };
 
@@ -56,12 +57,12 @@ internal sealed class StreamRequests(
         var usages = await account.SumAsync();
         var tiers = account.Limits.Where(static limits => limits.Replicas > 0).ToDictionary(
             static limits => $"R{limits.Replicas}",
-            limits => Describe(new AccountTier { Limits = AccountLimitsInfo.Of(limits, options) }, usages.Where(usage => usage.Replicas == limits.Replicas)));
+            limits => Describe(new AccountTier { Limits = AccountLimitsInfo.Of(limits) }, usages.Where(usage => usage.Replicas == limits.Replicas)));
         var info = new AccountInfo
         {
             Domain = options.Domain,
             Api = counts.Current,
-            Limits = AccountLimitsInfo.Of(account.FindLimits(replicas: 0) ?? new StorageLimits(), options),
+            Limits = AccountLimitsInfo.Of(account.FindLimits(replicas: 0) ?? new StorageLimits()),
             Tiers = tiers.Count > 0 ? tiers : null,
         };
         return (AccountInfo)Describe(info, usages);
@@ -194,7 +195,7 @@ internal sealed class StreamRequests(
         return await DescribeAsync(change.Stream!);
     }
 
-    private async Task<object> DeleteAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
+    public async Task<object> DeleteAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
     {
         if (!ApiJson.IsEmpty(body.Span))
         {
@@ -217,28 +218,17 @@ internal sealed class StreamRequests(
     }
 
     /// <summary>Moves the leadership of a stream, and with it that of its consumers, to another server.</summary>
-    public async Task<object> StepDownAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
-    {
-        if (account.ServerCount == 1)
-        {
-            return ApiErrors.ClusterRequired;
-        }
+    public async Task<object> StepDownAsync(StreamSettings stream, ReadOnlyMemory<byte> body) => account.ServerCount == 1
+        ? ApiErrors.ClusterRequired
+        : await StepDownRequest.HandleAsync(
+            body, GroupOf(await InspectAsync(stream, new StreamQuestion())), clusterName, successor => account.StepDownAsync(stream, successor));
 
-        if (!ApiJson.TryReadOptional<StepDownRequest>(body.Span, out var request))
-        {
-            return ApiErrors.InvalidJson;
-        }
-
-        var (placement, figures) = (request.Placement ?? new(), await InspectAsync(stream, new StreamQuestion()));
-        var reason = placement switch
-        {
-            _ when placement.Tags is not null || (placement.Cluster ?? clusterName) != clusterName => "no replacement peer connected",
-            { Preferred: { } name } when name == figures?.Leader => $"preferred server \"{name}\" is already leader",
-            { Preferred: { } name } when figures?.Followers.ContainsKey(name) != true => $"preferred server \"{name}\" not known",
-            _ => await account.StepDownAsync(stream, placement.Preferred),
-        };
-        return reason is null ? new Done() : ApiErrors.ClusterNoPeers with { Description = reason };
-    }
+    /// <summary>Moves a replica to another server. nats-server removes it even if no other server can take it; here it stays then.</summary>
+    private async Task<object> RemovePeerAsync(StreamSettings stream, ReadOnlyMemory<byte> body) =>
+        account.ServerCount == 1 ? ApiErrors.ClusterRequired
+        : !ApiJson.TryReadOptional<PeerRequest>(body.Span, out var request) ? ApiErrors.InvalidJson
+        : request.Named is null ? ApiErrors.BadRequest
+        : await account.MoveAsync(stream.Name, request) ?? (object)new Done();
 
     /// <summary>Reads the configuration of the named consumer, or of all the stream's consumers if the name is null.</summary>
     public async Task<Dictionary<string, ConsumerConfig>> ReadConsumersAsync(StreamSettings stream, string? name) =>
@@ -264,6 +254,8 @@ internal sealed class StreamRequests(
         StreamOutcome.SubjectsTaken => ApiErrors.StreamSubjectOverlap,
         StreamOutcome.NotFound => ApiErrors.StreamNotFound,
         StreamOutcome.TooMany => ApiErrors.MaximumStreamsLimit,
+        StreamOutcome.NoServers => ApiErrors.ClusterNoPeers with { Description = $"{ApiErrors.ClusterNoPeers.Description}, tags not matched" },
+        StreamOutcome.NoReplicaThere => ApiErrors.ClusterPeerNotMember,
         _ => ApiErrors.ClusterNotAvail with { Description = change.Reason.Length > 0 ? change.Reason : ApiErrors.ClusterNotAvail.Description },
     };
 
@@ -301,14 +293,23 @@ internal sealed class StreamRequests(
         }
 
         var info = await DescribeAsync(stream, new StreamQuestion(request.SubjectsFilter, request.Offset, request.DeletedDetails));
+        var origin = stream.Mirror?.Name ?? stream.Name;
+        if (account.ServerCount > 1 && account.FindMirrors(origin).Any())
+        {
+            var names = account.FindMirrors(origin).Order(StringComparer.Ordinal).Prepend(origin);
+            info = info with { Alternates = [.. names.Select(name => new Alternate(name, options.Domain, clusterName ?? ""))] };
+        }
+
         return info.Total > 0
             ? info with { Offset = request.Offset, Limit = StreamInfoRequest.MaxSubjects }
             : info with { Total = 0, Offset = 0, Limit = 0 };
     }
 
-    public async Task<StreamInfo> DescribeAsync(StreamSettings stream, StreamQuestion? question = null)
+    public async Task<StreamInfo> DescribeAsync(StreamSettings stream, StreamQuestion? question = null) =>
+        Describe(stream, await InspectAsync(stream, question ?? new StreamQuestion()), question);
+
+    public StreamInfo Describe(StreamSettings stream, StreamFigures? figures, StreamQuestion? question = null)
     {
-        var figures = await InspectAsync(stream, question ?? new StreamQuestion());
         if (figures is { LastSequence: 0 })
         {
             // The entry that sets the first sequence of a new stream may still be on its way.
@@ -340,7 +341,7 @@ internal sealed class StreamRequests(
                 ConsumerCount = figures.ConsumerCount,
             },
             Domain = options.Domain,
-            Cluster = DescribeCluster(figures?.Leader, figures?.Followers, figures?.Lags) ?? new ClusterInfo { Name = clusterName, Leader = serverName },
+            Cluster = DescribeCluster(GroupOf(figures)) ?? new ClusterInfo { Name = clusterName, Leader = serverName },
             Mirror = config.Mirror is { } mirror ? OriginInfo.Of(mirror, figures?.Origins.FirstOrDefault(), Now) : null,
             Sources = config.Sources?.Select((source, place) => OriginInfo.Of(source, figures?.Origins.ElementAtOrDefault(place), Now)).ToList(),
             Time = Now,
@@ -356,20 +357,11 @@ internal sealed class StreamRequests(
     }
 
     /// <summary>Describes the leader and the followers; null for a server alone.</summary>
-    public ClusterInfo? DescribeCluster(string? leader, IReadOnlyDictionary<string, bool>? followers, IReadOnlyDictionary<string, ulong>? lags) =>
-        account.ServerCount == 1 ? null : new ClusterInfo
-        {
-            Name = clusterName,
-            Leader = leader,
-            Replicas = followers is not { Count: > 0 }
-                ? null
-                : [.. followers.Select(follower => Describe(follower.Key, follower.Value, lags)).OrderBy(static peer => peer.Name, StringComparer.Ordinal)],
-        };
+    public ClusterInfo? DescribeCluster(GroupFigures? group) =>
+        account.ServerCount == 1 ? null : group is null ? new ClusterInfo { Name = clusterName } : ClusterInfo.Of(group, clusterName, Now);
 
-    private static PeerInfo Describe(string name, bool isAlive, IReadOnlyDictionary<string, ulong>? lags) =>
-        lags?.GetValueOrDefault(name) is var lag && lag is > 0
-            ? new PeerInfo { Name = name, Offline = !isAlive, Lag = lag.Value }
-            : new PeerInfo { Name = name, Current = isAlive, Offline = !isAlive };
+    private static GroupFigures? GroupOf(StreamFigures? figures) =>
+        figures is null ? null : figures.Group ?? GroupFigures.Of(figures.Leader, figures.Followers);
 
     private Task<StreamFigures?> InspectAsync(StreamSettings stream, StreamQuestion question) =>
         LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectAsync(question));

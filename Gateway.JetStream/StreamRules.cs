@@ -147,16 +147,13 @@ internal static class StreamRules
         _ => null,
     };
 
-    /// <summary>
-    /// Checks replicas and placement. A single server stores a placement and ignores it, as nats-server does; a cluster refuses it, since clients would rely on
-    /// it.
-    /// </summary>
+    /// <summary>Checks replicas and placement. A single server stores a placement and ignores it, as nats-server does.</summary>
     private static ApiError? CheckPlacement(StreamConfig config, JetStreamLimits limits) => config switch
     {
         { Placement.Preferred: not null } => StreamInvalidConfig("preferred server not permitted in placement"),
         { Replicas: > 1 } when limits.MaxReplicas == 1 => StreamReplicasNotSupported,
         _ when config.Replicas > limits.MaxReplicas => ClusterNoPeers,
-        { Placement: { Cluster: not null } or { Tags: not null } } when limits.MaxReplicas > 1 => ClusterNoPeers,
+        { Placement.Cluster: { } cluster } when limits.MaxReplicas > 1 && cluster != limits.ClusterName => ClusterNoPeers,
         _ => null,
     };
 

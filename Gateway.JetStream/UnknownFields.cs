@@ -40,6 +40,7 @@ internal static class UnknownFields
         ApiOperation.StreamSnapshot => typeof(SnapshotRequest),
         ApiOperation.StreamLeaderStepdown or ApiOperation.ConsumerLeaderStepdown => typeof(StepDownRequest),
         ApiOperation.ConsumerCreate or ApiOperation.ConsumerDurableCreate => typeof(ConsumerCreateRequest),
+        ApiOperation.StreamRemovePeer or ApiOperation.StreamEvacuatePeer => typeof(PeerRequest),
         ApiOperation.ConsumerPause => typeof(PauseRequest),
         _ => null,
     };

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Bayou.Gateway.Connections;
 using Bayou.Gateway.Listeners;
 using Bayou.Gateway.Routes;
 using Microsoft.AspNetCore.Connections;
@@ -14,7 +15,7 @@ namespace Bayou.Gateway;
 /// </summary>
 internal sealed class GatewayListeners(
     ConfiguredEndpoints configured, SocketTransportFactory sockets, ConnectionRoom room, TimeProvider time, ILogger<PatientListener> logger,
-    ClientGate? gate = null, IRoutePort? routePort = null)
+    ConnectionRegistry registry, ClientGate? gate = null, IRoutePort? routePort = null)
     : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private readonly TaskCompletionSource<IConnectionListener> _client = NewSource();
@@ -71,7 +72,7 @@ internal sealed class GatewayListeners(
             }
 
             var passed = known == _client || known == _webSocket ? gate : null;
-            listener = new PatientListener(listener, (IPEndPoint)endpoint, KindOf(endpoint), room, time, logger, passed);
+            listener = new PatientListener(listener, (IPEndPoint)endpoint, KindOf(endpoint), room, time, logger, passed) { Refusals = registry.Refusals };
             known.TrySetResult(listener);
             return listener;
         }

@@ -28,6 +28,9 @@ public sealed record GatewayOptions
     /// <summary>Name shown in INFO and monitoring; the server's id where none is given.</summary>
     public string? ServerName { get; init; }
 
+    /// <summary>Tags, in lower case, by which streams and system requests choose this server (<c>server_tags</c>). Default none.</summary>
+    public IReadOnlyList<string> Tags { get; init; } = [];
+
     /// <summary><c>host:port</c> that other servers and clients should be told instead of the listening address.</summary>
     public string? ClientAdvertise { get; init; }
 

@@ -54,6 +54,9 @@ public sealed record JetStreamLimits
 
     /// <summary>The most replicas that the cluster has servers for. Not a setting; 1 for a standalone server.</summary>
     public int MaxReplicas { get; init; } = 1;
+
+    /// <summary>The only cluster on which streams can be placed. Not a setting; null if it has no name.</summary>
+    public string? ClusterName { get; init; }
 }
 
 /// <summary>Limits for the atomic and fast batches that are open at one server (<c>jetstream { limits { batch { } } }</c>).</summary>

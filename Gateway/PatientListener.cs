@@ -1,4 +1,5 @@
 using System.Net;
+using Bayou.Gateway.Connections;
 using Bayou.Gateway.Listeners;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
@@ -23,6 +24,9 @@ internal sealed partial class PatientListener(
 
     private readonly CancellationTokenSource _unbound = new();
     private bool _isDisposed;
+
+    /// <summary>Counts the pauses; null to count none.</summary>
+    public RefusalCounts? Refusals { get; init; }
 
     /// <summary>The configured address with the bound port. A dual-stack socket would report a different address.</summary>
     public EndPoint EndPoint => inner.EndPoint is IPEndPoint bound ? new IPEndPoint(configured.Address, bound.Port) : inner.EndPoint;
@@ -92,6 +96,7 @@ internal sealed partial class PatientListener(
     {
         for (var pause = FirstPause; !room.TryTake(); pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
         {
+            Refusals?.Count(Refusal.OpenFiles);
             LogNoRoom(kind, (int)pause.TotalMilliseconds);
             using var over = CancellationTokenSource.CreateLinkedTokenSource(_unbound.Token, cancellationToken);
             await Task.Delay(pause, time, over.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -9,6 +9,9 @@ public static class FormatLevels
     /// <summary>Streams that change their number of replicas; new channels that avoid silos which are down.</summary>
     public const int Resizing = 3;
 
+    /// <summary>Tags of servers and streams; replicas that are moved one by one.</summary>
+    public const int Placement = 3;
+
     /// <summary>Headers of messages that are encrypted like their payloads.</summary>
     public const int EncryptedHeaders = 3;
 

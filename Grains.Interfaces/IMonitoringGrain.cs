@@ -58,6 +58,10 @@ public interface ISiloGrain : IGrainWithStringKey
     [Alias("Transfer"), ResponseTimeout("00:00:05")]
     Task<bool> TransferAsync(ulong group, ulong target);
 
+    /// <summary>Makes this silo record its tags in the metadata; false if those have no leader. Needs <see cref="FormatLevels.Placement"/>.</summary>
+    [Alias("TellTags"), ResponseTimeout("00:00:05")]
+    Task<bool> TellTagsAsync();
+
     /// <summary>Totals for the channels of the given groups, as far as this silo has replicas of them.</summary>
     [Alias("SumChannels"), ResponseTimeout("00:00:02")]
     Task<ChannelSums> SumChannelsAsync(IReadOnlyList<ulong> groups);

@@ -5,6 +5,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Leaders;
 using Bayou.Grains.Mirroring;
 using Bayou.Grains.Monitoring;
@@ -81,7 +82,11 @@ public static class GrainServices
         services.AddSingleton<ReplicaReader>();
         services.AddSingleton<SiloCalls>();
         services.AddSingleton(static provider => new GrainMetrics(
-            provider.GetRequiredService<IMeterFactory>(), provider.GetRequiredService<ReplicaHost>(), provider.GetRequiredService<SessionCount>()));
+            provider.GetRequiredService<IMeterFactory>(), provider.GetRequiredService<ReplicaHost>(), provider.GetRequiredService<SessionCount>(),
+            provider.GetRequiredService<ConsumerBacklogs>()));
+        services.AddSingleton<ConsumerBacklogs>();
+        services.AddSingleton<IServerReplicas>(static provider => new ServerReplicas(
+            provider.GetRequiredService<ReplicaHost>(), provider.GetRequiredService<SiloDeliveries>, provider.GetRequiredService<StreamingOptions>()));
         services.AddSingleton<IClusterAdministration, ClusterAdministration>();
         services.AddSingleton<OperatorPublisher>();
         services.AddSingleton<IChannelAdministration, ChannelAdministration>();

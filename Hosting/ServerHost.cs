@@ -1,3 +1,4 @@
+using Bayou.Gateway;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Gateway.Stan;
 using Bayou.Gateway.Stan.Partitioning;
@@ -79,7 +80,12 @@ internal static class ServerHost
     private static IServiceCollection AddReplication(this IServiceCollection services, ServerOptions options, ISiloStore store, Action<Exception> fail)
     {
         var replication = new ReplicationOptions { Replicas = options.Replicas, CompactionRate = options.CompactionRate };
-        services.AddReplicas(options.Streaming, replication, provider => ClusterServices.SettingsOf(options, provider), store, fail);
+        services.AddReplicas(
+            options.Streaming,
+            replication,
+            provider => ClusterServices.SettingsOf(options, provider) with { ReadTags = () => provider.GetRequiredService<CurrentSettings>().Options.Tags },
+            store,
+            fail);
         services.AddHostedService<ReplicaService>();
         return store.Files is { } files
             ? services.AddHostedService(provider => ActivatorUtilities.CreateInstance<ScrubService>(provider, files, options.ScrubInterval))

@@ -12,6 +12,9 @@ public sealed record ClusterSettings
     /// <summary>The names of the other silos that found the cluster together with this silo.</summary>
     public IReadOnlyList<string> Peers { get; init; } = [];
 
+    /// <summary>Reads the tags by which streams choose this silo (<c>server_tags</c>). A reload may change them.</summary>
+    public Func<IReadOnlyList<string>> ReadTags { get; init; } = static () => [];
+
     /// <summary>False for a silo that joins a cluster which others have founded.</summary>
     public bool MayFound { get; init; } = true;
 

@@ -6,6 +6,7 @@ using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Logging;
 using Bayou.Storage;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OpenTelemetry.Logs;
@@ -81,6 +82,11 @@ internal static class TelemetryServices
         if (options.Gateway.MonitoringPort is not null && !OpenTelemetrySettings.IsDisabled(app.Configuration))
         {
             app.MapPrometheusScrapingEndpoint(PagePath);
+
+            // A gateway has no consumers, and so an empty page.
+            var backlogs = app.Services.GetService<ConsumerBacklogs>();
+            app.MapGet(BacklogPage.Path, async () =>
+                Results.Text(BacklogPage.Write(backlogs is null ? [] : await backlogs.ReadAsync()), PrometheusText.ContentType));
         }
     }
 

@@ -14,7 +14,8 @@ namespace Bayou.Gateway.JetStream.Backups;
 /// behaviour only after its messages are restored, so that no new message comes between them.
 /// </summary>
 internal sealed partial class StreamRestores(
-    StreamRequests streams, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, TimeProvider time, ILogger logger) : IInternalSubscriber
+    StreamRequests streams, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, Advisories advisories, TimeProvider time, ILogger logger)
+    : IInternalSubscriber
 {
     private const string Prefix = "$JS.SNAPSHOT.RESTORE.";
 
@@ -33,16 +34,16 @@ internal sealed partial class StreamRestores(
     public static string ChunkSubjects => Prefix + ">";
 
     /// <summary>Answers a restore request with the subject for its chunks.</summary>
-    public async Task<byte[]> HandleAsync(string name, ReadOnlyMemory<byte> body)
+    public async Task<byte[]> HandleAsync(string name, ApiCall call)
     {
-        var (request, config, error) = await CheckAsync(name, body);
+        var (request, config, error) = await CheckAsync(name, call.Body);
         if (error is not null)
         {
             return ApiAnswer.Refuse(ApiOperation.StreamRestore, error);
         }
 
         var subject = $"{Prefix}{name}.{Guid.NewGuid():N}";
-        var restore = new Restore(request.State, config, TemporaryFile.Create());
+        var restore = new Restore(request.State, config, TemporaryFile.Create()) { TellEnd = advisories.TellTransfer(name, call, state: null) };
         restore.Deadline = time.CreateTimer(_ => Take(subject)?.Dispose(), state: null, Patience, Timeout.InfiniteTimeSpan);
         _restores[subject] = restore;
         return ApiAnswer.Write(ApiOperation.StreamRestore, new RestoreResult(subject));
@@ -122,11 +123,13 @@ internal sealed partial class StreamRestores(
         {
             using (restore)
             {
+                var bytes = restore.File.Length;
                 restore.File.Position = 0;
                 using var backup = await Task.Run(() => new StreamBackupReader(restore.File));
                 answer = await RestoreAsync(restore, backup) is { } error
                     ? ApiAnswer.Refuse(ApiOperation.StreamCreate, error)
                     : ApiAnswer.Write(ApiOperation.StreamCreate, await streams.DescribeAsync((await streams.FindAsync(restore.Config.Name))!));
+                restore.TellEnd(bytes);
             }
         }
         catch (Exception exception) when (exception is InvalidDataException or EndOfStreamException)
@@ -267,6 +270,9 @@ internal sealed partial class StreamRestores(
     /// <summary>A backup that is being received.</summary>
     private sealed record Restore(StreamState State, StreamConfig Config, FileStream File) : IDisposable
     {
+        /// <summary>Announces the end of the restore, with the bytes of the backup.</summary>
+        public required Action<long?> TellEnd { get; init; }
+
         public ITimer? Deadline { get; set; }
 
         /// <summary>Whether restored messages are in the new stream or channel, which then takes no others until the restore is complete.</summary>

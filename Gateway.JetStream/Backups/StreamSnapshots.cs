@@ -15,8 +15,8 @@ namespace Bayou.Gateway.JetStream.Backups;
 /// Sends backups of streams, chunk by chunk, to the clients that request them. The receiver acks each chunk, which limits the bytes in flight.
 /// </summary>
 internal sealed class StreamSnapshots(
-    StreamRequests streams, ConsumerRequests consumers, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, TimeProvider time)
-    : IInternalSubscriber
+    StreamRequests streams, ConsumerRequests consumers, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, Advisories advisories,
+    TimeProvider time) : IInternalSubscriber
 {
     private const int DefaultChunkBytes = 128 * 1024;
     private const int LargestChunkBytes = 1024 * 1024;
@@ -35,9 +35,9 @@ internal sealed class StreamSnapshots(
     public static string AckSubjects => "$JS.SNAPSHOT.ACK.>";
 
     /// <summary>Answers a snapshot request, and then sends the backup.</summary>
-    public async Task HandleAsync(string name, ReadOnlyMemory<byte> body, Action<byte[]> answer)
+    public async Task HandleAsync(string name, ApiCall call, Action<byte[]> answer)
     {
-        var (request, stream, error) = await CheckAsync(name, body);
+        var (request, stream, error) = await CheckAsync(name, call.Body);
         if (error is not null)
         {
             answer(ApiAnswer.Refuse(ApiOperation.StreamSnapshot, error));
@@ -49,7 +49,9 @@ internal sealed class StreamSnapshots(
         var channel = await FindChannelAsync(stream!);
         var info = await streams.DescribeAsync(stream!);
         answer(ApiAnswer.Write(ApiOperation.StreamSnapshot, new SnapshotResult(info.Config, info.State)));
+        var tellEnd = advisories.TellTransfer(name, call, info.State);
         await SendAsync(request, stream!, info, places, channel);
+        tellEnd(null);
     }
 
     public void OnMessage(in PublishedMessage message)

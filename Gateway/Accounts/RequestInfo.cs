@@ -11,7 +11,7 @@ namespace Bayou.Gateway.Accounts;
 /// The sender of a request from another account, as in nats-server's <c>Nats-Request-Info</c> header: the account and, if the importer shares them, the
 /// client's details.
 /// </summary>
-internal sealed record RequestInfo
+public sealed record RequestInfo
 {
     private const string Header = "Nats-Request-Info: ";
 
@@ -32,7 +32,10 @@ internal sealed record RequestInfo
     public string? ClientType { get; init; }
 
     /// <summary>Describes a client in full.</summary>
-    public static RequestInfo Of(ClientConnection client, AccountTable accounts) => new()
+    public static RequestInfo Of(ClientConnection client, AccountTable accounts) => Of(client, accounts.ServerName, accounts.ClusterName);
+
+    /// <inheritdoc cref="Of(ClientConnection, AccountTable)"/>
+    public static RequestInfo Of(ClientConnection client, string? server, string? cluster) => new()
     {
         Start = GoFormat.Time(client.Statistics.Start.Utc),
         Host = client.RemoteEndPoint?.Address.ToString(),
@@ -43,8 +46,8 @@ internal sealed record RequestInfo
         Lang = NullIfEmpty(client.Options.Language),
         Ver = NullIfEmpty(client.Options.Version),
         Rtt = RoundTripOf(client),
-        Server = accounts.ServerName,
-        Cluster = accounts.ClusterName,
+        Server = server,
+        Cluster = cluster,
         Kind = "Client",
         ClientType = "nats",
     };

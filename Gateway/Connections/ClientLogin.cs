@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Protocol;
@@ -21,6 +22,9 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
     private CalloutAnswer? _answer;
 
     public bool IsAccepted { get; private set; }
+
+    /// <summary>Whether the client's CONNECT was refused, and the log has the reason.</summary>
+    public bool IsRefused { get; private set; }
 
     /// <summary>Authenticator of the current users.</summary>
     private Authenticator Users => services.Settings.Now.Authenticators.For(connection.IsWebSocket);
@@ -53,8 +57,10 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
                 return ProtocolError.Undecided;
             }
 
-            attempt = attempt is not null && IsTrue(attempt) ? attempt : null;
-            var question = authenticator.FindQuestion(options, connection.Options, attempt);
+            attempt = attempt is null ? new RefusedAttempt(authenticator.Explain(connection.Options))
+                : attempt is RefusedAttempt || IsTrue(attempt) ? attempt
+                : Disprove(attempt);
+            var question = authenticator.FindQuestion(options, connection.Options, attempt is RefusedAttempt ? null : attempt);
             if (question is null)
             {
                 _answer = null;
@@ -71,15 +77,19 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
             }
 
             attempt = CheckProxy(authenticator, attempt);
-            IsAccepted = attempt is not (null or RefusedAttempt);
-            if (!IsAccepted)
+            IsAccepted = attempt is not RefusedAttempt;
+            if (attempt is RefusedAttempt refused)
             {
+                IsRefused = true;
+                services.Registry.Refusals.Count(Refusal.Login);
+                Log(refused);
                 return ProtocolError.AuthorizationViolation;
             }
 
             if (!connection.TryJoin(services.Accounts.GetOrAdd(attempt!.Account)))
             {
                 IsAccepted = false;
+                services.Registry.Refusals.Count(Refusal.MaxConnections);
                 return ProtocolError.MaxAccountConnectionsExceeded;
             }
 
@@ -119,7 +129,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
             var attempt = CheckProxy(authenticator, _answer is { } answer ? Find(authenticator, answer) : Find(authenticator));
             if (attempt is not null && (attempt.Account != connection.Account.Name || IsToBeAsked(authenticator, attempt)))
             {
-                SendAway(ProtocolError.None);
+                SendAway(ProtocolError.None, "The user has moved to another account, or needs the auth callout now");
             }
             else if (attempt is not null && IsUndecided(attempt))
             {
@@ -133,51 +143,36 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
             else
             {
                 var isUnknown = attempt is null && !string.IsNullOrEmpty(connection.Options.Login);
-                SendAway(isUnknown ? ProtocolError.None : (attempt as RefusedAttempt)?.Notice ?? ProtocolError.AuthorizationViolation);
+                var refused = attempt is null ? new RefusedAttempt(authenticator.Explain(connection.Options)) : attempt as RefusedAttempt ?? Disprove(attempt);
+                SendAway(isUnknown ? ProtocolError.None : refused.Notice, refused.Reason);
             }
         }
     }
 
     public void Dispose() => _timer?.Dispose();
 
-    private LoginAttempt? Find(Authenticator authenticator)
-    {
-        if (authenticator.OperatorUsers is not { } users)
-        {
-            return authenticator.Find(connection.Options, connection.Nonce);
-        }
+    /// <summary>The refusal of an attempt whose credentials are false.</summary>
+    private static RefusedAttempt Disprove(LoginAttempt attempt) =>
+        new(attempt is PasswordAttempt ? "Wrong password or token" : "Wrong signature") { Account = attempt.Account };
 
-        var attempt = users.Find(
-            connection.Options, connection.Nonce, connection.RemoteEndPoint?.Address, services.Time.GetUtcNow().ToUnixTimeSeconds());
-        if (attempt is RefusedAttempt { Reason: var reason })
-        {
-            LogRefused(services.Logger, connection, reason);
-        }
+    private static string Quote(string? text) => GoQuote.Quote(Encoding.UTF8.GetBytes(text ?? ""));
 
-        return attempt;
-    }
+    private LoginAttempt? Find(Authenticator authenticator) => authenticator.OperatorUsers is { } users
+        ? users.Find(connection.Options, connection.Nonce, connection.RemoteEndPoint?.Address, services.Time.GetUtcNow().ToUnixTimeSeconds())
+        : authenticator.Find(connection.Options, connection.Nonce);
 
     private LoginAttempt Find(Authenticator authenticator, CalloutAnswer answer)
     {
         var attempt = authenticator.Find(answer, connection.RemoteEndPoint?.Address, services.Time.GetUtcNow().ToUnixTimeSeconds());
-        if (attempt is RefusedAttempt { MayChange: false, Reason: var reason })
-        {
-            LogNotLetIn(services.Logger, connection, answer.Question.Account, reason);
-        }
-
-        return attempt;
+        return attempt is RefusedAttempt refused ? refused with { Reason = $"Auth callout in account {answer.Question.Account}: {refused.Reason}" } : attempt;
     }
 
-    private LoginAttempt? CheckProxy(Authenticator authenticator, LoginAttempt? attempt)
-    {
-        var judged = connection.IsInProcess ? attempt : authenticator.CheckProxy(attempt, connection.Options, connection.Nonce);
-        if (!ReferenceEquals(judged, attempt))
-        {
-            LogNotProxied(services.Logger, connection, ((RefusedAttempt)judged!).Reason);
-        }
+    private LoginAttempt? CheckProxy(Authenticator authenticator, LoginAttempt? attempt) =>
+        connection.IsInProcess ? attempt : authenticator.CheckProxy(attempt, connection.Options, connection.Nonce);
 
-        return judged;
-    }
+    private void Log(RefusedAttempt refused) => LogRefused(
+        services.Logger, connection, Quote(connection.Options.Login),
+        refused.Account == AccountNames.Global ? "" : $", Account {Quote(refused.Account)}", refused.Reason);
 
     /// <summary>Whether a client that was admitted without the auth callout would now need the callout's approval.</summary>
     private bool IsToBeAsked(Authenticator authenticator, LoginAttempt attempt) => _answer is null && attempt is not RefusedAttempt
@@ -249,7 +244,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
             (_judged, _verdict) = (attempt, verdict);
             if (!verdict && !connection.IsClosed)
             {
-                SendAway(ProtocolError.AuthorizationViolation);
+                SendAway(ProtocolError.AuthorizationViolation, Disprove(attempt).Reason);
             }
         }
     }
@@ -261,7 +256,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
         {
             if (IsAccepted && !connection.IsClosed)
             {
-                SendAway(notice);
+                SendAway(notice, "The login has expired");
             }
         }
     }
@@ -269,10 +264,10 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
     /// <summary>
     /// Closes the client, which may do nothing more; operations that it has already sent are ignored. Without a notice, no error line is sent.
     /// </summary>
-    private void SendAway(ProtocolError notice)
+    private void SendAway(ProtocolError notice, string reason)
     {
         IsAccepted = false;
-        LogNotAnyMore(services.Logger, connection, GoQuote.Quote(Encoding.UTF8.GetBytes(connection.Options.Login ?? "")));
+        Log(new RefusedAttempt(reason) { Account = connection.Account.Name });
         foreach (var subscription in connection.Subscriptions.Snapshot())
         {
             connection.End(subscription);
@@ -327,17 +322,8 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
         connection.Permissions = permissions;
     }
 
-    [LoggerMessage(1008, LogLevel.Error, "{Connection} - authentication error - User {User}")]
-    private static partial void LogNotAnyMore(ILogger logger, ClientConnection connection, string user);
-
-    [LoggerMessage(1010, LogLevel.Debug, "{Connection} - {Reason}")]
-    private static partial void LogRefused(ILogger logger, ClientConnection connection, string reason);
-
-    [LoggerMessage(1011, LogLevel.Warning, "{Connection} - authentication error: auth callout in account {Account}: {Reason}")]
-    private static partial void LogNotLetIn(ILogger logger, ClientConnection connection, string account, string reason);
-
-    [LoggerMessage(1331, LogLevel.Warning, "{Connection} - authentication error: {Reason}")]
-    private static partial void LogNotProxied(ILogger logger, ClientConnection connection, string reason);
+    [LoggerMessage(1008, LogLevel.Error, "{Connection} - authentication error - User {User}{Account}: {Reason}")]
+    private static partial void LogRefused(ILogger logger, ClientConnection connection, string user, string account, string reason);
 
     [LoggerMessage(1009, LogLevel.Error, "{Connection} - authentication error: comparing the password failed")]
     private static partial void LogNotCompared(ILogger logger, Exception failure, ClientConnection connection);

@@ -18,4 +18,7 @@ internal sealed partial class ClientSession
 
     [LoggerMessage(1007, LogLevel.Error, "{Connection} - Subscription Violation - User \"{User}\", Subject {Subject}{Queue}, SID {Sid}")]
     private static partial void LogSubscriptionViolation(ILogger logger, ClientConnection connection, string user, string subject, string queue, string sid);
+
+    [LoggerMessage(1332, LogLevel.Error, "{Connection} - maximum connections exceeded: max_connections and the limit on open files allow {Count}")]
+    private static partial void LogFull(ILogger logger, ClientConnection connection, int count);
 }

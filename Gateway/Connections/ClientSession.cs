@@ -37,6 +37,9 @@ internal sealed partial class ClientSession : IDisposable
 
     public bool IsAuthenticated => _login.IsAccepted;
 
+    /// <inheritdoc cref="ClientLogin.IsRefused"/>
+    public bool IsRefused => _login.IsRefused;
+
     /// <summary>Whether messages may have headers.</summary>
     public bool TakesHeaders => !_services.Options.NoHeaderSupport;
 
@@ -69,6 +72,8 @@ internal sealed partial class ClientSession : IDisposable
         }
         else
         {
+            _services.Registry.Refusals.Count(Refusal.MaxConnections);
+            LogFull(_services.Logger, Connection, _services.Options.MaxClients);
             Connection.Fail(ProtocolError.MaxConnectionsExceeded);
         }
 

@@ -200,7 +200,12 @@ public sealed partial class ConnectionReader
             return false;
         }
 
-        LogProtocolError(_services.Logger, _connection, error);
+        // A refused login has a line of its own, with the reason.
+        if (error != ProtocolError.AuthorizationViolation || _connection is not ClientConnection { Session.IsRefused: true })
+        {
+            LogProtocolError(_services.Logger, _connection, error);
+        }
+
         _connection.Fail(error);
         return false;
     }

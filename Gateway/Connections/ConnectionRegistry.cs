@@ -20,13 +20,16 @@ internal sealed class ConnectionRegistry(int maxClosedCount)
     private ulong _lastId;
     private int _openCount;
     private long _totalCount;
-    private ConnectionTotals _closedTotals;
+    private ConnectionTotals _closedClientTotals;
+    private ConnectionTotals _closedRouteTotals;
 
     /// <summary>Raised when a client has logged in. Handlers must neither block nor throw.</summary>
     public event Action<ClientConnection>? LoggedIn;
 
     /// <summary>Raised when a client's connection has ended. Handlers must neither block nor throw.</summary>
     public event Action<ClientConnection>? Closed;
+
+    public RefusalCounts Refusals { get; } = new();
 
     public int OpenCount => Volatile.Read(ref _openCount);
 
@@ -72,7 +75,7 @@ internal sealed class ConnectionRegistry(int maxClosedCount)
         {
             _open.TryRemove(connection.Id.Value, out _);
             var totals = ConnectionTotals.Of(connection);
-            _closedTotals = _closedTotals.Add(totals);
+            _closedClientTotals = _closedClientTotals.Add(totals);
             connection.Account.ClosedTotals = connection.Account.ClosedTotals.Add(totals);
             _closed.Enqueue(closed);
             while (_closed.Count > maxClosedCount)
@@ -104,7 +107,7 @@ internal sealed class ConnectionRegistry(int maxClosedCount)
         {
             if (_routes.TryRemove(route.Id.Value, out _))
             {
-                _closedTotals = _closedTotals.Add(ConnectionTotals.Of(route));
+                _closedRouteTotals = _closedRouteTotals.Add(ConnectionTotals.Of(route));
             }
         }
     }
@@ -138,15 +141,18 @@ internal sealed class ConnectionRegistry(int maxClosedCount)
     /// </summary>
     public ConnectionTotals GetTotals()
     {
+        var (clients, routes) = GetTotalsByKind();
+        return clients.Add(routes);
+    }
+
+    /// <inheritdoc cref="GetTotals"/>
+    public (ConnectionTotals Clients, ConnectionTotals Routes) GetTotalsByKind()
+    {
         lock (_gate)
         {
-            var totals = _closedTotals;
-            foreach (var connection in Open.Concat(_routes.Select(static pair => pair.Value)))
-            {
-                totals = totals.Add(ConnectionTotals.Of(connection));
-            }
-
-            return totals;
+            return (
+                Open.Aggregate(_closedClientTotals, static (sum, client) => sum.Add(ConnectionTotals.Of(client))),
+                _routes.Aggregate(_closedRouteTotals, static (sum, route) => sum.Add(ConnectionTotals.Of(route.Value))));
         }
     }
 }

@@ -12,6 +12,7 @@ public static class MessageTracing
     /// <summary>The OpenTelemetry source name of the spans.</summary>
     public const string SourceName = "Bayou.Gateway";
 
+    private const string Operation = "route";
     private const string Parent = "traceparent";
     private static readonly ActivitySource Source = new(SourceName);
 
@@ -23,10 +24,12 @@ public static class MessageTracing
             return null;
         }
 
-        var name = Encoding.UTF8.GetString(subject);
-        var span = Source.StartActivity($"route {name}", ActivityKind.Server, parent);
-        span?.SetTag("messaging.system", "nats").SetTag("messaging.destination.name", name);
-        return span;
+        // A subject that is used once would make a span name of its own, which collectors cannot group.
+        var isTemporary = subject.StartsWith("_INBOX"u8) || subject.StartsWith("_R_."u8) || subject.StartsWith("$JS.ACK."u8);
+        var name = isTemporary ? null : Encoding.UTF8.GetString(subject);
+        return Source.StartActivity(name is null ? Operation : $"{Operation} {name}", ActivityKind.Server, parent)
+            ?.SetTag("messaging.system", "nats").SetTag("messaging.operation.name", Operation)
+            .SetTag("messaging.destination.name", name).SetTag("messaging.destination.temporary", isTemporary ? true : null);
     }
 
     internal static void End(Activity? span, int receivers)

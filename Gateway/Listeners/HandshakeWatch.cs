@@ -1,4 +1,6 @@
+using System.IO.Pipelines;
 using System.Net.Security;
+using Bayou.Gateway.Connections;
 using Bayou.Gateway.Tls;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
@@ -8,9 +10,10 @@ namespace Bayou.Gateway.Listeners;
 /// <summary>Logs failed handshakes, because Kestrel ends such connections without a log line that an operator would see.</summary>
 /// <param name="options">Gives the handshake timeout.</param>
 /// <param name="kind">The kind of connection, for the log: empty for clients, otherwise with a trailing space.</param>
+/// <param name="registry">Counts the failures.</param>
 /// <param name="time">Clock that detects a timeout.</param>
 /// <param name="logger">Logs the failures.</param>
-internal sealed partial class HandshakeWatch(TlsOptions options, string kind, TimeProvider time, ILogger<HandshakeWatch> logger)
+internal sealed partial class HandshakeWatch(TlsOptions options, string kind, ConnectionRegistry registry, TimeProvider time, ILogger<HandshakeWatch> logger)
 {
     /// <summary>Tolerance for the coarse timer that ends a handshake.</summary>
     private static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(50);
@@ -22,8 +25,8 @@ internal sealed partial class HandshakeWatch(TlsOptions options, string kind, Ti
     public static SslServerAuthenticationOptions Begin(ConnectionContext connection, TlsHandshake handshake, string host)
     {
         var progress = connection.Features.Get<Progress>()!;
-        progress.Failure = "the other side refused this server's certificate, or they have no version or cipher suite in common";
-        return handshake.Accept(refusal => progress.Failure = refusal, host, connection.Features.Get<ClientHello>());
+        progress.HasBegun = true;
+        return handshake.Accept(refusal => progress.Refusal = refusal, host, connection.Features.Get<ClientHello>());
     }
 
     /// <summary>Middleware after the handshake, which marks it as successful.</summary>
@@ -35,8 +38,9 @@ internal sealed partial class HandshakeWatch(TlsOptions options, string kind, Ti
 
     private async Task WatchAsync(ConnectionContext connection, ConnectionDelegate handshake)
     {
-        var progress = new Progress();
+        var progress = new Progress(connection.Transport);
         connection.Features.Set(progress);
+        connection.Transport = progress;
         var begin = time.GetTimestamp();
         await handshake(connection);
         if (progress.IsDone)
@@ -49,10 +53,12 @@ internal sealed partial class HandshakeWatch(TlsOptions options, string kind, Ti
         var name = $"{connection.RemoteEndPoint}{number}";
         if (time.GetElapsedTime(begin) < options.Timeout - TimerSlack)
         {
+            registry.Refusals.Count(Refusal.Tls);
             LogFailed(name, kind, progress.Failure);
         }
         else
         {
+            registry.Refusals.Count(Refusal.TlsTimeout);
             LogTimeout(name, kind);
         }
     }
@@ -63,11 +69,49 @@ internal sealed partial class HandshakeWatch(TlsOptions options, string kind, Ti
     [LoggerMessage(1321, LogLevel.Error, "{Connection} - TLS {Kind}handshake timeout")]
     private partial void LogTimeout(string connection, string kind);
 
-    private sealed class Progress
+    /// <summary>State of a handshake. Stands before the connection's input, to see whether that ended before the other side said what is wrong.</summary>
+    private sealed class Progress(IDuplexPipe transport) : PipeReader, IDuplexPipe
     {
+        private readonly PipeReader _input = transport.Input;
+        private bool _hasEnded;
+
+        public PipeReader Input => this;
+
+        public PipeWriter Output => transport.Output;
+
+        public bool HasBegun { get; set; }
+
         public bool IsDone { get; set; }
 
+        /// <summary>Why this server refused the other side's certificate; null if it did not.</summary>
+        public string? Refusal { get; set; }
+
         /// <summary>The reason to log if the handshake fails.</summary>
-        public string Failure { get; set; } = "the other side began no handshake";
+        public string Failure => Refusal
+            ?? (!HasBegun ? "the other side began no handshake"
+                : _hasEnded ? "the other side closed the connection without a reason: its own timeout ran out, or it distrusts this server's certificate"
+                : "the other side refused this server's certificate, or they have no version or cipher suite in common");
+
+        public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
+            IsDone ? _input.ReadAsync(cancellationToken) : WatchAsync(cancellationToken);
+
+        public override bool TryRead(out ReadResult result) => _input.TryRead(out result);
+
+        public override void AdvanceTo(SequencePosition consumed) => _input.AdvanceTo(consumed);
+
+        public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => _input.AdvanceTo(consumed, examined);
+
+        public override void CancelPendingRead() => _input.CancelPendingRead();
+
+        public override void Complete(Exception? exception = null) => _input.Complete(exception);
+
+        private async ValueTask<ReadResult> WatchAsync(CancellationToken cancellation)
+        {
+            // Stays set if the read throws, as it does when the connection is reset.
+            _hasEnded = true;
+            var result = await _input.ReadAsync(cancellation);
+            _hasEnded = result is { IsCompleted: true, Buffer.IsEmpty: true };
+            return result;
+        }
     }
 }

@@ -118,6 +118,16 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
         return TakesSignatures && !string.IsNullOrEmpty(connect.NKey) ? FindKey(connect, nonce) : FindUser(connect);
     }
 
+    /// <summary>Says for the log why <see cref="Find(ConnectOptions, string?)"/> has found nothing to check.</summary>
+    public string Explain(ConnectOptions connect) =>
+        connect.NewAccount || !string.IsNullOrEmpty(connect.Account) ? "A client may not choose its account"
+        : _barred.Contains((connect.Login ?? "", connect.IsWebSocket)) ? "The user may not use this type of connection"
+        : _subjects is not null ? "The certificate names no user"
+        : SaysNothing(connect) ? "No credentials"
+        : !_users.TryGetValue(connect.Login ?? "", out var user) ? "No such user"
+        : user.Key is null ? "The user needs a certificate"
+        : "The user needs a signature";
+
     /// <summary>
     /// Refuses a login that needs a trusted proxy and has none, and any login with the signature of another proxy. Returns other attempts unchanged.
     /// </summary>
@@ -130,12 +140,12 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
 
         if (_proxies.Length == 0 || nonce is null || string.IsNullOrEmpty(connect.ProxySignature))
         {
-            return attempt.NeedsProxy || options.IsProxyRequired ? new RefusedAttempt("Proxy Required") : attempt;
+            return attempt.NeedsProxy || options.IsProxyRequired ? new RefusedAttempt("Proxy Required") { Account = attempt.Account } : attempt;
         }
 
         return Array.Exists(_proxies, key => key.HasSigned(Encoding.ASCII.GetBytes(nonce), connect.ProxySignature))
             ? attempt
-            : new RefusedAttempt("Proxy Not Trusted");
+            : new RefusedAttempt("Proxy Not Trusted") { Account = attempt.Account };
     }
 
     /// <summary>The question to ask an auth callout service before a client is let in; null if no service has a say.</summary>

@@ -1,4 +1,3 @@
-using System.Text.Json.Serialization;
 using Bayou.Gateway.Protocol;
 using Microsoft.AspNetCore.Http;
 
@@ -53,8 +52,5 @@ internal sealed record LeafzReport
     public required string ServerId { get; init; }
     public required string Now { get; init; }
     public int Leafnodes { get; init; }
-
-    /// <summary>Written as null, which is an empty list to Go.</summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
-    public IReadOnlyList<string>? Leafs { get; init; }
+    public IReadOnlyList<string> Leafs { get; init; } = [];
 }

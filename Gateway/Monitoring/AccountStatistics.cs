@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Bayou.Gateway.Connections;
 
 namespace Bayou.Gateway.Monitoring;
 
@@ -6,6 +7,7 @@ namespace Bayou.Gateway.Monitoring;
 internal record AccountStatistics
 {
     public required string Acc { get; init; }
+    public string Name => Acc;
     public int Conns { get; init; }
     public int Leafnodes { get; init; }
     public long TotalConns { get; init; }
@@ -28,4 +30,9 @@ internal sealed record AccountEvent : AccountStatistics
     public SystemServer Server { get; }
 }
 
-internal readonly record struct DataFigures(long Msgs, long Bytes);
+internal readonly record struct DataFigures(long Msgs, long Bytes)
+{
+    public static DataFigures Sent(ConnectionTotals totals) => new(totals.OutMessageCount, totals.OutBytes);
+
+    public static DataFigures Received(ConnectionTotals totals) => new(totals.InMessageCount, totals.InBytes);
+}

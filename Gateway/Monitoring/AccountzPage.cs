@@ -30,6 +30,8 @@ internal sealed class AccountzPage(AccountTable accounts, CurrentSettings settin
             IsSystem = account == accounts.System ? true : null,
             ClientConnections = account.ClientCount,
             Subscriptions = tree.Count,
+            Exports = account.Options?.Exports is [_, ..] exports ? [.. exports.Select(ExportReport.Of)] : null,
+            Imports = account.Options?.Imports is [_, ..] imports ? [.. imports.Select(ImportReport.Of)] : null,
             SublistStats = new SublistReport(tree),
             JetstreamEnabled = settings.Options.JetStream.IsEnabled && account.HasJetStream,
             Limits = account.Options?.Limits,

@@ -28,8 +28,8 @@ internal sealed class AccstatzPage(ConnectionRegistry registry, AccountTable acc
         Conns = account.ClientCount,
         TotalConns = account.TotalClientCount,
         NumSubscriptions = account.Router.Tree.Count,
-        Sent = new DataFigures(totals.OutMessageCount, totals.OutBytes),
-        Received = new DataFigures(totals.InMessageCount, totals.InBytes),
+        Sent = DataFigures.Sent(totals),
+        Received = DataFigures.Received(totals),
         SlowConsumers = totals.SlowConsumerCount,
     };
 }

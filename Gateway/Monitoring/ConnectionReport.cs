@@ -30,6 +30,7 @@ internal sealed record ConnectionReport
     public string? TlsCipherSuite { get; init; }
     public string? AuthorizedUser { get; init; }
     public string? Account { get; init; }
+    public string? NameTag => Account;
     public IReadOnlyList<string>? SubscriptionsList { get; init; }
     public IReadOnlyList<SubscriptionReport>? SubscriptionsListDetail { get; init; }
 

@@ -20,6 +20,9 @@ public sealed class GatewayMetrics
         meter.CreateObservableCounter("bayou.gateway.connections.accepted", () => registry.TotalCount, "{connection}",
             "Connections of clients since the start.");
         meter.CreateObservableCounter(
+            "bayou.gateway.connections.refused", registry.Refusals.Measure, "{connection}",
+            "Connections refused for `login`, `tls`, `tls_timeout` or `max_connections`, and pauses of a listener for `open_files`.");
+        meter.CreateObservableCounter(
             "bayou.gateway.connections.slow", () => registry.GetTotals().SlowConsumerCount, "{connection}",
             "Connections closed because they did not take their messages.");
         meter.CreateObservableCounter(

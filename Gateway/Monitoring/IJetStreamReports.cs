@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Bayou.Gateway.Accounts;
 using Microsoft.AspNetCore.Http;
 
@@ -6,15 +7,15 @@ namespace Bayou.Gateway.Monitoring;
 /// <summary>JetStream's part of the monitoring pages. A server without JetStream has no such service.</summary>
 public interface IJetStreamReports
 {
-    /// <summary>Whether <c>/healthz</c> must fail because the JetStream cluster, which is formed over routes, is not established.</summary>
-    bool LacksCluster { get; }
+    /// <summary>The reasons why <c>/healthz</c> must fail; none if all is well.</summary>
+    Task<IReadOnlyList<HealthProblem>> CheckAsync(HealthQuestion question);
 
-    /// <summary>Builds JetStream's section of <c>/varz</c>. Does not wait long for a cluster that does not answer.</summary>
-    Task<object> SummarizeAsync();
+    /// <summary>JetStream's section of <c>/varz</c> and of the server's statistics. Asks no other server.</summary>
+    Task<JsonElement> SummarizeAsync();
 
-    /// <summary><c>/jsz</c> as JSON.</summary>
+    /// <summary><c>/jsz</c> as JSON; null if only the leader of the metadata is asked, and this server is not it.</summary>
     /// <exception cref="MonitoringQueryException">The query is invalid.</exception>
-    Task<byte[]> BuildAsync(IQueryCollection query);
+    Task<byte[]?> BuildAsync(IQueryCollection query);
 
     /// <summary><c>/jsz</c> for one account, as JSON.</summary>
     /// <exception cref="MonitoringQueryException">The query is invalid.</exception>

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -25,13 +26,7 @@ public static class MonitoringEndpoints
     /// <summary>Maps the pages and their index for every HTTP method, as nats-server does, since probes use HEAD. Callers may map further pages.</summary>
     public static IEndpointRouteBuilder MapMonitoring(this IEndpointRouteBuilder endpoints)
     {
-        Map(endpoints, "/varz", static async context =>
-        {
-            var report = Get<VarzPage>(context).Build();
-            return MonitoringAnswer.Json(context, context.RequestServices.GetService<IJetStreamReports>() is { } jetStream
-                ? report with { Jetstream = await jetStream.SummarizeAsync() }
-                : report);
-        });
+        Map(endpoints, "/varz", static async context => MonitoringAnswer.Json(context, await Get<VarzPage>(context).BuildAsync()));
         Map(endpoints, "/connz", static context => MonitoringAnswer.Json(context, Get<ConnzPage>(context).Build(context.Request.Query)));
         Map(endpoints, "/routez", static context => MonitoringAnswer.Json(context, Get<RoutezPage>(context).Build(context.Request.Query)));
         Map(endpoints, "/subsz", static context => MonitoringAnswer.Json(context, Get<SubszPage>(context).Build(context.Request.Query)));
@@ -39,14 +34,15 @@ public static class MonitoringEndpoints
         Map(endpoints, "/accountz", static context => MonitoringAnswer.Json(context, Get<AccountzPage>(context).Build(context.Request.Query)));
         Map(endpoints, "/accstatz", static context => MonitoringAnswer.Json(context, Get<AccstatzPage>(context).Build(context.Request.Query)));
         Map(endpoints, "/jsz", static async context => context.RequestServices.GetService<IJetStreamReports>() is { } jetStream
-            ? MonitoringAnswer.Json(context, JsonElement.Parse(await jetStream.BuildAsync(context.Request.Query)))
+            ? MonitoringAnswer.Json(context, JsonElement.Parse(
+                await jetStream.BuildAsync(context.Request.Query) ?? throw new MonitoringQueryException("filtered response: not leader")))
             : MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildJsz(context.Request.Query)));
         Map(endpoints, "/metrics/jetstream", static async context => context.RequestServices.GetService<IJetStreamReports>() is { } jetStream
-            ? Results.Text(await jetStream.BuildMetricsAsync(), "text/plain; version=0.0.4", Encoding.UTF8)
+            ? Results.Text(await jetStream.BuildMetricsAsync(), PrometheusText.ContentType, Encoding.UTF8)
             : Results.NotFound());
         Map(endpoints, "/leafz", static context => MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildLeafz(context.Request.Query)));
         Map(endpoints, "/gatewayz", static context => MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildGatewayz(context.Request.Query)));
-        Map(endpoints, "/healthz", AnswerHealth);
+        Map(endpoints, "/healthz", AnswerHealthAsync);
         Map(endpoints, "/", static _ => Results.Text(IndexPage(), "text/html", Encoding.UTF8));
         return endpoints;
     }
@@ -65,6 +61,7 @@ public static class MonitoringEndpoints
             provider.GetService<RouteMesh>(),
             provider.GetRequiredService<RequestCounter>(),
             provider.GetRequiredService<CpuUsage>(),
+            provider.GetService<IJetStreamReports>(),
             provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton(static provider => new RoutezPage(
             provider.GetService<RouteMesh>(), provider.GetRequiredService<ServerIdentity>(), provider.GetRequiredService<TimeProvider>()));
@@ -75,6 +72,7 @@ public static class MonitoringEndpoints
             provider.GetService<RouteMesh>(),
             provider.GetRequiredService<ServerIdentity>(),
             provider.GetRequiredService<TimeProvider>()));
+        services.AddSingleton<HealthPage>();
         services.AddSingleton<ConnzPage>();
         services.AddSingleton<SubszPage>();
         services.AddSingleton<AccountzPage>();
@@ -85,17 +83,11 @@ public static class MonitoringEndpoints
         services.AddSingleton<IStartupFilter, RepeatedSlashes>();
     }
 
-    /// <summary>
-    /// Answers <c>/healthz</c>. A rolling update moves to the next server once the plain page succeeds, so that page requires the JetStream cluster. Liveness
-    /// probes pass a parameter that skips this check, as with nats-server.
-    /// </summary>
-    private static IResult AnswerHealth(HttpContext context) =>
-        context.RequestServices.GetService<IJetStreamReports>() is { LacksCluster: true }
-        && !((string[])["js-enabled-only", "js-enabled", "js-server-only"]).Any(context.Request.Query.GetBool)
-            ? MonitoringAnswer.Text(
-                context, """{"status":"unavailable","error":"JetStream has not established contact with a meta leader"}""",
-                StatusCodes.Status503ServiceUnavailable)
-            : MonitoringAnswer.Text(context, """{"status":"ok"}""");
+    private static async Task<IResult> AnswerHealthAsync(HttpContext context)
+    {
+        var report = await Get<HealthPage>(context).BuildAsync(context.Request.Query);
+        return MonitoringAnswer.Text(context, Encoding.UTF8.GetString(ReportJson.Write(report with { StatusCode = null })), report.StatusCode!.Value);
+    }
 
     private static void Map(IEndpointRouteBuilder endpoints, string path, Func<HttpContext, IResult> answer) =>
         Map(endpoints, path, context => Task.FromResult(answer(context)));

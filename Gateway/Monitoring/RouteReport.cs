@@ -26,6 +26,7 @@ internal sealed record RouteReport
     public long InBytes { get; init; }
     public long OutBytes { get; init; }
     public int Subscriptions { get; init; }
+    public string Compression { get; init; } = "off";
     public IReadOnlyList<string>? SubscriptionsList { get; init; }
     public IReadOnlyList<SubscriptionReport>? SubscriptionsListDetail { get; init; }
 

@@ -16,6 +16,7 @@ internal sealed class RoutezPage(RouteMesh? mesh, ServerIdentity identity, TimeP
         return new RoutezReport
         {
             ServerId = identity.Id,
+            ServerName = identity.Name,
             Now = GoFormat.Time(now.Utc),
             NumRoutes = routes.Length,
             Routes = [.. routes.OrderBy(static route => route.Id.Value).Select(route => RouteReport.Of(route, now, withSubjects, withDetail))],
@@ -27,6 +28,7 @@ internal sealed class RoutezPage(RouteMesh? mesh, ServerIdentity identity, TimeP
 internal sealed record RoutezReport
 {
     public required string ServerId { get; init; }
+    public required string ServerName { get; init; }
     public required string Now { get; init; }
     public int NumRoutes { get; init; }
     public required IReadOnlyList<RouteReport> Routes { get; init; }

@@ -8,6 +8,7 @@ namespace Bayou.Gateway.Monitoring;
 internal sealed record SubscriptionReport
 {
     public string? Account { get; init; }
+    public string? AccountTag => Account;
     public required string Subject { get; init; }
     public string? Qgroup { get; init; }
     public required string Sid { get; init; }

@@ -10,7 +10,7 @@ namespace Bayou.Gateway.Monitoring;
 /// <summary><c>/subsz</c>: figures of the subject tree, and with <c>?subs=1</c> or <c>?test=subject</c> the subscriptions.</summary>
 internal sealed class SubszPage(AccountTable accounts, ConnectionRegistry registry, ServerIdentity identity, TimeProvider time)
 {
-    public const int DefaultLimit = 1024;
+    private const int DefaultLimit = 1024;
 
     public SubszReport Build(IQueryCollection query)
     {
@@ -27,14 +27,17 @@ internal sealed class SubszPage(AccountTable accounts, ConnectionRegistry regist
         string? account = query["acc"];
 
         var trees = accounts.All.Where(one => string.IsNullOrEmpty(account) || one.Name == account).Select(static one => one.Router.Tree.GetStatistics());
-        var report = new SubszReport(SubjectTreeStatistics.Sum(trees)) { ServerId = identity.Id, Now = GoFormat.Time(time.GetUtcNow()) };
+        var report = new SubszReport(SubjectTreeStatistics.Sum(trees))
+        {
+            ServerId = identity.Id, Now = GoFormat.Time(time.GetUtcNow()), Offset = offset, Limit = limit,
+        };
         if (!withList)
         {
             return report;
         }
 
         var all = List(account, testSubject);
-        return report with { Total = all.Count, Offset = offset, Limit = limit, SubscriptionsList = [.. all.Skip(offset).Take(limit)] };
+        return report with { Total = all.Count, SubscriptionsList = [.. all.Skip(offset).Take(limit)] };
     }
 
     private List<SubscriptionReport> List(string? account, byte[] testSubject) =>
@@ -57,8 +60,8 @@ internal sealed record SubszReport : SublistReport
 
     public required string ServerId { get; init; }
     public required string Now { get; init; }
-    public int? Total { get; init; }
-    public int? Offset { get; init; }
-    public int? Limit { get; init; }
+    public int Total { get; init; }
+    public int Offset { get; init; }
+    public int Limit { get; init; }
     public IReadOnlyList<SubscriptionReport>? SubscriptionsList { get; init; }
 }

@@ -1,4 +1,7 @@
+using System.Text.Json;
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Connections;
+using Bayou.Gateway.Routes;
 
 namespace Bayou.Gateway.Monitoring;
 
@@ -11,8 +14,11 @@ internal sealed record SystemServer
     public string? Cluster { get; init; }
     public string? Domain { get; init; }
     public string Ver { get; init; } = ServerIdentity.NatsVersion;
+    public IReadOnlyList<string>? Tags { get; init; }
+    public FeatureFlags FeatureFlags { get; init; }
     public long Seq { get; init; }
     public bool Jetstream { get; init; }
+    public int Flags => Jetstream ? 1 : 0;
     public required string Time { get; init; }
 }
 
@@ -29,15 +35,31 @@ internal sealed record SystemFigures
     public required string Start { get; init; }
     public long Mem { get; init; }
     public int Cores { get; init; }
+    public int Gomaxprocs { get; init; }
     public double Cpu { get; init; }
     public int Connections { get; init; }
     public long TotalConnections { get; init; }
     public int ActiveAccounts { get; init; }
     public int Subscriptions { get; init; }
     public DataFigures Sent { get; init; }
+    public DataFigures SentToClients { get; init; }
     public DataFigures Received { get; init; }
+    public DataFigures ReceivedFromClients { get; init; }
     public long SlowConsumers { get; init; }
+    public CountsByKind SlowConsumerStats { get; init; }
+    public long StaleConnections { get; init; }
+    public IReadOnlyList<RouteFigures>? Routes { get; init; }
     public int ActiveServers { get; init; }
+    public JsonElement? Jetstream { get; init; }
+}
+
+internal sealed record RouteFigures(ulong Rid, string Name, DataFigures Sent, DataFigures Received, long Pending)
+{
+    public static RouteFigures Of(RouteConnection route)
+    {
+        var totals = ConnectionTotals.Of(route);
+        return new(route.Id.Value, route.Peer.ServerName, DataFigures.Sent(totals), DataFigures.Received(totals), route.PendingBytes);
+    }
 }
 
 /// <summary>The event that a client has connected, disconnected or been refused.</summary>
@@ -54,7 +76,10 @@ internal sealed record ClientEvent
 }
 
 /// <summary>Name and permissions of a client; the permissions are left out if the client is unrestricted.</summary>
-internal sealed record UserDescription(string User, string Account, UserPermissionsReport? Permissions);
+internal sealed record UserDescription(string User, string Account, UserPermissionsReport? Permissions)
+{
+    public string AccountName => Account;
+}
 
 internal sealed record UserPermissionsReport(SubjectsReport Publish, SubjectsReport Subscribe, ResponsesReport? Responses);
 

@@ -7,6 +7,8 @@ namespace Bayou.Gateway.Monitoring;
 /// <summary>A request in the system account: the query of a page as JSON, and filters for the servers that should answer.</summary>
 internal sealed class SystemQuery
 {
+    private const char TagSeparator = '\n';
+
     private readonly Dictionary<string, StringValues> _values;
 
     private SystemQuery(Dictionary<string, StringValues> values) => _values = values;
@@ -30,12 +32,17 @@ internal sealed class SystemQuery
 
     public SystemQuery With(string name, string value) => new(new Dictionary<string, StringValues>(_values, _values.Comparer) { [name] = value });
 
+    /// <summary>Copies a parameter to the name that one page has for it over HTTP.</summary>
+    public SystemQuery Rename(string name, string overHttp) => _values.TryGetValue(name, out var value) ? With(overHttp, value.ToString()) : this;
+
     /// <summary>Whether a server passes the request's filters.</summary>
     public bool Concerns(SystemServer server) =>
-        IsPartOf("server_name", server.Name) && IsPartOf("host", server.Host) && IsPartOf("cluster", server.Cluster) && IsPartOf("domain", server.Domain);
+        IsPartOf("server_name", server.Name) && IsPartOf("host", server.Host) && IsPartOf("cluster", server.Cluster) && IsPartOf("domain", server.Domain)
+        && _values.GetValueOrDefault("tags").ToString().Split(TagSeparator, StringSplitOptions.RemoveEmptyEntries)
+            .All(tag => server.Tags?.Contains(tag, StringComparer.OrdinalIgnoreCase) == true);
 
-    private bool IsPartOf(string filter, string? value) =>
-        !_values.TryGetValue(filter, out var wanted) || (value ?? "").Contains(wanted.ToString(), StringComparison.Ordinal);
+    private bool IsPartOf(string filter, string? value) => !_values.TryGetValue(filter, out var wanted)
+        || (_values.ContainsKey("exact_match") ? value == wanted : (value ?? "").Contains(wanted.ToString(), StringComparison.Ordinal));
 
     /// <summary>Adds a JSON property as a query parameter, translating the names and values that differ over HTTP.</summary>
     private static void Add(Dictionary<string, StringValues> values, string name, JsonElement value)
@@ -44,6 +51,7 @@ internal sealed class SystemQuery
         {
             JsonValueKind.True => "1",
             JsonValueKind.False or JsonValueKind.Null => "",
+            JsonValueKind.Array => string.Join(TagSeparator, value.EnumerateArray()),
             JsonValueKind.Number when name == "state" => value.ToString() switch { "1" => "closed", "2" => "all", _ => "open" },
             _ => value.ToString(),
         };
@@ -55,6 +63,7 @@ internal sealed class SystemQuery
                 "subscriptions_detail" => ("subs", "detail"),
                 "account" => ("acc", text),
                 "include_unused" => ("unused", text),
+                "leader_only" or "stream_leader_only" => (name.Replace('_', '-'), text),
                 _ => (name, text),
             };
             values[key] = shown;

@@ -15,7 +15,8 @@ namespace Bayou.Gateway.Monitoring;
 
 /// <summary>
 /// The server's service in the system account: answers requests for the monitoring pages, and announces clients that connect and disconnect, as nats-server
-/// does. It is silent while that account has no users, because no client could subscribe. Clients of every account can ask it for their own user info.
+/// does. It is silent while that account has no users, because no client could subscribe. Clients of every account can ask it for their own user
+/// info, and for the connections and statistics of their account.
 /// </summary>
 internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisposable
 {
@@ -53,6 +54,11 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
+        if (!_accounts.Global.Router.HasUplink && _accounts.Global != _accounts.System)
+        {
+            OwnAccount.Subscribe(this, _accounts.Global);
+        }
+
         Follow();
         return Task.CompletedTask;
     }
@@ -74,8 +80,12 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
             _describesClients = true;
             _accounts.Arrivals.Greet(account =>
             {
-                var subscription = account.Router.Subscribe(Encoding.UTF8.GetBytes(UserRequest), this, scope: InterestScope.OwnClients);
-                return () => account.Router.Unsubscribe(subscription);
+                InternalSubscription[] subscriptions =
+                [
+                    account.Router.Subscribe(Encoding.UTF8.GetBytes(UserRequest), this, scope: InterestScope.OwnClients),
+                    .. account == _accounts.System || account == _accounts.Global ? [] : OwnAccount.Subscribe(this, account),
+                ];
+                return () => Array.ForEach(subscriptions, account.Router.Unsubscribe);
             });
         }
 
@@ -92,7 +102,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
         _registry.LoggedIn += OnLoggedIn;
         _registry.Closed += OnClosed;
-        _timer = _time.CreateTimer(_ => Publish(StatisticsSubject, Measure), null, StatisticsInterval, StatisticsInterval);
+        _timer = _time.CreateTimer(_ => _ = PublishStatisticsAsync(), null, StatisticsInterval, StatisticsInterval);
     }
 
     /// <summary>Answers on the thread pool: building a page is too slow for the thread that reads from the client.</summary>
@@ -106,7 +116,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
         if (subject != UserRequest)
         {
-            _ = Task.Run(() => AnswerAsync(subject, body, replyTo));
+            _ = Task.Run(() => AnswerAsync(body, _replies, replyTo, wishes => AnswerAsync(subject, wishes)));
         }
         else if (message.Publisher is ClientConnection client)
         {
@@ -120,32 +130,29 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         // Nothing to flush: each request is answered by its own task.
     }
 
-    private static DataFigures Sent(ConnectionTotals totals) => new(totals.OutMessageCount, totals.OutBytes);
-
-    private static DataFigures Received(ConnectionTotals totals) => new(totals.InMessageCount, totals.InBytes);
-
     /// <summary>Answers with the requested page, if this server passes the request's filters.</summary>
-    private async Task AnswerAsync(string subject, byte[] body, byte[] replyTo)
+    private async Task AnswerAsync(byte[] body, InternalPublishers replies, byte[] replyTo, Func<SystemQuery, Task<object?>> find)
     {
         object? answer;
         try
         {
             var wishes = SystemQuery.Parse(body);
-            answer = wishes.Concerns(Describe()) ? await AnswerAsync(subject, wishes) : null;
+            answer = wishes.Concerns(Describe()) ? await find(wishes) : null;
         }
-        catch (Exception failure) when (failure is JsonException or MonitoringQueryException)
+        catch (Exception failure)
         {
+            // Whatever failed, the client must not wait in vain.
             var code = failure is JsonException ? StatusCodes.Status400BadRequest : StatusCodes.Status500InternalServerError;
             answer = new SystemAnswer(Describe(), Error: new SystemError(code, failure.Message));
         }
 
         if (answer is not null)
         {
-            _replies.Send(replyTo, replyTo: [], ReportJson.Write(answer));
+            replies.Send(replyTo, replyTo: [], ReportJson.Write(answer));
         }
     }
 
-    /// <summary>Builds the answer to a system request; null if this server does not know what it asks for.</summary>
+    /// <summary>Builds the answer to a system request; null if this server is not the one to answer.</summary>
     private async Task<object?> AnswerAsync(string subject, SystemQuery wishes)
     {
         var tokens = subject.Split('.');
@@ -157,7 +164,12 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
         if (page == "STATSZ")
         {
-            return Measure();
+            return await MeasureAsync();
+        }
+
+        if (page == "IDZ")
+        {
+            return new { _identity.Name, Get<AdvertisedAddresses>().Client.Host, _identity.Id };
         }
 
         if (page is "RELOAD" or "KICK" or "LDM")
@@ -168,6 +180,12 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
                 : new SystemAnswer(Describe());
         }
 
+        wishes = page switch
+        {
+            "JSZ" => wishes.Rename("consumer", "consumers"),
+            "HEALTHZ" => wishes.Rename("acc", "account"),
+            _ => wishes,
+        };
         return await BuildAsync(page, wishes.Query) is { } data ? new SystemAnswer(Describe(), data) : null;
     }
 
@@ -188,8 +206,8 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         {
             "STATZ" => Get<AccstatzPage>().Build(query) is var report && (report.AccountStatz.Count > 0 || !isOne) ? report : null,
             "INFO" => Get<AccountzPage>().Build(wishes.With("acc", account).Query).AccountDetail,
-            "JSZ" => await BuildJszAsync(account, query),
-            "SUBSZ" => BuildSubsz(wishes.With("subs", "1").Query),
+            "JSZ" => await BuildJszAsync(account, wishes.Rename("consumer", "consumers").Query),
+            "SUBSZ" => await BuildAsync(page, wishes.With("subs", "1").Query),
             "CONNZ" or "LEAFZ" => await BuildAsync(page, query),
             _ => null,
         };
@@ -230,27 +248,23 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
     private async Task<object?> BuildAsync(string page, IQueryCollection query) => page switch
     {
-        "VARZ" => Get<VarzPage>().Build(),
+        "VARZ" => await Get<VarzPage>().BuildAsync(),
+        "CONNZ" when query.ContainsKey("filter_subject") && !query.ContainsKey("acc") =>
+            throw new MonitoringQueryException("filter by subject only valid with account filtering"),
         "CONNZ" => Get<ConnzPage>().Build(query),
-        "SUBSZ" => BuildSubsz(query),
+        "SUBSZ" => Get<SubszPage>().Build(query),
         "ROUTEZ" => Get<RoutezPage>().Build(query),
         "ACCOUNTZ" => Get<AccountzPage>().Build(query),
         "ACCSTATZ" => Get<AccstatzPage>().Build(query),
         "LEAFZ" => Get<AbsentFeatures>().BuildLeafz(query),
         "GATEWAYZ" => Get<AbsentFeatures>().BuildGatewayz(query),
-        "JSZ" when _services.GetService<IJetStreamReports>() is { } jetStream => JsonElement.Parse(await jetStream.BuildAsync(query)),
-        "JSZ" => Get<AbsentFeatures>().BuildJsz(query),
-        "HEALTHZ" when _services.GetService<IJetStreamReports>() is { LacksCluster: true } => new { Status = "unavailable" },
-        "HEALTHZ" => new { Status = "ok" },
-        _ => null,
+        "JSZ" when _services.GetService<IJetStreamReports>() is { } jetStream => await jetStream.BuildAsync(query) is { } json ? JsonElement.Parse(json) : null,
+        "JSZ" => query.GetBool("leader-only") ? null : Get<AbsentFeatures>().BuildJsz(query),
+        "HEALTHZ" => await Get<HealthPage>().BuildAsync(query),
+        "PROFILEZ" => new { Error = "Bayou has no profiles of Go; use dotnet-trace or dotnet-dump" },
+        "RAFTZ" => throw new MonitoringQueryException("Bayou shows its Raft groups with `bayou cluster groups`"),
+        _ => throw new MonitoringQueryException($"{page} is not supported by Bayou"),
     };
-
-    /// <summary>The page over HTTP leaves these numbers out where it lists no subscriptions; clients of the system account expect them.</summary>
-    private SubszReport BuildSubsz(IQueryCollection query)
-    {
-        var report = Get<SubszPage>().Build(query);
-        return report with { Total = report.Total ?? 0, Offset = report.Offset ?? 0, Limit = report.Limit ?? SubszPage.DefaultLimit };
-    }
 
     private T Get<T>()
         where T : notnull => _services.GetRequiredService<T>();
@@ -286,8 +300,8 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
             Timestamp = GoFormat.Time(_time.GetUtcNow()),
             Server = Describe(),
             Client = RequestInfo.Of(client, _accounts) with { Server = null, Cluster = null, Stop = GoFormat.Time(_time.GetUtcNow()) },
-            Sent = Received(totals),
-            Received = Sent(totals),
+            Sent = DataFigures.Received(totals),
+            Received = DataFigures.Sent(totals),
             Reason = ClosedReasons.Text(reason),
         });
     }
@@ -309,29 +323,22 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         Id = _identity.Id,
         Cluster = _services.GetService<RouteMesh>()?.ClusterName,
         Domain = _settings.Options.JetStream is { IsEnabled: true, Domain: { } domain } ? domain : null,
+        Tags = _settings.Options.Tags is [_, ..] tags ? tags : null,
+        FeatureFlags = new(_settings.Options.JetStream.HasLongAckSubjects),
         Seq = Interlocked.Increment(ref _count),
         Jetstream = _settings.Options.JetStream.IsEnabled,
         Time = GoFormat.Time(_time.GetUtcNow()),
     };
 
-    private SystemStatistics Measure()
+    private async Task<SystemStatistics> MeasureAsync() => new(Describe(), await Get<VarzPage>().MeasureAsync());
+
+    private async Task PublishStatisticsAsync()
     {
-        var totals = _registry.GetTotals();
-        return new SystemStatistics(Describe(), new SystemFigures
+        if (_replies.Reaches(StatisticsSubject))
         {
-            Start = GoFormat.Time(_identity.Start.Utc),
-            Mem = Environment.WorkingSet,
-            Cores = Environment.ProcessorCount,
-            Cpu = Get<CpuUsage>().Measure(),
-            Connections = _registry.OpenCount,
-            TotalConnections = _registry.TotalCount,
-            ActiveAccounts = _accounts.Own.Count(static account => account.ClientCount > 0),
-            Subscriptions = _accounts.All.Sum(static account => account.Router.Tree.Count),
-            Sent = Sent(totals),
-            Received = Received(totals),
-            SlowConsumers = totals.SlowConsumerCount,
-            ActiveServers = 1 + (_services.GetService<RouteMesh>()?.Routes.Length ?? 0),
-        });
+            var statistics = await MeasureAsync();
+            Publish(StatisticsSubject, () => statistics);
+        }
     }
 
     private static UserDescription Describe(ClientConnection client) =>
@@ -344,4 +351,31 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
 
     private static SubjectsReport Describe(SubjectPermissions subjects) =>
         new(subjects.Allow.Count > 0 ? subjects.Allow : null, subjects.Deny.Count > 0 ? subjects.Deny : null);
+
+    /// <summary>Answers the clients of an account about that account alone, whichever server they are connected to.</summary>
+    private sealed class OwnAccount(SystemService service, Account account) : IInternalSubscriber
+    {
+        private static readonly string[] Subjects =
+            [$"{AccountRequests}{AllServers}.CONNZ", $"{AccountRequests}{AllServers}.STATZ", $"{ServerRequests}{AllServers}.CONNZ"];
+
+        public static InternalSubscription[] Subscribe(SystemService service, Account account) => Array.ConvertAll(Subjects, subject =>
+            account.Router.Subscribe(Encoding.UTF8.GetBytes(subject), new OwnAccount(service, account), scope: InterestScope.Cluster));
+
+        public void OnMessage(in PublishedMessage message)
+        {
+            // An account that imports the subject from the system account gets its answers from there.
+            if (!message.ReplyTo.IsEmpty && !account.HasImported(message.Subject))
+            {
+                var page = Encoding.UTF8.GetString(message.Subject).Split('.')[^1];
+                var (replyTo, body) = (message.ReplyTo.ToArray(), message.Payload.ToArray());
+                _ = Task.Run(() => service.AnswerAsync(
+                    body, new InternalPublishers(account.Router), replyTo, wishes => service.AnswerAsync(AllServers, page, wishes.With("acc", account.Name))));
+            }
+        }
+
+        public void OnReadCompleted(Connection publisher)
+        {
+            // Nothing to flush: each request is answered by its own task.
+        }
+    }
 }

@@ -17,16 +17,49 @@ internal sealed class VarzPage(
     RouteMesh? mesh,
     RequestCounter requests,
     CpuUsage cpu,
+    IJetStreamReports? jetStream,
     TimeProvider time)
 {
     private static readonly TlsOptions DefaultTls = new();
 
-    public VarzReport Build()
+    public async Task<VarzReport> BuildAsync() => jetStream is null ? Build() : Build() with { Jetstream = await jetStream.SummarizeAsync() };
+
+    /// <summary>The part of the page that the server publishes in the system account.</summary>
+    public async Task<SystemFigures> MeasureAsync()
+    {
+        var (clients, routes) = registry.GetTotalsByKind();
+        var totals = clients.Add(routes);
+        return new SystemFigures
+        {
+            Start = GoFormat.Time(identity.Start.Utc),
+            Mem = Environment.WorkingSet,
+            Cores = Environment.ProcessorCount,
+            Gomaxprocs = Environment.ProcessorCount,
+            Cpu = cpu.Measure(),
+            Connections = registry.OpenCount,
+            TotalConnections = registry.TotalCount,
+            ActiveAccounts = accounts.Own.Count(static account => account.ClientCount > 0),
+            Subscriptions = accounts.All.Sum(static account => account.Router.Tree.Count),
+            Sent = DataFigures.Sent(totals),
+            SentToClients = DataFigures.Sent(clients),
+            Received = DataFigures.Received(totals),
+            ReceivedFromClients = DataFigures.Received(clients),
+            SlowConsumers = totals.SlowConsumerCount,
+            SlowConsumerStats = new(clients.SlowConsumerCount, routes.SlowConsumerCount),
+            StaleConnections = totals.StaleCount,
+            Routes = mesh?.Routes is [_, ..] all ? Array.ConvertAll(all, RouteFigures.Of) : null,
+            ActiveServers = 1 + (mesh?.Routes.Length ?? 0),
+            Jetstream = jetStream is null ? null : await jetStream.SummarizeAsync(),
+        };
+    }
+
+    private VarzReport Build()
     {
         var current = settings.Now;
         var options = current.Options;
         var now = Moment.Now(time);
-        var totals = registry.GetTotals();
+        var (ofClients, ofRoutes) = registry.GetTotalsByKind();
+        var totals = ofClients.Add(ofRoutes);
         var routes = mesh?.Routes.Length ?? 0;
         return new VarzReport
         {
@@ -74,7 +107,15 @@ internal sealed class VarzPage(
             InBytes = totals.InBytes,
             OutBytes = totals.OutBytes,
             SlowConsumers = totals.SlowConsumerCount,
+            SlowConsumerStats = new(ofClients.SlowConsumerCount, ofRoutes.SlowConsumerCount),
             StaleConnections = totals.StaleCount,
+            StaleConnectionStats = new(ofClients.StaleCount, ofRoutes.StaleCount),
+            InClientMsgs = ofClients.InMessageCount,
+            InClientBytes = ofClients.InBytes,
+            OutClientMsgs = ofClients.OutMessageCount,
+            OutClientBytes = ofClients.OutBytes,
+            Tags = options.Tags.Count > 0 ? options.Tags : null,
+            FeatureFlags = new(options.JetStream.HasLongAckSubjects),
             Subscriptions = accounts.All.Sum(static account => account.Router.Tree.Count),
             HttpReqStats = requests.Snapshot(),
             ConfigLoadTime = GoFormat.Time(current.LoadTime ?? identity.Start.Utc),
@@ -93,6 +134,7 @@ internal sealed class VarzPage(
             TlsTimeout = (cluster.Tls ?? DefaultTls).Timeout.TotalSeconds,
             TlsRequired = cluster.Tls is null ? null : true,
             TlsVerify = cluster.Tls is null ? null : true,
+            PoolSize = 1,
         };
 }
 
@@ -107,4 +149,5 @@ internal sealed record VarzCluster
     public double? TlsTimeout { get; init; }
     public bool? TlsRequired { get; init; }
     public bool? TlsVerify { get; init; }
+    public int? PoolSize { get; init; }
 }

@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Bayou.Gateway.Monitoring;
 
 /// <summary>The content of <c>/varz</c>. Durations are in nanoseconds wherever nats-server uses nanoseconds.</summary>
@@ -53,7 +55,15 @@ internal sealed record VarzReport
     public long InBytes { get; init; }
     public long OutBytes { get; init; }
     public long SlowConsumers { get; init; }
+    public CountsByKind SlowConsumerStats { get; init; }
     public long StaleConnections { get; init; }
+    public CountsByKind StaleConnectionStats { get; init; }
+    public long InClientMsgs { get; init; }
+    public long InClientBytes { get; init; }
+    public long OutClientMsgs { get; init; }
+    public long OutClientBytes { get; init; }
+    public IReadOnlyList<string>? Tags { get; init; }
+    public FeatureFlags FeatureFlags { get; init; }
     public int Subscriptions { get; init; }
     public required IReadOnlyDictionary<string, long> HttpReqStats { get; init; }
     public required string ConfigLoadTime { get; init; }
@@ -65,3 +75,8 @@ internal sealed record VarzReport
         public static readonly EmptySection Instance = new();
     }
 }
+
+/// <summary>A count for each kind of connection that nats-server has.</summary>
+internal readonly record struct CountsByKind(long Clients, long Routes, long Gateways = 0, long Leafs = 0);
+
+internal readonly record struct FeatureFlags([property: JsonPropertyName("js_ack_fc_v2")] bool HasLongAckSubjects);

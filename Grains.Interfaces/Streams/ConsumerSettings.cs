@@ -224,8 +224,8 @@ public sealed record ConsumerFigures
     /// <summary>The other servers that have a replica, and whether each is reachable.</summary>
     [Id(13)] public Dictionary<string, bool> Followers { get; init; } = [];
 
-    /// <inheritdoc cref="StreamFigures.Lags"/>
-    [Id(14)] public Dictionary<string, ulong> Lags { get; init; } = [];
+    /// <inheritdoc cref="StreamFigures.Group"/>
+    [Id(18)] public GroupFigures? Group { get; init; }
 
     /// <summary>The first message that reached its delivery limit and is still unacknowledged; 0 for none.</summary>
     [Id(15)] public ulong FirstGivenUp { get; init; }

@@ -22,7 +22,7 @@ public interface IReceiverProtocol
     {
     }
 
-    /// <summary>Reports that a consumer's pause or pin has changed. Does nothing by default.</summary>
+    /// <summary>Reports that a consumer's pause or pin has changed, or that it has expired. Does nothing by default.</summary>
     void Advise(ConsumerSettings consumer, ConsumerEvent what, ConsumerPin? pin)
     {
     }
@@ -125,4 +125,7 @@ public enum ConsumerEvent
 
     /// <summary>A request took the pin away.</summary>
     Unpinned,
+
+    /// <summary>The consumer was deleted after its inactive threshold.</summary>
+    Expired,
 }

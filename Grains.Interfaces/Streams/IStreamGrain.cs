@@ -142,8 +142,8 @@ public sealed record StreamFigures
     /// <summary>Progress in copying the mirrored stream, or each of the sources.</summary>
     [Id(14)] public OriginFigures[] Origins { get; init; } = [];
 
-    /// <summary>Number of log entries that each follower lacks; followers that are up to date are left out.</summary>
-    [Id(15)] public Dictionary<string, ulong> Lags { get; init; } = [];
+    /// <summary>The leader and its followers in detail; null from an older server.</summary>
+    [Id(17)] public GroupFigures? Group { get; init; }
 
     /// <summary>The requested consumers; null if none were requested, or if the answer comes from an older server, which does not include them.</summary>
     [Id(16)] public ConsumerFigures[]? Consumers { get; init; }

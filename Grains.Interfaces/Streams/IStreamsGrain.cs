@@ -39,9 +39,24 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     [Alias("RequireLevel")]
     Task<string?> RequireLevelAsync(int level);
 
-    /// <summary>Moves the leadership of a channel to the named server, or to any other. Returns null once it has moved, or the reason why it has not.</summary>
+    /// <summary>
+    /// Moves the leadership of a channel, or with null that of the metadata, to the named server or to any other. Returns null once it has moved, or the reason
+    /// why it has not.
+    /// </summary>
     [Alias("StepDown")]
-    Task<string?> StepDownAsync(string channel, string? successor);
+    Task<string?> StepDownAsync(string? channel, string? successor);
+
+    /// <summary>The names of the cluster's servers.</summary>
+    [Alias("ListServers")]
+    Task<string[]> ListServersAsync();
+
+    /// <summary>Begins to move a server's replica of a stream to another server. The old replica stays until the new one has everything.</summary>
+    [Alias("MoveReplica")]
+    Task<StreamChange> MoveReplicaAsync(string name, string server);
+
+    /// <summary>Begins to move everything away from a server, which then leaves the cluster. Returns null, or the reason why it cannot.</summary>
+    [Alias("RemoveServer")]
+    Task<string?> RemoveServerAsync(string server);
 }
 
 /// <summary>Result of a change of a stream.</summary>
@@ -71,6 +86,12 @@ public enum StreamOutcome
 
     /// <summary>Not possible now: the cluster has no majority, or has a server that does not support streams.</summary>
     Unavailable,
+
+    /// <summary>Too few servers may have a replica of the stream.</summary>
+    NoServers,
+
+    /// <summary>The server has no replica of the stream.</summary>
+    NoReplicaThere,
 }
 
 /// <summary>Changes among the streams.</summary>

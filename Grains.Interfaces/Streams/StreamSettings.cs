@@ -88,6 +88,9 @@ public sealed record StreamSettings
 
     /// <summary>Whether the stream was a mirror, and has been promoted to take publishes.</summary>
     [Id(29)] public bool IsPromoted { get; init; }
+
+    /// <summary>Tags that a server must have to get a replica or, with a leading <c>!</c>, must not have; null for none.</summary>
+    [Id(30)] public string[]? Tags { get; init; }
 }
 
 /// <summary>How long messages stay in a stream, beside its limits.</summary>

@@ -25,6 +25,14 @@ internal static class RemovalCheck
             return $"Without {name} the metadata would have no majority of live voters.";
         }
 
+        var stranded = after.Channels.Values.FirstOrDefault(placement => placement is { Stream.Tags: { } tags, Replicas: [var only] }
+            && before.Find(placement.Group)!.IsKeptOn(silo) && !after.Silos.Suits(new ReplicaId(only).Silo, tags)
+            && !before.Find(placement.Group)!.Replicas.Contains(only));
+        if (stranded is not null)
+        {
+            return $"Stream {stranded.Stream!.Name} has its only replica on {name}, and no other node has its tags.";
+        }
+
         var lost = after.Channels
             .Where(channel => before.Find(channel.Value.Group) is { } placement && placement.IsKeptOn(silo)
                 && !(known.HasMajority([.. placement.Replicas]) && known.HasMajority([.. channel.Value.Replicas])))

@@ -5,6 +5,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
+using Bayou.Grains.Monitoring;
 using Bayou.Grains.Replicas;
 using Bayou.Replication;
 using Microsoft.Extensions.Hosting;
@@ -17,7 +18,7 @@ namespace Bayou.Grains.Administration;
 [StatelessWorker(1)]
 public sealed class StreamsGrain(
     ReplicaHost host, IGrainFactory grains, StreamingOptions options, TimeProvider time, IHostApplicationLifetime application,
-    IClusterAdministration cluster) : Grain, IStreamsGrain
+    IClusterAdministration cluster, SiloCalls silos) : Grain, IStreamsGrain
 {
     /// <summary>How long a watcher waits for news. It then asks again, so that a lost connection is noticed.</summary>
     private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
@@ -109,8 +110,47 @@ public sealed class StreamsGrain(
 
     public Task<string?> RequireLevelAsync(int level) => host.RequireLevelAsync(level);
 
-    public async Task<string?> StepDownAsync(string channel, string? successor) =>
-        await cluster.TransferAsync(channel, successor, dryRun: false) is { Outcome: not AdminOutcome.Done } refused ? refused.Message : null;
+    public async Task<string?> StepDownAsync(string? channel, string? successor) =>
+        await cluster.TransferAsync(channel ?? TransferPlan.Metadata, successor, dryRun: false) is { Outcome: not AdminOutcome.Done } refused
+            ? refused.Message
+            : null;
+
+    public Task<string[]> ListServersAsync() => Task.FromResult(host.Services.Peers.Current.Silos.Values.Select(static silo => silo.Name).ToArray());
+
+    public async Task<StreamChange> MoveReplicaAsync(string name, string server)
+    {
+        if (await FindAsync(name) is not { } stream || host.Registry.PlacementOf(new ChannelName(stream.Channel)) is not { } placement)
+        {
+            return new StreamChange(StreamOutcome.NotFound);
+        }
+
+        return await ChangeAsync(stream with { Tags = null }, async _ => await host.RequireLevelAsync(FormatLevels.Placement) is { } obstacle
+            ? MetadataResult.Refused(obstacle)
+            : await host.Metadata.MoveReplicaAsync(placement.Group, host.Services.Peers.Current.NumberOf(server)));
+    }
+
+    public async Task<string?> RemoveServerAsync(string server) =>
+        await cluster.RemoveAsync(server, dryRun: false) is { Outcome: not (AdminOutcome.Done or AdminOutcome.Unchanged) } refused ? refused.Message : null;
+
+    /// <summary>The refusal of a stream for whose replicas too few silos have its tags; null if there are enough.</summary>
+    private async Task<MetadataResult?> CheckTagsAsync(StreamSettings stream)
+    {
+        if (await host.RequireLevelAsync(FormatLevels.Placement) is { } obstacle)
+        {
+            return MetadataResult.Refused(obstacle);
+        }
+
+        await silos.AskAsync((await ListServersAsync()).Except(host.AbsentPeers), [], TellOwnAsync, static (_, silo) => silo.TellTagsAsync());
+        await host.Metadata.PassBarrierAsync();
+        var count = await host.Metadata.QueryAsync(machine => machine.Silos.Active.Count(silo => machine.Silos.Suits(silo, stream.Tags)));
+        return count < stream.Replicas ? MetadataResult.Refused(StreamOutcome.NoServers, stream.Name) : null;
+
+        async Task<bool> TellOwnAsync(string _)
+        {
+            await host.TellTagsAsync();
+            return true;
+        }
+    }
 
     private async Task<MetadataResult> CreateStreamAsync(StreamSettings stream)
     {
@@ -132,7 +172,9 @@ public sealed class StreamsGrain(
                 return new StreamChange(StreamOutcome.Unavailable, Reason: obstacle);
             }
 
-            var result = await change(stream);
+            // A single server keeps a placement in the configuration and ignores it, as nats-server does.
+            stream = host.Services.Peers.Current.Silos.Count > 1 ? stream : stream with { Tags = null };
+            var result = (stream.Tags is null ? null : await CheckTagsAsync(stream)) ?? await change(stream);
             if (result.Error is { } error)
             {
                 return new StreamChange(StreamOutcome.Unavailable, Reason: error);

@@ -6,6 +6,9 @@ namespace Bayou.Grains.Administration;
 /// <summary>A planned leadership transfer for a group, or the reason why there is none. Pure.</summary>
 internal sealed record TransferPlan(ulong Group, string From, string To)
 {
+    /// <summary>The number of the metadata group, written so that no channel can have it as its name.</summary>
+    public const string Metadata = " 0";
+
     /// <summary>A successor that lacks at most this many entries catches up at once.</summary>
     private const ulong MaxLag = 64;
 
@@ -19,7 +22,7 @@ internal sealed record TransferPlan(ulong Group, string From, string To)
     {
         // A channel's name may look like a number; names take precedence over group numbers.
         var found = cluster.Groups.FirstOrDefault(candidate => candidate.Channel == group)
-            ?? (ulong.TryParse(group, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ?? (ulong.TryParse(group, NumberStyles.AllowLeadingWhite, CultureInfo.InvariantCulture, out var number)
                 ? cluster.Groups.FirstOrDefault(candidate => candidate.Group == number)
                 : null);
         if (found is null)

@@ -24,8 +24,19 @@ public sealed partial class ChannelReplica
         : null;
 
     /// <summary>Whether a message's life is long over, so that it is hidden from readers while a new leader catches up with the removals. Any thread.</summary>
-    internal bool HasExpired(ReadOnlySpan<byte> headers, long timestamp) => _stream is { AllowsTtl: true, IsSealed: false }
-        && MessageTtl.EndOf(headers, timestamp) is { } end && UnixTime.Add(end, ExpiryGrace) < NowNanoseconds && _services.IsClockTrusted;
+    internal bool HasExpired(ReadOnlySpan<byte> headers, long timestamp) => IsOverdue(headers, timestamp, ExpiryGrace);
+
+    /// <summary>Whether a message's life has been over for some time. Any thread.</summary>
+    internal bool IsOverdue(ReadOnlySpan<byte> headers, long timestamp, TimeSpan time) => _stream is { AllowsTtl: true, IsSealed: false }
+        && MessageTtl.EndOf(headers, timestamp) is { } end && UnixTime.Add(end, time) < NowNanoseconds && _services.IsClockTrusted;
+
+    /// <summary>Removes what is due without waiting for the next tick; completes when that is applied. Any thread.</summary>
+    /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel.</exception>
+    internal Task RunTimersAsync()
+    {
+        PostTimers();
+        return _replica.ProposeAsync(ReadOnlyMemory<byte>.Empty);
+    }
 
     /// <summary>
     /// Whether a batch is the delayed message of a NATS Streaming client, and would never be delivered here. Where acks remove messages it would be lost,
@@ -74,13 +85,15 @@ public sealed partial class ChannelReplica
         _isTurnUnderWay = false;
         if (goesOn)
         {
-            _replica.Post(new WorkerAction(worker =>
-            {
-                RunTimers();
-                worker.Touch(_replica);
-            }));
+            PostTimers();
         }
     }
+
+    private void PostTimers() => _replica.Post(new WorkerAction(worker =>
+    {
+        RunTimers();
+        worker.Touch(_replica);
+    }));
 
     /// <summary>One turn of the timers. The messages are chosen when it is proposed, since only then is it known which entries precede it.</summary>
     private sealed class TimerTurn(ChannelReplica channel) : Proposal(channel._replica)

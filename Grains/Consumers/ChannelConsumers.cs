@@ -437,8 +437,12 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
             channel, settings, origin, number, (consumer, inbox) => port.Open(channel.Name, consumer, inbox),
             () => services.Random.GetHexString(PinIdLength), turns, services.Time, OnFailed)
         {
-            Abandoned = () => services.Scheduler.RunLong(() => EndAbandonedAsync(settings.Name)),
-            GivenUp = (sequence, deliveries) => port.GiveUp(settings, sequence, deliveries),
+            Abandoned = () => services.Scheduler.RunLong(() => EndAbandonedAsync(settings)),
+            GivenUp = (sequence, deliveries) =>
+            {
+                channel.GivenUp.Add(1);
+                port.GiveUp(settings, sequence, deliveries);
+            },
             Sampled = acknowledged => port.Sample(settings, acknowledged),
             Advised = port.Advise,
         }));
@@ -448,11 +452,14 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         void OnFailed(Exception exception) => LogFailed(exception, settings.Name, channel.Name.Value);
     }
 
-    private async Task EndAbandonedAsync(string name)
+    private async Task EndAbandonedAsync(ConsumerSettings settings)
     {
         try
         {
-            await DeleteAsync(name);
+            if (await DeleteAsync(settings.Name))
+            {
+                port.Advise(settings, ConsumerEvent.Expired, pin: null);
+            }
         }
         catch (ReplicaUnavailableException)
         {

@@ -7,7 +7,6 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
-using Bayou.Replication.Peers;
 using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Leaders;
@@ -44,13 +43,13 @@ public sealed partial class ChannelGrain : IStreamGrain
                 ? [.. machine.Removed.Ranges().Take(MaxListed).Select(static range => new SequenceRange(range.First, range.Last))]
                 : [],
         });
-        var (followers, lags) = await FollowersOfAsync(channel);
+        var group = await host.DescribeAsync(channel);
         figures = figures with
         {
             FirstTimestamp = MessageLookup.Read(channel, figures.FirstSequence)?.Timestamp ?? 0,
-            Leader = channel.LeaderName ?? string.Empty,
-            Followers = followers,
-            Lags = lags,
+            Leader = group.Leader ?? string.Empty,
+            Followers = FollowersOf(group),
+            Group = group,
             Origins = [.. channel.Feeds],
         };
         if (question.ConsumerLimit > 0)
@@ -59,7 +58,7 @@ public sealed partial class ChannelGrain : IStreamGrain
             figures = figures with
             {
                 ConsumerCount = count,
-                Consumers = [.. page.Select(consumer => consumer with { Leader = figures.Leader, Followers = followers, Lags = lags })],
+                Consumers = [.. page.Select(consumer => WithGroup(consumer, group))],
             };
         }
 
@@ -127,23 +126,22 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent) => AskStreamAsync(async channel =>
         consumer.IsVolatile || await host.RequireLevelAsync(FormatLevels.Streams) is not { } obstacle
-            ? await deliveries.ConsumersOf(channel.Group)!.PutAsync(consumer, intent)
+            ? await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.PutAsync(consumer, intent), channel)
             : new ConsumerChange(ConsumerOutcome.Unavailable, Reason: obstacle));
 
     public Task<bool?> DeleteConsumerAsync(string name) => AskStreamAsync(
         async channel => (bool?)await deliveries.ConsumersOf(channel.Group)!.DeleteAsync(name));
 
     public Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence) =>
-        AskStreamAsync(async channel => (ConsumerChange?)await deliveries.ConsumersOf(channel.Group)!.ResetAsync(name, sequence));
+        AskStreamAsync(async channel => await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.ResetAsync(name, sequence), channel));
 
     public Task<bool?> UnpinAsync(string consumer) => AskConsumerAsync(consumer, static delivery => delivery.UnpinAsync());
 
     public Task<ConsumerFigures[]?> InspectConsumersAsync(string? name) => AskStreamAsync(async channel =>
     {
-        var leader = channel.LeaderName ?? string.Empty;
-        var (followers, lags) = await FollowersOfAsync(channel);
+        var group = await host.DescribeAsync(channel);
         var consumers = await deliveries.ConsumersOf(channel.Group)!.InspectAsync(name);
-        return (ConsumerFigures[]?)[.. consumers.Select(consumer => consumer with { Leader = leader, Followers = followers, Lags = lags })];
+        return (ConsumerFigures[]?)[.. consumers.Select(consumer => WithGroup(consumer, group))];
     });
 
     public Task<bool?> PullAsync(string consumer, PullOrder order) =>
@@ -214,32 +212,15 @@ public sealed partial class ChannelGrain : IStreamGrain
         return figures with { SubjectCount = stream.Subjects.SubjectCount, Subjects = counts, FoundSubjectCount = found };
     }
 
-    /// <summary>
-    /// The other silos that have or are to have a replica: whether each is alive, and how many log entries it lags. A replica without a vote yet lags by at
-    /// least 1, since the stream could not continue there without the leader.
-    /// </summary>
-    private async Task<(Dictionary<string, bool> Followers, Dictionary<string, ulong> Lags)> FollowersOfAsync(ChannelReplica channel)
-    {
-        var (followers, lags) = (new Dictionary<string, bool>(StringComparer.Ordinal), new Dictionary<string, ulong>(StringComparer.Ordinal));
-        var (positions, commit, members) = await channel.Replica.QueryAsync(() =>
-            (channel.Replica.Positions(), channel.Replica.CommitIndex, channel.Replica.Membership));
-        var peers = host.Services.Peers.Current;
-        foreach (var replica in host.Registry.PlacementOf(channel.Group)?.Replicas ?? [])
-        {
-            var silo = new ReplicaId(replica).Silo;
-            if (peers.NameOf(silo) is { } name && name != channel.LeaderName)
-            {
-                followers[name] = silo == peers.Own || host.Services.Liveness.IsAlive(silo);
-                var lag = commit - Math.Min(commit, positions.GetValueOrDefault(replica));
-                if (lag > 0 || members.VotersOutgoing.Count > 0 || !members.Voters.Contains(replica))
-                {
-                    lags[name] = Math.Max(1, lag);
-                }
-            }
-        }
+    /// <summary>Adds the channel's replicas to a consumer's figures, also in the form that older gateways read.</summary>
+    private static ConsumerFigures WithGroup(ConsumerFigures consumer, GroupFigures group) =>
+        consumer with { Group = group, Leader = group.Leader ?? string.Empty, Followers = FollowersOf(group) };
 
-        return (followers, lags);
-    }
+    private static Dictionary<string, bool> FollowersOf(GroupFigures group) =>
+        group.Followers.ToDictionary(static follower => follower.Name, static follower => follower.IsAlive, StringComparer.Ordinal);
+
+    private async Task<ConsumerChange?> WithGroupAsync(ConsumerChange change, ChannelReplica channel) =>
+        change.Consumer is { } consumer ? change with { Consumer = WithGroup(consumer, await host.DescribeAsync(channel)) } : change;
 
     /// <summary>
     /// Passes a request to a consumer's delivery; the leader's lease suffices. False if there is no such consumer, null if there is no channel.

@@ -11,7 +11,8 @@ namespace Bayou.Grains.Metadata;
 /// Which channels exist and where their replicas are to be. Pure. Invariants: channel names differ by more than letter case; a
 /// group is given to one channel only and never again; no silo has two replicas of a group.
 /// </summary>
-internal sealed class ChannelDirectory
+/// <param name="suits">Whether a silo has the tags that a stream asks for.</param>
+internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bool> suits)
 {
     private readonly SortedDictionary<string, ChannelPlacement> _channels = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _namesByFoldedName = new(new FoldedNames());
@@ -65,7 +66,7 @@ internal sealed class ChannelDirectory
         }
 
         var wanted = Math.Max(1, command.Replicas);
-        var replicas = _loads.Choose(silos, wanted, command.Absent);
+        var replicas = _loads.Choose(Suitable(silos, command.Stream?.Tags), wanted, command.Absent);
         if (command.MaxOfAccount > 0 && CountOfAccount(command, replicas.Length) >= command.MaxOfAccount)
         {
             return command.Stream is null ? MetadataResult.Refused(Refusals.TooManyChannels) : MetadataResult.Refused(StreamOutcome.TooMany, string.Empty);
@@ -94,7 +95,7 @@ internal sealed class ChannelDirectory
             return MetadataResult.Refused(StreamOutcome.SubjectsTaken, other);
         }
 
-        placement = command.Replicas > 0 ? Resize(placement, command, silos) : placement;
+        placement = command.Replicas > 0 ? Resize(placement, command, Suitable(silos, stream.Tags)) : placement;
         Put(channel, placement with { Stream = StreamCodec.ToSettings(stream, channel, placement.Wanted) });
         return MetadataResult.Of(placement.Group);
     }
@@ -120,11 +121,11 @@ internal sealed class ChannelDirectory
 
     /// <summary>Gives a new silo a replica of each channel that has too few, because there were not enough silos.</summary>
     public void Extend(SiloNumber silo) => Change(placement =>
-        placement.Replicas.Count < placement.Wanted && !placement.IsKeptOn(silo) ? placement.Add(silo) : placement);
+        placement.Replicas.Count < placement.Wanted && MayGet(silo, placement) ? placement.Add(silo) : placement);
 
     /// <summary>
-    /// Moves every replica off a silo, each to the silo with the fewest replicas. If all other silos already hold the channel, it has one replica fewer from
-    /// then on.
+    /// Moves every replica off a silo, each to the silo with the fewest replicas. If no other silo may get it, the channel has one replica fewer from
+    /// then on. A last replica moves even to a silo without the stream's tags.
     /// </summary>
     public void Vacate(SiloNumber silo, IEnumerable<SiloNumber> others)
     {
@@ -136,7 +137,8 @@ internal sealed class ChannelDirectory
                 return placement;
             }
 
-            var target = load.Keys.Where(other => !placement.IsKeptOn(other)).OrderBy(other => load[other]).FirstOrDefault();
+            var targets = placement.Replicas.Count == 1 ? Suitable(load.Keys, placement.Stream?.Tags) : load.Keys.Where(other => MayGet(other, placement));
+            var target = targets.OrderBy(other => load[other]).FirstOrDefault();
             if (target == SiloNumber.None)
             {
                 return placement.Leave(silo);
@@ -157,7 +159,7 @@ internal sealed class ChannelDirectory
         var share = load.Values.Sum() / load.Count;
         Change(placement =>
         {
-            if (load[silo] >= share || placement.IsKeptOn(silo))
+            if (load[silo] >= share || !MayGet(silo, placement))
             {
                 return placement;
             }
@@ -172,6 +174,26 @@ internal sealed class ChannelDirectory
             load[silo]++;
             return placement.Leave(source).Add(silo);
         });
+    }
+
+    /// <summary>Moves one replica to the silo with the fewest replicas, among those that are up and may get it.</summary>
+    public MetadataResult Move(MoveReplica command, IEnumerable<SiloNumber> silos)
+    {
+        var source = new SiloNumber(command.Silo);
+        if (Find(new GroupId(command.Group)) is not { } placement || !placement.IsKeptOn(source))
+        {
+            return MetadataResult.Refused(StreamOutcome.NoReplicaThere, string.Empty);
+        }
+
+        var target = silos.Where(silo => MayGet(silo, placement) && !command.Absent.Contains(silo.Value))
+            .OrderBy(silo => _loads.Of(silo).Replicas).FirstOrDefault();
+        if (target == SiloNumber.None)
+        {
+            return MetadataResult.Refused(StreamOutcome.NoServers, string.Empty);
+        }
+
+        Put(_namesByGroup[placement.Group], placement.Leave(source).Add(target));
+        return MetadataResult.Of(placement.Group);
     }
 
     /// <summary>Leaves each channel the one replica that <paramref name="held"/> names, as if it had never had others; deletes those that have none.</summary>
@@ -288,6 +310,15 @@ internal sealed class ChannelDirectory
         var left = placement.Replicas.Select(static replica => new ReplicaId(replica).Silo).Except(chosen)
             .Aggregate(placement with { Wanted = command.Replicas }, static (rest, silo) => rest.Leave(silo));
         return chosen.Where(silo => !placement.IsKeptOn(silo)).Aggregate(left, static (rest, silo) => rest.Add(silo));
+    }
+
+    private bool MayGet(SiloNumber silo, ChannelPlacement placement) => !placement.IsKeptOn(silo) && suits(silo, placement.Stream?.Tags);
+
+    /// <summary>The silos with a stream's tags; all silos if none has them, as in a restored store, since a stream needs a replica.</summary>
+    private List<SiloNumber> Suitable(IEnumerable<SiloNumber> silos, IEnumerable<string>? tags)
+    {
+        var all = silos.ToList();
+        return all.FindAll(silo => suits(silo, tags)) is { Count: > 0 } suitable ? suitable : all;
     }
 
     private void Put(string name, ChannelPlacement placement)

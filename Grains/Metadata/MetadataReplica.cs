@@ -43,6 +43,9 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         };
     }
 
+    /// <summary>Called on the group's worker when this silo begins to lead the metadata.</summary>
+    internal Action? Led { get; init; }
+
     internal Replica Replica => _replica;
 
     /// <summary>This silo leads the metadata group, as far as it knows. Any thread.</summary>
@@ -145,6 +148,10 @@ public sealed class MetadataReplica : IReplicatedStateMachine
             },
         });
 
+    /// <summary>Gives a silo's replica of a group to another silo. Needs <see cref="FormatLevels.Placement"/>.</summary>
+    internal Task<MetadataResult> MoveReplicaAsync(GroupId group, SiloNumber silo) =>
+        ProposeAsync(new MetadataCommand { MoveReplica = new MoveReplica { Group = group.Value, Silo = silo.Value, Absent = { Absent() } } });
+
     /// <summary>Removes an ended channel from the metadata.</summary>
     internal Task<MetadataResult> DeleteChannelAsync(GroupId group) =>
         ProposeAsync(new MetadataCommand { DeleteChannel = new DeleteChannel { Group = group.Value } });
@@ -181,7 +188,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         RenewReplica = new RenewReplica { Group = group.Value, Replica = replica.Value },
     });
 
-    /// <summary>Removes, admits or drains a silo. If that is refused, the result says why.</summary>
+    /// <summary>Removes, admits, drains or tags a silo. If that is refused, the result says why.</summary>
     internal Task<MetadataResult> ChangeSiloAsync(MetadataCommand change) => ProposeAsync(change);
 
     /// <summary>Records that a group has removed its leaving replicas.</summary>
@@ -248,9 +255,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         }
     }
 
-    void IReplicatedStateMachine.OnLeading(ulong term)
-    {
-    }
+    void IReplicatedStateMachine.OnLeading(ulong term) => Led?.Invoke();
 
     void IReplicatedStateMachine.OnFollowing()
     {

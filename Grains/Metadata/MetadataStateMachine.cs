@@ -16,10 +16,12 @@ public sealed class MetadataStateMachine
     private const int MaxVoters = 5;
 
     private readonly SiloRegistry _silos = new();
-    private readonly ChannelDirectory _channels = new();
+    private readonly ChannelDirectory _channels;
     private readonly SortedDictionary<string, MetadataRow> _rows = new(StringComparer.Ordinal);
     private List<ulong> _voters = [];
     private ulong _nextVersion = 1;
+
+    public MetadataStateMachine() => _channels = new ChannelDirectory(_silos.Suits);
 
     public IReadOnlyDictionary<string, ChannelPlacement> Channels => _channels.Channels;
 
@@ -106,6 +108,11 @@ public sealed class MetadataStateMachine
                 return ChangeSilo(command.DrainSilo.Silo, Drain);
             case MetadataCommand.CommandOneofCase.RenameSilo:
                 return ChangeSilo(command.RenameSilo.Silo, (silo, entry) => Rename(silo, entry, command.RenameSilo.Name));
+            case MetadataCommand.CommandOneofCase.TagSilo:
+                return ChangeSilo(command.TagSilo.Silo, (silo, _) => Tag(silo, [.. command.TagSilo.Tags]));
+            case MetadataCommand.CommandOneofCase.MoveReplica:
+                PlacementVersion++;
+                return _channels.Move(command.MoveReplica, _silos.Active);
             case MetadataCommand.CommandOneofCase.ForgetSilo:
                 return ChangeSilo(command.ForgetSilo.Silo, Forget);
             case MetadataCommand.CommandOneofCase.NoteStart:
@@ -295,6 +302,17 @@ public sealed class MetadataStateMachine
         if (!entry.IsGone)
         {
             _silos.Rename(silo, name);
+        }
+
+        return MetadataResult.Of(silo);
+    }
+
+    private MetadataResult Tag(SiloNumber silo, string[] tags)
+    {
+        _silos.Change(silo, known => known with { Tags = tags });
+        if (_silos.Active.Contains(silo))
+        {
+            _channels.Extend(silo);
         }
 
         return MetadataResult.Of(silo);

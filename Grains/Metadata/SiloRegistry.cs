@@ -36,6 +36,13 @@ internal sealed class SiloRegistry
 
     public SiloNumber Find(Guid silo) => _silos.FirstOrDefault(pair => pair.Value.Identity.Silo == silo).Key;
 
+    /// <summary>
+    /// Whether a silo has the tags that a stream asks for, in any letter case, and none of those that begin with <c>!</c>. Until a silo has told its tags, it
+    /// suits only streams without any.
+    /// </summary>
+    public bool Suits(SiloNumber silo, IEnumerable<string>? tags) => tags is null || tags.All(tag => _silos[silo].Tags is { } own
+        && own.Contains(tag.TrimStart('!'), StringComparer.OrdinalIgnoreCase) != tag.StartsWith('!'));
+
     /// <summary>The silo that currently has this name.</summary>
     public SiloNumber BearerOf(string name) => _silos.FirstOrDefault(pair => !pair.Value.IsGone && pair.Value.Identity.Name == name).Key;
 
@@ -108,6 +115,8 @@ internal sealed class SiloRegistry
                 IsLeaving = entry.IsLeaving,
                 IsDrained = entry.IsDrained,
                 Start = entry.Start.Value,
+                Tags = { entry.Tags ?? [] },
+                IsTagged = entry.Tags is not null,
             });
         }
     }
@@ -127,6 +136,7 @@ internal sealed class SiloRegistry
                     IsLeaving = silo.IsLeaving,
                     IsDrained = silo.IsDrained,
                     Start = new SiloStart(silo.Start),
+                    Tags = silo.IsTagged ? [.. silo.Tags] : null,
                 });
         }
     }
@@ -145,5 +155,8 @@ internal sealed class SiloRegistry
 
         /// <summary>The silo's newest recorded start; none before the first.</summary>
         public SiloStart Start { get; init; }
+
+        /// <summary>Tags by which streams choose their silos; null until the silo has told them.</summary>
+        public IReadOnlyList<string>? Tags { get; init; }
     }
 }

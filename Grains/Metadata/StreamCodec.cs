@@ -39,6 +39,7 @@ internal static class StreamCodec
         AllowsSchedules = stream.AllowsSchedules,
         IsCounter = stream.IsCounter,
         IsPromoted = stream.IsPromoted,
+        Tags = { stream.Tags ?? [] },
     };
 
     public static StreamSettings ToSettings(StreamRecord record, string channel, int replicas) => new()
@@ -72,6 +73,7 @@ internal static class StreamCodec
         AllowsSchedules = record.AllowsSchedules,
         IsCounter = record.IsCounter,
         IsPromoted = record.IsPromoted,
+        Tags = record.Tags.Count > 0 ? [.. record.Tags] : null,
     };
 
     private static OriginRecord ToRecord(StreamOrigin origin) => new()

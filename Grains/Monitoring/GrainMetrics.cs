@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Bayou.Grains.Channels;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
 using Bayou.Replication.Peers;
@@ -17,7 +16,7 @@ public sealed class GrainMetrics
 
     private readonly ReplicaHost _host;
 
-    internal GrainMetrics(IMeterFactory meters, ReplicaHost host, SessionCount sessions)
+    internal GrainMetrics(IMeterFactory meters, ReplicaHost host, SessionCount sessions, ConsumerBacklogs backlogs)
     {
         _host = host;
         var meter = meters.Create(MeterName);
@@ -29,12 +28,22 @@ public sealed class GrainMetrics
             "bayou.streaming.replicas.leaderless", CountLeaderless, "{replica}",
             "Replicas on this server, of channels and of the metadata, that look for a leader.");
         meter.CreateObservableUpDownCounter(
-            "bayou.streaming.messages", () => Own()
-                .Sum(channel => channel.MessageCount), "{message}", "Messages in the channels that this server answers for.");
-        meter.CreateObservableUpDownCounter("bayou.streaming.messages.size", () => Own().Sum(channel => channel.StoredBytes), "By", "Size of these messages.");
+            "bayou.streaming.messages", () => host.Answered.Sum(static channel => channel.MessageCount), "{message}",
+            "Messages in the channels that this server answers for.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.streaming.messages.size", () => host.Answered.Sum(static channel => channel.StoredBytes), "By", "Size of these messages.");
         meter.CreateObservableCounter(
             "bayou.streaming.messages.abandoned", () => host.Registry.GivenUp.Value, "{message}",
-            "Messages that subscriptions were given as often as the channel allows, in vain.");
+            "Messages that subscriptions and consumers have given up after their last delivery.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.streaming.consumers.lag", () => backlogs.Last.Sum(static backlog => (long)backlog.Lag), "{message}",
+            "Messages that subscriptions and consumers have not been sent yet.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.streaming.consumers.pending", () => backlogs.Last.Sum(static backlog => (long)backlog.Pending), "{message}",
+            "Messages that wait for their acks.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.streaming.consumers.stalled", () => backlogs.Last.Count(static backlog => backlog.IsStalled), "{consumer}",
+            "Subscriptions and consumers that have messages left, and have finished none for a minute.");
         meter.CreateObservableUpDownCounter("bayou.streaming.peers", () => Peers().Count(), "{server}", "Other servers of the cluster.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.peers.alive", () => Peers()
@@ -46,13 +55,6 @@ public sealed class GrainMetrics
             "bayou.streaming.metadata.leading", () => host is { IsFormed: true, Metadata.IsLeading: true }
                 ? 1
                 : 0, unit: null, "1 on the server that leads the metadata.");
-    }
-
-    /// <summary>The channels that this silo leads, and those without a known leader whose first live replica is here, as on the monitoring pages.</summary>
-    private IEnumerable<ChannelReplica> Own()
-    {
-        var own = _host.Services.Peers.Current.OwnName;
-        return _host.Channels.Where(channel => _host.Registry.LeaderCandidates(_host.Registry.PlacementOf(channel.Group)).FirstOrDefault() == own);
     }
 
     private IEnumerable<SiloNumber> Peers()

@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
 using Bayou.Records;
+using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Orleans.Concurrency;
 
@@ -16,6 +17,19 @@ public sealed class SiloGrain(ReplicaHost host, ReplicaReader replicas, ChannelR
     public Task<IReadOnlyList<ReplicaFigures>> DescribeReplicasAsync() => replicas.ReadAsync();
 
     public Task<bool> TransferAsync(ulong group, ulong target) => host.TransferAsync(new GroupId(group), new SiloNumber(target));
+
+    public async Task<bool> TellTagsAsync()
+    {
+        try
+        {
+            await host.TellTagsAsync();
+            return true;
+        }
+        catch (ReplicaUnavailableException)
+        {
+            return false;
+        }
+    }
 
     public Task<ChannelSums> SumChannelsAsync(IReadOnlyList<ulong> groups) => channels.SumAsync(groups);
 

@@ -114,7 +114,10 @@ public sealed partial class ReplicaHost : IFormationOwner
     {
         // If the disk has lost the metadata, the replica must not pass for one that never had any.
         var recovered = _unclaimed.Claim(GroupId.Metadata) ?? (_store.MayLackGroups ? UnclaimedGroups.Lost(GroupId.Metadata) : null);
-        var metadata = new MetadataReplica(id, machine, founders, start, _workers[0], _services, _router, OnPlacement, recovered);
+        var metadata = new MetadataReplica(id, machine, founders, start, _workers[0], _services, _router, OnPlacement, recovered)
+        {
+            Led = () => MetadataLed?.Invoke(),
+        };
         metadata.Replica.RenewalWanted = _ => _fail(new InvalidDataException(
             "The cluster's metadata on this silo differs from its leader's. Set the data directory aside, and the silo joins anew."));
         _formed.SetResult(metadata);

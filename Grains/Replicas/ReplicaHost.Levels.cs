@@ -2,6 +2,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
+using Bayou.Grains.Metadata.Log;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Microsoft.Extensions.Logging;
@@ -82,6 +83,16 @@ public sealed partial class ReplicaHost
     {
         var quota = Rooms?.QuotaOf(stream.Name, stream.Replicas);
         return Note(stream.Name, quota, await Metadata.CreateStreamAsync(stream, quota));
+    }
+
+    /// <summary>Records this silo's tags in the metadata, unless they are there. Needs <see cref="FormatLevels.Placement"/>.</summary>
+    internal async Task TellTagsAsync()
+    {
+        var (own, tags) = (_services.Peers.Current.Own, _cluster.ReadTags());
+        if (await Metadata.QueryAsync(machine => machine.Silos.All.GetValueOrDefault(own).Tags?.SequenceEqual(tags) != true))
+        {
+            await Metadata.ChangeSiloAsync(new MetadataCommand { TagSilo = new TagSilo { Silo = own.Value, Tags = { tags } } });
+        }
     }
 
     /// <summary>Changes a stream's settings, including its number of replicas.</summary>

@@ -1,6 +1,7 @@
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Wire;
 using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Links;
 using Bayou.Records;
@@ -80,6 +81,30 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
     public string DescribeAbsent() => !IsFormed ? "this server does not belong to a cluster yet"
         : AbsentPeers is not { Count: > 0 } absent ? "no server is down"
         : $"{absent.Count} of {_services.Peers.Current.Silos.Count} servers {(absent.Count == 1 ? "is" : "are")} down: {string.Join(", ", absent)}";
+
+    /// <summary>Describes the group of a channel, with the replicas that it is to have.</summary>
+    internal Task<GroupFigures> DescribeAsync(ChannelReplica channel) =>
+        channel.Replica.QueryAsync(() => Describe(channel.Replica, _channels.PlacementOf(channel.Group)?.Replicas ?? [], learners: []));
+
+    internal Task<GroupFigures> DescribeMetadataAsync() => Metadata.QueryAsync(machine => Describe(Metadata.Replica, machine.Voters, [.. machine.Learners]));
+
+    /// <summary>On the group's worker.</summary>
+    private GroupFigures Describe(Replica replica, IReadOnlyList<ulong> voters, IReadOnlyList<ulong> learners)
+    {
+        var (peers, positions, members) = (_services.Peers.Current, replica.Positions(), replica.Membership);
+        var followers =
+            from member in voters.Concat(learners)
+            let silo = new ReplicaId(member).Silo
+            where silo != replica.Leader?.Silo && peers.NameOf(silo) is not null
+            let lag = positions.Count == 0 ? 0 : replica.CommitIndex - Math.Min(replica.CommitIndex, positions.GetValueOrDefault(member))
+            let isJoining = voters.Contains(member) && (members.VotersOutgoing.Count > 0 || !members.Voters.Contains(member))
+            let silence = silo == peers.Own ? TimeSpan.Zero : _services.Liveness.SilenceOf(silo, _services.Now)
+            select new FollowerFigures(peers.NameOf(silo)!, silo == peers.Own || _services.Liveness.IsAlive(silo), Math.Max(lag, isJoining ? 1UL : 0), silence);
+        return new GroupFigures(replica.Group.Value, replica.LeaderName, [.. followers.OrderBy(static follower => follower.Name, StringComparer.Ordinal)])
+        {
+            Reign = replica.IsLeading ? new TimeSpan(_services.Now - replica.LeadingSince) : null,
+        };
+    }
 
     /// <summary>Whether a silo was heard from, but has fallen silent. Any thread.</summary>
     internal bool IsDead(SiloNumber silo) => silo != _services.Peers.Current.Own && _services.Liveness.IsDead(silo);

@@ -121,6 +121,9 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     /// <summary>Raised, on a worker, when this silo begins to lead a channel. Handlers must not block.</summary>
     public event Action<ChannelReplica>? ChannelLed;
 
+    /// <summary>The same for the metadata.</summary>
+    internal event Action? MetadataLed;
+
     /// <summary>The channels that this silo has a replica of.</summary>
     public IReadOnlyCollection<ChannelReplica> Channels => _channels.All;
 
@@ -169,6 +172,13 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 
     /// <summary>Whether this is a standalone server.</summary>
     internal bool IsAlone => _cluster.Name == ClusterSettings.Alone.Name && _cluster.Neighbours is null;
+
+    /// <summary>
+    /// The channels that this silo reports in metrics, so that each counts once: those that it leads, and those without a known leader whose first live replica
+    /// is here.
+    /// </summary>
+    internal IEnumerable<ChannelReplica> Answered =>
+        Channels.Where(channel => _channels.LeaderCandidates(_channels.PlacementOf(channel.Group)).FirstOrDefault() == _services.Peers.Current.OwnName);
 
     /// <summary>Where the channels are. Any thread.</summary>
     internal ChannelRegistry Registry => _channels;
@@ -230,6 +240,13 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
             {
                 await metadata.ReadyAsync();
                 await metadata.PassBarrierAsync();
+
+                // Tags are in the metadata only once a stream has asked for some.
+                if (await metadata.QueryAsync(static machine => machine.Silos.All.Values.Any(static silo => silo.Tags is not null)))
+                {
+                    await TellTagsAsync();
+                }
+
                 break;
             }
             catch (ReplicaUnavailableException)

@@ -24,6 +24,12 @@ internal static class MessageLookup
             }
 
             var message = Read(channel, sequence);
+            if (message is not null && channel.IsOverdue(message.Headers, message.Timestamp, TimeSpan.Zero))
+            {
+                // Hiding it would not do: a client that then creates the key again would be told that it exists.
+                await channel.RunTimersAsync();
+            }
+
             if (channel.NextHeld(sequence) == sequence)
             {
                 return message is null || channel.HasExpired(message.Headers, message.Timestamp) ? StoredMessage.None : message;

@@ -212,6 +212,15 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         }
     }
 
+    /// <summary>For how long a silo has not been heard; null if it never was.</summary>
+    public TimeSpan? SilenceOf(SiloNumber silo, long now)
+    {
+        lock (_gate)
+        {
+            return _peers.TryGetValue(silo, out var peer) && peer.Heard != SiloStart.None ? new TimeSpan(Math.Max(1, now - peer.LastHeard)) : null;
+        }
+    }
+
     /// <summary>For how long a silo had not been heard at the last <see cref="Suspect"/>; for ever if it was never heard.</summary>
     public TimeSpan SilenceOf(SiloNumber silo)
     {

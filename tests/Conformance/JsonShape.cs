@@ -9,7 +9,9 @@ internal static class JsonShape
     /// <summary>Fails where a field of the expected document is missing in the actual one or has another type.</summary>
     public static void AssertHasAllOf(JsonElement expected, JsonElement actual, string path)
     {
-        Assert.True(Kind(expected) == Kind(actual), $"{path} is {actual.ValueKind}, not {expected.ValueKind}");
+        // Older versions of nats-server write some empty lists as null.
+        var isEmptyList = expected.ValueKind == JsonValueKind.Null && actual.ValueKind == JsonValueKind.Array && actual.GetArrayLength() == 0;
+        Assert.True(isEmptyList || Kind(expected) == Kind(actual), $"{path} is {actual.ValueKind}, not {expected.ValueKind}");
         if (expected.ValueKind == JsonValueKind.Object && !path.EndsWith("http_req_stats", StringComparison.Ordinal))
         {
             foreach (var property in expected.EnumerateObject())

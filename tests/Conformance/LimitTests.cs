@@ -174,4 +174,14 @@ public sealed class LimitTests
             Assert.Equal("-ERR 'Authorization Violation'\r\n", await client.ReadToEndAsync());
         }
     }
+
+    [Fact]
+    public async Task ClientBeyondMaxConnections_IsInTheLog()
+    {
+        var log = new RecordingLog();
+        await using var server = await GatewayServer.StartAsync(new GatewayOptions { MaxConnections = 1 }, log);
+        using var first = await server.ConnectAsync();
+        using var second = await server.ConnectAsync();
+        await log.WaitForErrorAsync("maximum connections exceeded");
+    }
 }

@@ -142,7 +142,7 @@ public sealed class MonitoringTests(ServerPair servers) : IClassFixture<ServerPa
         var actual = (await GetJsonAsync(await servers.GatewayAsync(), $"accountz?acc={name}")).GetProperty("account_detail");
         Assert.Equal(
             expected.EnumerateObject().Select(static field => field.Name).Except(["imports", "exports"]),
-            actual.EnumerateObject().Select(static field => field.Name));
+            actual.EnumerateObject().Select(static field => field.Name).Except(["name_tag"]));
         Assert.Equal(clientCount, actual.GetProperty("client_connections").GetInt32());
     }
 

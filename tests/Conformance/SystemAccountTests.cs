@@ -69,7 +69,9 @@ public sealed class SystemAccountTests
         await using var gateway = await TestServer.StartAsync(ServerKind.Gateway, Options);
         using var ann = await LogInAsync(gateway, "ann");
         var data = (await AskAsync(ann, "$SYS.REQ.USER.INFO")).GetProperty("data");
-        Assert.Equal("""{"user":"ann","account":"EAST","permissions":{"publish":{"deny":["x"]},"subscribe":{}}}""", JsonSerializer.Serialize(data));
+        Assert.Equal(
+            """{"user":"ann","account":"EAST","permissions":{"publish":{"deny":["x"]},"subscribe":{}},"account_name":"EAST"}""",
+            JsonSerializer.Serialize(data));
     }
 
     /// <summary>Requests that nats-server has since 2.10.</summary>

@@ -131,6 +131,22 @@ public sealed class TlsTests(TestCertificates certificates) : IClassFixture<Test
     }
 
     [Fact]
+    public async Task ClientThatGivesUp_IsNotSaidToHaveRefusedTheCertificate()
+    {
+        var log = new RecordingLog();
+        await using var server = await GatewayServer.StartAsync(new GatewayOptions { Tls = Tls with { Timeout = Patience.Long } }, log);
+        using var hello = new MemoryStream();
+        await using var tls = new SslStream(hello);
+        await Assert.ThrowsAsync<IOException>(() => tls.AuthenticateAsClientAsync("localhost"));
+        using (var client = await server.ConnectAsync())
+        {
+            await client.SendAsync(hello.ToArray());
+        }
+
+        await log.WaitForErrorAsync("TLS handshake error: the other side closed the connection without a reason");
+    }
+
+    [Fact]
     public async Task WhoBeginsNoHandshake_IsNamedInTheLog()
     {
         var log = new RecordingLog();

@@ -38,6 +38,11 @@ internal static class NatsSchema
             .Means("Port for clients; -1 picks a free one.", "4222"),
         Gateway<string>("server_name", Option.String, (g, value) => g with { ServerName = value.Length == 0 ? null : value })
             .Means("Name that clients, monitoring pages and a JetStream cluster know the server by. Default: the id of the server."),
+        Option.Checked<ServerOptions>("server_tags", OptionType.Any, (o, _, entry, reader) => o with
+        {
+            Gateway = o.Gateway with { Tags = [.. reader.ReadStrings(entry, mayBeEmpty: true).Select(static tag => tag.Trim().ToLowerInvariant()).Distinct()] },
+        })
+            .Means("Tags that the `placement` of a stream can ask for. Changed tags move no stream until that is updated.").Reloads("Gateway.Tags"),
         Gateway<string>("client_advertise", Option.String, (g, value) => g with { ClientAdvertise = value.Length == 0 ? null : value })
             .Means("`host:port` that clients are told to connect to, instead of the address of the server.").Reloads("Gateway.ClientAdvertise"),
         Option.Checked<ServerOptions>("http", Address, SetMonitoring)
@@ -141,7 +146,6 @@ internal static class NatsSchema
         NotYet("write_timeout", OptionType.String),
         NotYet("default_sentinel", OptionType.String),
         NotYet("disable_sublist_cache", OptionType.Boolean).Or("no_sublist_cache"),
-        NotYet("server_tags"),
         NotYet("server_metadata", OptionType.Block),
         NotYet("default_js_domain", OptionType.Block),
         NotYet("connect_error_reports", OptionType.Integer),

@@ -74,7 +74,7 @@ internal static partial class OperatorSchema
         new ConfigOption<ServerOptions>
         {
             Name = "trusted_keys", Aliases = ["trusted"], Type = OptionType.Any,
-            Apply = (o, entry, reader) => Set(o, operators => operators with { TrustedKeys = ReadList(entry, reader) }),
+            Apply = (o, entry, reader) => Set(o, operators => operators with { TrustedKeys = reader.ReadStrings(entry) }),
         }
             .Means("Public keys `O…` of operators, instead of `operator`: one, or a list."),
         new ConfigOption<ServerOptions>
@@ -97,7 +97,7 @@ internal static partial class OperatorSchema
         new ConfigOption<ServerOptions>
         {
             Name = "resolver_pinned_accounts", Type = OptionType.Any,
-            Apply = (o, entry, reader) => Set(o, operators => operators with { PinnedAccounts = ReadList(entry, reader) }),
+            Apply = (o, entry, reader) => Set(o, operators => operators with { PinnedAccounts = reader.ReadStrings(entry) }),
         }
             .Means("Accounts that clients may be in, beside the system account: one, or a list. Default: all.").Reloads("Gateway.Operator.PinnedAccounts"),
     ];
@@ -106,7 +106,7 @@ internal static partial class OperatorSchema
         options with { Gateway = options.Gateway with { Operator = set(options.Gateway.Operator) } };
 
     private static IReadOnlyList<string> ReadOperators(ConfigEntry entry, SchemaReader reader) =>
-        [.. ReadList(entry, reader).Select(text => IsJwt(text) ? text : ReadFile(text, entry, reader))];
+        [.. reader.ReadStrings(entry).Select(text => IsJwt(text) ? text : ReadFile(text, entry, reader))];
 
     /// <summary>The JWT in a file, alone or between lines of dashes.</summary>
     private static string ReadFile(string path, ConfigEntry entry, SchemaReader reader)
@@ -123,18 +123,6 @@ internal static partial class OperatorSchema
     }
 
     private static bool IsJwt(string text) => text.StartsWith(JwtStart, StringComparison.Ordinal);
-
-    private static string[] ReadList(ConfigEntry entry, SchemaReader reader)
-    {
-        var value = entry.Value is ConfigString text ? new ConfigArray([text]) : entry.Value;
-        if (OptionValue.TryConvert(value, OptionType.Strings, out var list, out _) && list is string[] { Length: > 0 } texts)
-        {
-            return texts;
-        }
-
-        reader.Refuse(entry, "a string or a list of strings");
-        return [];
-    }
 
     private static OperatorOptions ReadResolver(OperatorOptions options, ConfigEntry entry, SchemaReader reader)
     {

@@ -108,6 +108,19 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
         return false;
     }
 
+    /// <summary>Reads one string, or a list of strings.</summary>
+    public string[] ReadStrings(ConfigEntry entry, bool mayBeEmpty = false)
+    {
+        var value = OptionValue.Typed(entry.Value) is ConfigString text ? new ConfigArray([text]) : entry.Value;
+        if (OptionValue.TryConvert(value, OptionType.Strings, out var list, out _) && list is string[] texts && (mayBeEmpty || texts.Length > 0))
+        {
+            return texts;
+        }
+
+        Refuse(entry, "a string or a list of strings");
+        return [];
+    }
+
     public void AddError(ConfigEntry entry, string message) => Report.AddError(entry.Origin, message);
 
     /// <summary>Reports a value that the option does not take, with what it takes: <c>port must be a whole number, not "x"</c>.</summary>

@@ -39,8 +39,8 @@ public sealed class CalloutTests(NodePrograms programs) : IDisposable
         await programs.RunAsync(
             "callouts.mjs", "decides_about_configured_accounts", server.Port,
             ("BAYOU_ISSUER", _operator.Account.Seed), ("BAYOU_CURVE", _curve.Seed), ("BAYOU_WEBSOCKET", $"{WebSockets.PortOf(server)}"));
-        await log.WaitForAsync("auth callout in account AUTH: auth callout service returned an error: \"wrong password\"");
-        await log.WaitForAsync("auth callout in account AUTH: No valid account \"NOWHERE\"");
+        await log.WaitForErrorAsync("Auth callout in account AUTH: auth callout service returned an error: \"wrong password\"");
+        await log.WaitForErrorAsync("Auth callout in account AUTH: No valid account \"NOWHERE\"");
         using var http = new HttpClient();
         var page = await http.GetStringAsync(new Uri($"http://127.0.0.1:{server.MonitoringPort}/connz?auth=1&state=closed&acc=SHOP"));
         Assert.Equal(

@@ -204,7 +204,8 @@ public sealed class RouteTranscriptTests
         await using var server = await TestServer.StartAsync(ServerKind.Gateway, options);
         using var peer = await RawClient.ConnectAsync(server.ClusterPort);
         await peer.SendAsync(RouteScript.Connect + RouteScript.Info);
-        Assert.Equal("PING\r\nPING\r\n-ERR 'Stale Connection'\r\n", await peer.ReadToEndAsync());
+        var lines = (await peer.ReadToEndAsync()).Split("\r\n").Where(static line => !line.StartsWith("RS+ $G $SYS.REQ.", StringComparison.Ordinal));
+        Assert.Equal(["PING", "PING", "-ERR 'Stale Connection'", ""], lines);
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Bayou.Gateway;
+using Bayou.Gateway.Connections;
 using Bayou.Gateway.Listeners;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -22,7 +23,8 @@ public sealed class GatewayListenersTests
         Assert.SkipWhen(caller.AddressFamily == AddressFamily.InterNetworkV6 && !HasLoopback(caller), "This machine has no IPv6.");
         var configured = ConfiguredEndpoints.Of(new GatewayOptions { Port = 0 });
         var sockets = new SocketTransportFactory(Options.Create(new SocketTransportOptions()), NullLoggerFactory.Instance);
-        var listeners = new GatewayListeners(configured, sockets, new ConnectionRoom(2), TimeProvider.System, NullLogger<PatientListener>.Instance);
+        var listeners = new GatewayListeners(
+            configured, sockets, new ConnectionRoom(2), TimeProvider.System, NullLogger<PatientListener>.Instance, new ConnectionRegistry(0));
         await using var listener = await listeners.BindAsync(configured.Client, Cancellation);
         var endpoint = Assert.IsType<IPEndPoint>(listener.EndPoint);
         Assert.Equal(IPAddress.Any, endpoint.Address);

@@ -15,6 +15,7 @@ using Bayou.Grains.Sessions;
 using Bayou.Replication;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
+using Bayou.TestKit;
 using Bayou.Unit.Tidy;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -72,6 +73,16 @@ public sealed partial class PrintedMetricsTests : IAsyncDisposable
         Assert.Subset(Series(), names);
     }
 
+    [Fact]
+    public void EveryAlert_UsesMetricsThatExist_AndIsExplained()
+    {
+        var rules = YamlFile.ReadAll(SourceTree.Read("deploy/prometheus/alerts.yml"))[0]["groups"].Items.Single()["rules"].Items.ToList();
+
+        Assert.NotEmpty(rules);
+        Assert.Subset(Series(), Named(rules.Select(static rule => rule["expr"].Text)));
+        Assert.All(rules, static rule => Assert.Contains($"`{rule["alert"].Text}`", SourceTree.Read("docs/OPERATIONS.md"), StringComparison.Ordinal));
+    }
+
     public async ValueTask DisposeAsync()
     {
         await _host.DisposeAsync();
@@ -120,7 +131,7 @@ public sealed partial class PrintedMetricsTests : IAsyncDisposable
         _ = new GatewayMetrics(meters, new ConnectionRegistry(0), new AccountTable(new SubjectRouter()), mesh: null,
             new ServerIdentity("a", default), TimeProvider.System);
         _ = new StanMetrics(meters, new StreamingTraffic(), new PublishBacklog(TimeProvider.System, NullLogger.Instance));
-        _ = new GrainMetrics(meters, _host, new SessionCount());
+        _ = new GrainMetrics(meters, _host, new SessionCount(), new ConsumerBacklogs(_host, deliveries: null!, TimeProvider.System));
         _ = new StorageMetrics(meters, _store);
         return found;
     }

@@ -63,13 +63,13 @@ public sealed class ServerConfigurationTests
     [Fact]
     public void SettingsWithoutEffect_AreNamedInOneWarning()
     {
-        var result = LoadText("prof_port: 1\nstreaming { sql { no_caching: true }, unknown: 1 }\nserver_tags: a", "-cluster_raft_logging");
+        var result = LoadText("prof_port: 1\nstreaming { sql { no_caching: true }, unknown: 1 }\nwrite_timeout: a", "-cluster_raft_logging");
 
         Valid(result);
         Assert.Equal(2, result.Warnings.Count);
         Assert.Equal("bayou.conf:2:39: unknown field \"unknown\" is ignored", result.Warnings[0]);
         Assert.Equal(
-            "settings without effect: prof_port (bayou.conf:1:1), streaming.sql.no_caching (bayou.conf:2:19), server_tags "
+            "settings without effect: prof_port (bayou.conf:1:1), streaming.sql.no_caching (bayou.conf:2:19), write_timeout "
                 + "(bayou.conf:3:1), "
             + "streaming.cluster.raft_logging (flag -cluster_raft_logging)",
             result.Warnings[1]);

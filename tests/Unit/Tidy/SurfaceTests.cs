@@ -16,7 +16,7 @@ public sealed class SurfaceTests
         "SubjectPredicate", "SubjectRouter", "SubscriberWatches", "Subscription", "TracedStore",
 
         // The sender of a message.
-        "ClientConnection", "ConnectOptions", "Connection", "ConnectionPermissions", "ConnectionReader", "IOpenRequests",
+        "ClientConnection", "ConnectOptions", "Connection", "ConnectionPermissions", "ConnectionReader", "IOpenRequests", "RequestInfo",
 
         // Accounts and users.
         "Account", "AccountOptions", "AccountTable", "GatewayUser", "Secret", "StorageLimits", "UserPermissions",
@@ -25,7 +25,7 @@ public sealed class SurfaceTests
         "BatchLimits", "ClientGate", "ClusterOptions", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment", "ServerIdentity",
 
         // Pages.
-        "DashboardConnection", "IJetStreamReports", "MonitoringQuery", "MonitoringQueryException",
+        "DashboardConnection", "HealthProblem", "HealthQuestion", "IJetStreamReports", "MonitoringQuery", "MonitoringQueryException", "PrometheusText",
 
         // Subjects and texts as nats-server has them.
         "GoFormat", "GoQuote", "ServerWriter", "SubjectRules", "Utf8KeyComparer",

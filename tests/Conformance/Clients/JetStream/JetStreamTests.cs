@@ -22,6 +22,7 @@ public sealed class JetStreamTests(StreamingServer server, NodePrograms programs
     [InlineData("timers")]
     [InlineData("batches")]
     [InlineData("steering")]
+    [InlineData("events")]
     public async Task Client_has_what_it_asks_for(string program) => await programs.RunAsync($"JetStream/{program}.mjs", "all", (await server.GetAsync()).Port);
 
     [Fact]

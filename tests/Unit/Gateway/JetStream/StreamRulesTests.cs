@@ -188,7 +188,7 @@ public sealed class StreamRulesTests
     [Theory]
     [InlineData("\"num_replicas\":3", """{"num_replicas":3}""")]
     [InlineData("\"num_replicas\":5", "400/10005 no suitable peers for placement")]
-    [InlineData("\"placement\":{\"tags\":[\"ssd\"]}", "400/10005 no suitable peers for placement")]
+    [InlineData("\"placement\":{\"cluster\":\"other\"}", "400/10005 no suitable peers for placement")]
     [InlineData("\"placement\":{}", """{"placement":{}}""")]
     [InlineData("\"duplicate_window\":61000000000", "500/10052 duplicates window can not be larger then server limit of 1m0s")]
     public void Cluster_HasLimitsOfItsOwn(string fields, string expected)

@@ -17,7 +17,7 @@ public sealed class SiloLoadsTests
     public void Placement_IsThatOfACountOfAllChannels(int seed)
     {
         var random = new Random(seed);
-        var directory = new ChannelDirectory();
+        var directory = new ChannelDirectory(static (_, _) => true);
         for (var i = 0; i < 500; i++)
         {
             var silo = Silos[random.Next(Silos.Length)];

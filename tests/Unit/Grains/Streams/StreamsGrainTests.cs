@@ -25,7 +25,8 @@ public sealed class StreamsGrainTests
         host.Start();
         await host.ReadyAsync(TestContext.Current.CancellationToken);
         var application = new ApplicationLifetime(NullLogger<ApplicationLifetime>.Instance);
-        var watching = new StreamsGrain(host, grains: null!, options, new FakeTimeProvider(), application, cluster: null!).WatchAsync(version: 0, count: 0);
+        var watching = new StreamsGrain(host, grains: null!, options, new FakeTimeProvider(), application, cluster: null!, silos: null!)
+            .WatchAsync(version: 0, count: 0);
         Assert.False(watching.IsCompleted);
         application.StopApplication();
         Assert.Empty((await watching.WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken)).Changed);

@@ -1,0 +1,81 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Leaders;
+using Bayou.Grains.Metadata;
+using Bayou.Grains.Replicas;
+
+namespace Bayou.Grains.Monitoring;
+
+/// <summary>Reads this silo's replicas as streams.</summary>
+internal sealed class ServerReplicas : IServerReplicas
+{
+    private readonly ReplicaHost _host;
+    private readonly Func<SiloDeliveries> _deliveries;
+    private readonly StreamingOptions _options;
+
+    /// <param name="host">Has the replicas.</param>
+    /// <param name="deliveries">Asked late, since the deliveries are built on the protocols that use this class.</param>
+    /// <param name="options">Has the limits of channels.</param>
+    public ServerReplicas(ReplicaHost host, Func<SiloDeliveries> deliveries, StreamingOptions options)
+    {
+        (_host, _deliveries, _options) = (host, deliveries, options);
+        host.MetadataLed += () => Led?.Invoke(null);
+        host.ChannelLed += channel =>
+        {
+            if (channel.Stream is { } stream)
+            {
+                Led?.Invoke(stream);
+            }
+        };
+    }
+
+    public event Action<StreamSettings?>? Led;
+
+    public string Name => _host.Services.Peers.Current.OwnName;
+
+    public bool IsShortOfSpace => _host.Services.Store.IsShortOfSpace;
+
+    public long? FreeBytes => _host.Services.Store.Files?.FreeBytes;
+
+    public async Task<IReadOnlyList<StreamReplica>> ListAsync() =>
+        [.. (await Task.WhenAll(_host.Channels.Select(ReadAsync))).OrderBy(static replica => replica.Stream.Name, StringComparer.Ordinal)];
+
+    public IReadOnlyList<(StreamSettings Stream, ReplicaTrouble Trouble)> FindTroubles() =>
+    [
+        // A replica that is being added knows no voters yet.
+        .. _host.Channels.Where(static channel => channel.Replica is { IsRetired: false, Membership.Voters.Count: > 0 }
+                and ({ ReachesMajority: false } or { IsDamaged: true }))
+            .Select(channel => (StreamOf(channel), channel.Replica.ReachesMajority ? ReplicaTrouble.Damaged : ReplicaTrouble.NoQuorum)),
+    ];
+
+    public async Task<GroupFigures?> DescribeAsync(string? channel) =>
+        channel is null ? _host.IsFormed ? await _host.DescribeMetadataAsync() : null
+        : _host.FindChannel(new ChannelName(channel)) is { } found ? await _host.DescribeAsync(found)
+        : null;
+
+    public async Task<IReadOnlyList<string>> ListConsumersAsync(string channel) => _host.FindChannel(new ChannelName(channel)) is { } found
+        ? await found.QueryFiguresAsync(static machine => machine.Consumers.Select(static consumer => consumer.DurableName).ToList())
+        : [];
+
+    private Task<StreamReplica> ReadAsync(ChannelReplica channel) => channel.QueryFiguresAsync(machine => new StreamReplica(
+        StreamOf(channel),
+        new StreamFigures
+        {
+            Messages = machine.MessageCount,
+            Bytes = machine.Bytes,
+            FirstSequence = machine.FirstSequence,
+            LastSequence = machine.LastSequence,
+            LastTimestamp = machine.LastTimestamp,
+            ConsumerCount = machine.LastingConsumerCount + _deliveries().CountVolatileConsumers(channel.Group),
+        },
+        channel.IsLeading));
+
+    private StreamSettings StreamOf(ChannelReplica channel)
+    {
+        var placement = _host.Registry.PlacementOf(channel.Group);
+        return placement?.Stream ?? StreamChannels.Of(
+            channel.Name.Value, ChannelLimitsResolver.Resolve(_options, channel.Name.Value), placement?.Replicas.Count ?? 1, version: 0);
+    }
+}

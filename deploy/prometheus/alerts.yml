@@ -1,0 +1,37 @@
+# Alerts for Bayou. docs/OPERATIONS.md says what to do when one fires. A failover takes less than the times after "for".
+groups:
+  - name: bayou
+    rules:
+      - alert: BayouDown
+        expr: up{job="bayou"} == 0
+        for: 1m
+      - alert: BayouWithoutMajority
+        expr: bayou_streaming_majority == 0
+        for: 30s
+      - alert: BayouChannelsWithoutLeader
+        expr: bayou_streaming_replicas_leaderless > 0
+        for: 1m
+      - alert: BayouPeerLost
+        expr: bayou_streaming_peers_alive < bayou_streaming_peers
+        for: 5m
+      - alert: BayouDiskFull
+        expr: bayou_storage_full == 1
+      - alert: BayouPublishesRefused
+        expr: rate(bayou_gateway_publishes_refused_total[5m]) > 0
+        for: 5m
+      - alert: BayouSlowDisk
+        expr: histogram_quantile(0.99, rate(bayou_storage_journal_sync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+      - alert: BayouSlowConsumers
+        expr: increase(bayou_gateway_connections_slow_total[10m]) > 0
+      - alert: BayouConsumersStalled
+        expr: bayou_streaming_consumers_stalled > 0
+        for: 10m
+      - alert: BayouConsumerFallsBehind
+        expr: bayou_consumer_lag > 10000 and deriv(bayou_consumer_lag[10m]) > 0
+        for: 10m
+      - alert: BayouMessagesAbandoned
+        expr: increase(bayou_streaming_messages_abandoned_total[10m]) > 0
+      - alert: BayouClientsRefused
+        expr: rate(bayou_gateway_connections_refused_total[5m]) > 0
+        for: 10m
