@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Bayou.Gateway.Stan;
 
 /// <summary>Walks the fields of a protobuf message in place. Used on the hot paths, for publishes and acks.</summary>
@@ -27,13 +29,23 @@ internal ref struct ProtoReader(ReadOnlySpan<byte> message)
 
     public readonly bool IsNumber => _wireType == Varint;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryNext()
     {
-        if (_rest.IsEmpty)
+        // Nearly every field of a publish is a short string with a small number, and so has a head of two bytes.
+        if (_rest is [>= 8 and < 0x80 and var tag, < 0x80 and var length, .. var rest] && (tag & 7) == LengthDelimited && length <= rest.Length)
         {
-            return false;
+            (Field, _wireType) = (tag >> 3, LengthDelimited);
+            Bytes = rest[..length];
+            _rest = rest[length..];
+            return true;
         }
 
+        return !_rest.IsEmpty && TryReadField();
+    }
+
+    private bool TryReadField()
+    {
         if (!TryReadVarint(out var tag) || tag >> 3 is 0 or > int.MaxValue)
         {
             return Malformed();

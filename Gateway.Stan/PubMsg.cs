@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Unicode;
 using Bayou.Gateway.Channels;
@@ -31,7 +32,7 @@ internal readonly ref struct PubMsg
     public IncomingMessage Message => new() { ReplyTo = ReplyTo, MessageId = Guid, Payload = Data };
 
     /// <summary>The <see cref="IncomingMessage.Cost"/> of what the channel gets.</summary>
-    public int Cost => Delay.IsEmpty ? Message.Cost : ToSchedule(DateTimeOffset.UnixEpoch).Message.Cost;
+    public int Cost => Delay.IsEmpty ? Message.Cost : CostOfSchedule();
 
     public static bool TryRead(ReadOnlySpan<byte> payload, out PubMsg message)
     {
@@ -72,7 +73,8 @@ internal readonly ref struct PubMsg
 
     /// <summary>Whether the message has what every publish must have, regardless of its sender and channel.</summary>
     public bool HasValidContent =>
-        !Guid.IsEmpty && Guid.Length <= ushort.MaxValue && Utf8.IsValid(Guid) && ReplyTo.Length <= ushort.MaxValue && Utf8.IsValid(ReplyTo)
+        !Guid.IsEmpty && Guid.Length <= ushort.MaxValue && (Ascii.IsValid(Guid) || Utf8.IsValid(Guid))
+        && (ReplyTo.IsEmpty || (ReplyTo.Length <= ushort.MaxValue && Utf8.IsValid(ReplyTo)))
         && (Delay.IsEmpty || FindTime(DateTimeOffset.UnixEpoch) is not null);
 
     /// <summary>Whether the channel name is valid and the client id is valid UTF-8.</summary>
@@ -87,6 +89,10 @@ internal readonly ref struct PubMsg
         byte[] subject = [.. MessageSchedule.DelayPrefix, .. Encoding.ASCII.GetBytes(System.Guid.NewGuid().ToString("N"))];
         return new HeldMessage(subject, ReplyTo.ToArray(), Guid.ToArray(), HeaderBlock.Rewrite([], lines), Data.ToArray());
     }
+
+    /// <summary>Not inlined, so that publishes without a delay do not pay for its stack frame.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private int CostOfSchedule() => ToSchedule(DateTimeOffset.UnixEpoch).Message.Cost;
 
     private DateTimeOffset? FindTime(DateTimeOffset now) => Encoding.UTF8.GetString(Delay) is var text && GoDuration.TryParse(text, out var delay)
         ? delay < TimeSpan.Zero ? null : now + delay

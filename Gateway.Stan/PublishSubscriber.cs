@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
@@ -116,10 +117,14 @@ internal sealed class PublishSubscriber(
         }
     }
 
-    /// <summary>A delayed message goes in a batch of its own, which the leader refuses if the channel cannot delay it.</summary>
     private bool TryAdd(ref ChannelPublisher channel, StanConnection sender, in PubMsg publish, ReadOnlySpan<byte> ackInbox) => publish.Delay.IsEmpty
         ? channels.TryAdd(ref channel, publish.Channel, sender.Publishes, publish.Message, ackInbox)
-        : channels.TryAddAlone(ref channel, publish.Channel, sender.Publishes, publish.ToSchedule(channels.Time.GetUtcNow()), ackInbox);
+        : TryAddDelayed(ref channel, sender, publish, ackInbox);
+
+    /// <summary>A delayed message goes in a batch of its own, which the leader refuses if the channel cannot delay it.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private bool TryAddDelayed(ref ChannelPublisher channel, StanConnection sender, in PubMsg publish, ReadOnlySpan<byte> ackInbox) =>
+        channels.TryAddAlone(ref channel, publish.Channel, sender.Publishes, publish.ToSchedule(channels.Time.GetUtcNow()), ackInbox);
 
     /// <summary>Looks up the senders of deferred publishes one at a time, which keeps the publishes in order.</summary>
     private async Task ResolveDeferredAsync(StanConnection connection)
