@@ -117,6 +117,27 @@ await check({
       "consumer with flow control also needs heartbeats");
   },
 
+  async heartbeats_keep_their_numbers_over_an_update({ nc, js, jsm }) {
+    const name = await stream({ js, jsm }, 3);
+    const { subject } = await consumer({ js, jsm }, name, { idle_heartbeat: milliseconds(200) });
+    await take(nc.subscribe(subject), 3);
+    const [{ name: durable }] = await jsm.consumers.list(name).next();
+    await jsm.consumers.update(name, durable, { description: "changed" });
+    const [{ headers }] = await take(nc.subscribe(subject), 1);
+    assert.deepEqual([headers.code, headers.get("Nats-Last-Consumer"), headers.get("Nats-Last-Stream")], [100, "3", "3"]);
+  },
+
+  async heartbeat_names_the_flow_control_that_was_not_answered({ nc, js, jsm }) {
+    const name = await stream({ js, jsm });
+    for (let i = 0; i < 12; i++) await js.publish(`${name}.a`, new Uint8Array(512 * 1024));
+    const { subject } = await consumer({ js, jsm }, name, { idle_heartbeat: milliseconds(200), flow_control: true });
+    let question;
+    for await (const { headers, reply } of nc.subscribe(subject)) {
+      if (headers?.code === 100 && reply) question = reply;
+      else if (headers?.code === 100 && question) return assert.equal(headers.get("Nats-Consumer-Stalled"), question);
+    }
+  },
+
   async ten_megabytes_with_flow_control({ js, jsm }) {
     const name = await stream({ js, jsm });
     const payload = new Uint8Array(50_000);
