@@ -18,6 +18,8 @@ internal sealed class JetStreamPage(
 {
     private const int DefaultLimit = 1024;
 
+    private static readonly TimeSpan SummaryPatience = TimeSpan.FromSeconds(1);
+
     private JetStreamOptions Own => options.JetStream;
 
     private JetStreamLimitsReport Config => new(Own.MaxMemoryBytes ?? -1, Own.MaxFileBytes ?? -1, Own.StoreDirectory, Own.IsStrict);
@@ -28,8 +30,11 @@ internal sealed class JetStreamPage(
 
     public async Task<JsonElement> SummarizeAsync()
     {
-        var totals = Sum(await ListAsync());
-        return JsonElement.Parse(ApiJson.Write(new JetStreamSummary(RoomOf(totals), totals, await DescribeMetaAsync(), Limits)));
+        // Probes read this page, so it does not wait long for workers that wait for a disk or a database.
+        var (listing, meta) = (ListAsync(), DescribeMetaAsync());
+        await Task.WhenAll(listing, meta).WaitAsync(SummaryPatience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var totals = Sum(listing.IsCompleted ? await listing : []);
+        return JsonElement.Parse(ApiJson.Write(new JetStreamSummary(RoomOf(totals), totals, meta.IsCompleted ? await meta : null, Limits)));
     }
 
     public async Task<byte[]?> BuildAsync(IQueryCollection query)

@@ -47,14 +47,29 @@ internal sealed partial class ReplicaAdvisories : IDisposable
         }
     }
 
+    private bool IsShortOfSpace()
+    {
+        try
+        {
+            return _replicas.IsShortOfSpace;
+        }
+        catch (IOException exception)
+        {
+            // An exception in a timer would end the process. The store reports a broken disk at its next write.
+            LogNotMeasured(exception);
+            return _wasShortOfSpace;
+        }
+    }
+
     private void Look()
     {
-        if (_replicas.IsShortOfSpace && !_wasShortOfSpace)
+        var isShort = IsShortOfSpace();
+        if (isShort && !_wasShortOfSpace)
         {
             In(_accounts.System).TellOutOfSpace(_identity, _options.Cluster?.Name);
         }
 
-        _wasShortOfSpace = _replicas.IsShortOfSpace;
+        _wasShortOfSpace = isShort;
 
         // A quorum that is back at the next look was only a restart.
         var lost = _replicas.FindTroubles().Where(static one => one.Trouble == ReplicaTrouble.NoQuorum).Select(static one => one.Stream).ToList();
@@ -98,4 +113,7 @@ internal sealed partial class ReplicaAdvisories : IDisposable
 
     [LoggerMessage(3206, LogLevel.Debug, "Advisory about the leader of {Stream} was not sent")]
     private partial void LogNotTold(Exception exception, string? stream);
+
+    [LoggerMessage(3208, LogLevel.Debug, "Measuring the free space failed")]
+    private partial void LogNotMeasured(Exception exception);
 }

@@ -130,6 +130,7 @@ internal sealed partial class StreamCatalog(
     private void Take(StreamNews news)
     {
         _level = Math.Max(_level, news.Level);
+        var concernsMirrors = news.IsComplete || news.Changed.Any(stream => (stream.Mirror ?? Find(stream.Name)?.Mirror) is not null);
         foreach (var gone in news.IsComplete ? _streams.Keys.Except(news.Changed.Select(static stream => stream.Name)).ToList() : [])
         {
             Forget(gone);
@@ -140,7 +141,7 @@ internal sealed partial class StreamCatalog(
             Follow(stream);
         }
 
-        if (news.IsComplete || news.Changed.Length > 0)
+        if (concernsMirrors)
         {
             Volatile.Write(ref _mirrors, _streams.Select(static entry => entry.Value.Stream).Where(static stream => stream.Mirror is not null).ToLookup(
                 static stream => ChannelKey.PrefixOf(ChannelKey.Parse(stream.Name).Account) + stream.Mirror!.Name,

@@ -86,6 +86,7 @@ internal sealed partial class StreamRestores(
         Name = stream.Name,
         Channel = stream.Channel,
         Replicas = stream.Replicas,
+        Tags = stream.Tags,
         MaxMessagesPerSubject = stream.MaxMessagesPerSubject,
         Created = stream.Created,
         Config = stream.Config,

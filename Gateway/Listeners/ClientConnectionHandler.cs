@@ -47,6 +47,9 @@ internal sealed class ClientConnectionHandler(ConnectionServices services) : Con
 
     private static ConnectionEncryption? EncryptionOf(ConnectionContext connection) => connection.Features.Get<ITlsHandshakeFeature>() is { } handshake
         ? new ConnectionEncryption(handshake.Protocol, handshake.NegotiatedCipherSuite)
+        {
+            IsFirst = connection.Features.Get<GreetedClient>() is null && connection.Features.Get<WebSocketTransport>() is null,
+        }
         : null;
 
     private static CancellationTokenRegistration RegisterShutdown(ConnectionContext connection, ClientConnection client)

@@ -28,6 +28,7 @@ internal sealed record ConnectionReport
     public string? Version { get; init; }
     public string? TlsVersion { get; init; }
     public string? TlsCipherSuite { get; init; }
+    public bool? TlsFirst { get; init; }
     public string? AuthorizedUser { get; init; }
     public string? Account { get; init; }
     public string? NameTag => Account;
@@ -58,6 +59,7 @@ internal sealed record ConnectionReport
         Version = NullIfEmpty(view.Options.Version),
         TlsVersion = view.Encryption?.VersionText,
         TlsCipherSuite = view.Encryption?.CipherSuite?.ToString(),
+        TlsFirst = view.Encryption is { IsFirst: true } ? true : null,
         AuthorizedUser = withAuth ? NullIfEmpty(view.Options.Login) : null,
         Account = withAuth ? view.Account : null,
     };

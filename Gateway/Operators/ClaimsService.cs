@@ -301,7 +301,7 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
             }
         }
 
-        Answer(request, null, $"deleted {names.Count} accounts", problem is null ? null : $"delete accounts request failed - {problem}");
+        Answer(request, null, $"deleted {names.Count} accounts", problem is null ? null : $"delete accounts request by {jwt?.Subject} failed - {problem}");
     }
 
     /// <summary>Sends all accounts if the requester's hash differs from this server's, then an empty message to mark the end.</summary>

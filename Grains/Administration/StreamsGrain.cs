@@ -91,17 +91,27 @@ public sealed class StreamsGrain(
         while (true)
         {
             var changed = host.Registry.Changed;
-            var streams = host.Registry.Placements.Select(static placement => placement.Value.Stream).OfType<StreamSettings>().ToList();
-            var news = streams.Where(stream => stream.Version > version).ToArray();
-            if (isRaised || news.Length > 0 || streams.Count != count || time.GetElapsedTime(begun) >= WatchTime || stopping.Task.IsCompleted)
+
+            // Read before the streams: they change one by one, and not in the order of their versions.
+            var (known, streams) = (Math.Max(version, host.Registry.StreamVersion), host.Registry.Streams);
+            var (news, total) = (new List<StreamSettings>(), 0);
+            foreach (var (_, stream) in streams)
             {
-                var isComplete = news.Length == 0 && streams.Count != count;
+                total++;
+                if (stream.Version > version)
+                {
+                    news.Add(stream);
+                }
+            }
+
+            if (isRaised || news.Count > 0 || total != count || time.GetElapsedTime(begun) >= WatchTime || stopping.Task.IsCompleted)
+            {
+                var all = news.Count == 0 && total != count ? streams.Values.ToArray() : null;
 
                 // Completes the pending WhenAny. Else the task for the next change, which may never come, would keep it in memory.
                 stopping.TrySetResult();
                 return new StreamNews(
-                    streams.Select(static stream => stream.Version).Append(version).Max(), isComplete ? [.. streams] : news, isComplete, streams.Count,
-                    host.Services.Peers.Current.Silos.Count, host.Level);
+                    known, all ?? [.. news], IsComplete: all is not null, all?.Length ?? total, host.Services.Peers.Current.Silos.Count, host.Level);
             }
 
             await Task.WhenAny(changed, stopping.Task).EndsWithinAsync(WatchTime, time);
@@ -210,8 +220,8 @@ public sealed class StreamsGrain(
 
     private StreamSettings? Find(string name) =>
         host.Registry.PlacementOf(new ChannelName(StreamChannels.ChannelOf(name)))?.Stream
-        ?? host.Registry.Placements.Select(static placement => placement.Value.Stream).FirstOrDefault(stream => stream?.Name == name)
-        ?? OfChannels(channel => StreamChannels.Of(channel) == name).FirstOrDefault();
+        ?? host.Registry.Streams.GetValueOrDefault(name)
+        ?? OfChannels(channel => channel.Length == name.Length && StreamChannels.Of(channel) == name).FirstOrDefault();
 
     private IEnumerable<StreamSettings> All() => host.Registry.Placements
         .Select(static placement => placement.Value.Stream)

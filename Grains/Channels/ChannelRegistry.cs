@@ -26,8 +26,10 @@ internal sealed class ChannelRegistry(
     private readonly ConcurrentDictionary<ChannelName, ChannelPlacement> _placements = new();
     private readonly ConcurrentDictionary<GroupId, ChannelPlacement> _placementsByGroup = new();
     private readonly ConcurrentDictionary<GroupId, Replica> _letGo = new();
+    private readonly ConcurrentDictionary<string, StreamSettings> _streams = new(StringComparer.Ordinal);
     private readonly StreamCopiers _copiers = new();
     private readonly Lock _gate = new();
+    private ulong _streamVersion;
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public IReadOnlyCollection<ChannelReplica> All => (IReadOnlyCollection<ChannelReplica>)_byGroup.Values;
@@ -55,6 +57,12 @@ internal sealed class ChannelRegistry(
             }
         }
     }
+
+    /// <summary>The channels that have settings of JetStream, by the names of their streams. Any thread.</summary>
+    public IReadOnlyDictionary<string, StreamSettings> Streams => _streams;
+
+    /// <summary><see cref="Streams"/> has every change up to this version, and perhaps some later ones. Any thread.</summary>
+    public ulong StreamVersion => Volatile.Read(ref _streamVersion);
 
     /// <summary>How many channels there are, here or elsewhere.</summary>
     public int PlacementCount => _placements.Count;
@@ -145,23 +153,41 @@ internal sealed class ChannelRegistry(
     /// <summary>On the metadata's worker: brings the replicas of this silo into line with the directory.</summary>
     public void Follow(MetadataStateMachine metadata)
     {
-        foreach (var (channel, placement) in _placements)
+        // Only what has changed, or the ten-thousandth channel would cost ten thousand times the first.
+        var changes = metadata.TakeChanges()
+            ?? [.. metadata.Channels.Keys.Union(_placements.Select(static known => known.Key.Value), StringComparer.Ordinal).Order(StringComparer.Ordinal)];
+        var concernsCopiers = false;
+        foreach (var channel in changes.Select(static name => new ChannelName(name)))
         {
-            if (metadata.Find(placement.Group) is null)
+            var placement = PlacementOf(channel);
+            concernsCopiers |= StreamCopiers.Copies(placement?.Stream) || StreamCopiers.Copies(metadata.Channels.GetValueOrDefault(channel.Value)?.Stream);
+            if (placement is not null && metadata.Find(placement.Group) is null)
             {
                 _placements.TryRemove(channel, out _);
                 _placementsByGroup.TryRemove(placement.Group, out _);
+                ForgetStream(placement.Stream);
                 workerOf(placement.Group).Post(new WorkerAction(worker => End(worker, channel, placement.Group)));
             }
         }
 
-        var own = services.Peers.Current.Own;
-        foreach (var (name, placement) in metadata.Channels)
+        var (own, version) = (services.Peers.Current.Own, StreamVersion);
+        foreach (var name in changes.Where(metadata.Channels.ContainsKey))
         {
-            var channel = new ChannelName(name);
+            var (channel, placement) = (new ChannelName(name), metadata.Channels[name]);
             var isNews = !_placements.TryGetValue(channel, out var known) || known != placement;
             _placements[channel] = placement;
             _placementsByGroup[placement.Group] = placement;
+            if (known?.Stream?.Name != placement.Stream?.Name)
+            {
+                ForgetStream(known?.Stream);
+            }
+
+            if (placement.Stream is { } stream)
+            {
+                _streams[stream.Name] = stream;
+                version = Math.Max(version, stream.Version);
+            }
+
             if (isNews && known?.On(own) != placement.On(own))
             {
                 workerOf(placement.Group).Post(new WorkerAction(worker => Renew(worker, channel, placement, placement.On(own)), mayBlock: true));
@@ -173,7 +199,8 @@ internal sealed class ChannelRegistry(
             }
         }
 
-        if (_copiers.Follow(metadata.Channels.Values))
+        Volatile.Write(ref _streamVersion, version);
+        if (concernsCopiers && _copiers.Follow(metadata.Channels.Values))
         {
             foreach (var channel in _byGroup.Values)
             {
@@ -224,6 +251,14 @@ internal sealed class ChannelRegistry(
         }
 
         Open(worker, name, placement, id, recovered);
+    }
+
+    private void ForgetStream(StreamSettings? stream)
+    {
+        if (stream is not null)
+        {
+            _streams.TryRemove(KeyValuePair.Create(stream.Name, stream));
+        }
     }
 
     /// <summary>On the group's worker: releases the replica of a deleted channel.</summary>

@@ -24,6 +24,9 @@ internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bo
 
     /// <summary>Number of channels per account that are not streams.</summary>
     private readonly Dictionary<string, int> _counts = new(StringComparer.Ordinal);
+
+    /// <summary>Names of the channels that have changed since <see cref="TakeChanges"/>; null if any may have.</summary>
+    private SortedSet<string>? _changes;
     private ulong _nextGroup = GroupId.Metadata.Value + 1;
 
     public IReadOnlyDictionary<string, ChannelPlacement> Channels => _channels;
@@ -37,6 +40,14 @@ internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bo
     /// <summary>The channels that match a pattern and whose groups came after <paramref name="group"/>, oldest first.</summary>
     public IEnumerable<KeyValuePair<GroupId, string>> Match(string pattern, GroupId group) =>
         After(group).Where(channel => ChannelKey.Matches(pattern, channel.Value));
+
+    /// <summary>The channels that were created, changed or deleted since the last call, sorted by name; null if any may have been.</summary>
+    public IReadOnlyCollection<string>? TakeChanges()
+    {
+        var changes = _changes;
+        _changes = new(StringComparer.Ordinal);
+        return changes;
+    }
 
     public MetadataResult Create(CreateChannel command, IEnumerable<SiloNumber> silos)
     {
@@ -107,6 +118,7 @@ internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bo
         {
             Forget(name, placement);
             _namesByFoldedName.Remove(name);
+            _changes?.Add(name);
         }
     }
 
@@ -257,6 +269,7 @@ internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bo
 
     public void Restore(MetadataState state)
     {
+        _changes = null;
         _channels.Clear();
         _namesByFoldedName.Clear();
         _namesByGroup.Clear();
@@ -329,6 +342,7 @@ internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bo
         }
 
         _channels[name] = placement;
+        _changes?.Add(name);
         _loads.Add(placement);
         _namesByFoldedName[name] = name;
         _namesByGroup[placement.Group] = name;

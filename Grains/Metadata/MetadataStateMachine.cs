@@ -56,6 +56,9 @@ public sealed class MetadataStateMachine
     /// <inheritdoc cref="ChannelDirectory.Match"/>
     internal IEnumerable<KeyValuePair<GroupId, string>> Match(string pattern, GroupId group = default) => _channels.Match(pattern, group);
 
+    /// <inheritdoc cref="ChannelDirectory.TakeChanges"/>
+    internal IReadOnlyCollection<string>? TakeChanges() => _channels.TakeChanges();
+
     /// <summary>Whether a deleted channel had this group, which is never used again.</summary>
     internal bool IsDeleted(GroupId group) => _channels.IsDeleted(group);
 

@@ -89,8 +89,6 @@ public sealed class ConsumerBacklogs(ReplicaHost host, SiloDeliveries deliveries
         return new Backlog(key.Account, key.Name, name, channel.CountBetween(after, machine.LastSequence), subscription.Pending.Count)
         {
             Key = (channel.Group, subscription.Number),
-
-            // Messages that a limit has removed are no progress, so count from what was sent.
             Finished = subscription.LastSent - subscription.Pending.Count,
             IsPaused = subscription.Consumer?.PausedUntil > UnixTime.ToNanoseconds(time.GetUtcNow()),
         };
@@ -127,6 +125,7 @@ public sealed record Backlog(string Account, string Stream, string Consumer, ulo
 
     internal (GroupId Group, ulong Number) Key { get; init; }
 
+    /// <summary>Messages that were sent and are no longer pending.</summary>
     internal ulong Finished { get; init; }
 
     internal bool IsPaused { get; init; }

@@ -8,11 +8,12 @@ internal sealed class StreamCopiers
 {
     private volatile StreamSettings[] _copying = [];
 
+    public static bool Copies(StreamSettings? stream) => stream is { Mirror: not null } or { Sources.Length: > 0 };
+
     /// <summary>Updates the list of copying streams from the placements; false if nothing changed.</summary>
     public bool Follow(IEnumerable<ChannelPlacement> placements)
     {
-        var copying = placements.Select(static placement => placement.Stream!)
-            .Where(static stream => stream?.Mirror is not null || stream?.Sources.Length > 0).ToArray();
+        var copying = placements.Select(static placement => placement.Stream!).Where(Copies).ToArray();
         if (copying.SequenceEqual(_copying))
         {
             return false;

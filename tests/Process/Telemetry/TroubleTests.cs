@@ -74,7 +74,14 @@ public sealed class TroubleTests(TroubleTests.Server fixture) : IClassFixture<Tr
             await Task.Delay(100, patience.Token);
         }
 
-        var page = await ReadAsync(server, "metrics/consumers");
+        string[] page;
+        do
+        {
+            await Task.Delay(100, patience.Token);
+            page = await ReadAsync(server, "metrics/consumers");
+        }
+        while (ValueOf([page.First(static line => line.StartsWith("bayou_consumer_stalled", StringComparison.Ordinal))], "seconds") == 0);
+
         Assert.Equal(4, ValueOf(page, """bayou_consumer_lag{account="SHOP",stream="orders",consumer="billing/invoices"}"""));
         Assert.Equal(3, ValueOf(page, """bayou_consumer_lag{account="SHOP",stream="S",consumer="all"}"""));
         Assert.Equal(20, page.Count(static line => line.StartsWith("bayou_consumer_lag{", StringComparison.Ordinal)));

@@ -77,6 +77,23 @@ public sealed class StreamReplicasTests
         Assert.Equal((1, 1), (machine.Find(group)!.Wanted, machine.Find(group)!.Replicas.Count));
     }
 
+    [Fact]
+    public void Changes_AreTheChannelsThatWereTouched_OrAnyAfterARestore()
+    {
+        var machine = Founded(3);
+        Create(machine, "other");
+        Assert.Null(machine.TakeChanges());
+
+        var group = CreateStream(machine, replicas: 1);
+        Assert.Equal(["*ORDERS"], machine.TakeChanges()!);
+        Assert.Empty(machine.TakeChanges()!);
+        machine.Apply(new MetadataCommand { DeleteChannel = new DeleteChannel { Group = group.Value } });
+        Assert.Equal(["*ORDERS"], machine.TakeChanges()!);
+
+        machine.Restore(machine.Save());
+        Assert.Null(machine.TakeChanges());
+    }
+
     private static StreamRecord Stream() => new() { Name = "ORDERS", Subjects = { "orders.>" } };
 
     private static GroupId CreateStream(MetadataStateMachine machine, int replicas, params ulong[] absent) => machine.Apply(new MetadataCommand
