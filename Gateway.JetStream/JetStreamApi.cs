@@ -36,7 +36,7 @@ internal sealed partial class JetStreamApi
 
     public JetStreamApi(
         Account account, StreamCatalog catalog, GatewayOptions options, ServerIdentity identity, IGrainFactory grains, ChannelClient channels,
-        StoredMessages stored, ApiCounts counts, CurrentSettings settings, TimeProvider time, ILogger logger)
+        StoredMessages stored, ApiCounts counts, CurrentSettings settings, TimeProvider time, ILogger logger, IServerReplicas? replicas = null)
     {
         _router = account.Router;
         _channels = channels;
@@ -55,7 +55,7 @@ internal sealed partial class JetStreamApi
         };
         Streams = new StreamRequests(
             new AccountStreams(account, catalog, grains, time), grains, channels, stored, options.JetStream, identity.Name, options.Cluster?.Name, time,
-            Advisories, Counts);
+            Advisories, Counts, replicas);
         Consumers = new ConsumerRequests(Streams, grains, channels, time, Advisories);
         _gets = new DirectGets(Streams, grains, stored, Replies, settings, time);
         _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, Advisories, time);

@@ -10,7 +10,7 @@ namespace Bayou.Gateway.JetStream;
 /// <summary>Answers API requests about streams and their messages.</summary>
 internal sealed class StreamRequests(
     AccountStreams account, IGrainFactory grains, ChannelClient channels, StoredMessages stored, JetStreamOptions options, string serverName,
-    string? clusterName, TimeProvider time, Advisories advisories, ApiCounts counts)
+    string? clusterName, TimeProvider time, Advisories advisories, ApiCounts counts, IServerReplicas? replicas)
 {
     /// <summary>How long the answer to a change waits for this gateway's catalog to show the change.</summary>
     private static readonly TimeSpan CatalogPatience = TimeSpan.FromMilliseconds(500);
@@ -279,7 +279,9 @@ internal sealed class StreamRequests(
 
         var streams = await MatchAsync(page);
         var shown = streams.Skip(page.Offset).Take(PageRequest.MaxDetails).ToList();
-        return new StreamList(streams.Count, page.Offset, PageRequest.MaxDetails, await Task.WhenAll(shown.Select(stream => DescribeAsync(stream))));
+        var led = replicas is null ? null : await replicas.InspectAsync(shown);
+        return new StreamList(streams.Count, page.Offset, PageRequest.MaxDetails, await Task.WhenAll(shown.Select(async (stream, index) =>
+            led?[index] is { } figures ? Describe(stream, figures) : await DescribeAsync(stream))));
     }
 
     private async Task<List<StreamSettings>> MatchAsync(PageRequest page) =>

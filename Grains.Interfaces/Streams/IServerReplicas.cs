@@ -20,6 +20,12 @@ public interface IServerReplicas
     /// <summary>The streams and channels that have a replica here, sorted by name.</summary>
     Task<IReadOnlyList<StreamReplica>> ListAsync();
 
+    /// <summary>
+    /// The figures of many streams, as their grains would give them, but without a call and an activation for each. Null for a stream that is not led here.
+    /// Unlike the other members, this needs a majority.
+    /// </summary>
+    Task<StreamFigures?[]> InspectAsync(IReadOnlyList<StreamSettings> streams);
+
     /// <summary>The streams whose replicas here cannot serve, each with the reason.</summary>
     IReadOnlyList<(StreamSettings Stream, ReplicaTrouble Trouble)> FindTroubles();
 

@@ -14,9 +14,6 @@ namespace Bayou.Grains.Leaders;
 /// <summary>The channel as a stream. Reads, pulls and acks interleave with everything else, and so keep nothing in fields.</summary>
 public sealed partial class ChannelGrain : IStreamGrain
 {
-    /// <summary>Most subjects, or runs of removed messages, in one answer.</summary>
-    private const int MaxListed = 100_000;
-
     /// <summary>A purge beyond the end moves the next sequence by this much at most. A client that names a larger sequence just means all messages.</summary>
     private const ulong MaxSkipped = 1UL << 36;
 
@@ -27,43 +24,7 @@ public sealed partial class ChannelGrain : IStreamGrain
     {
         // A change of settings is answered with these figures. By then no message may still be removed under the former settings.
         await host.Metadata.PassBarrierAsync();
-        await channel.WhenRemovedAsync();
-        await channel.FinishPromotionAsync();
-        var figures = await channel.QueryAsync(machine => new StreamFigures
-        {
-            Messages = machine.MessageCount,
-            Bytes = machine.Bytes,
-            FirstSequence = machine.FirstSequence,
-            LastSequence = machine.LastSequence,
-            LastTimestamp = machine.LastTimestamp,
-            ConsumerCount = machine.LastingConsumerCount + deliveries.CountVolatileConsumers(channel.Group),
-            SubjectCount = machine.MessageCount > 0 ? 1 : 0,
-            RemovedCount = (long)machine.Removed.Count,
-            Removed = question.ListsRemoved
-                ? [.. machine.Removed.Ranges().Take(MaxListed).Select(static range => new SequenceRange(range.First, range.Last))]
-                : [],
-        });
-        var group = await host.DescribeAsync(channel);
-        figures = figures with
-        {
-            FirstTimestamp = MessageLookup.Read(channel, figures.FirstSequence)?.Timestamp ?? 0,
-            Leader = group.Leader ?? string.Empty,
-            Followers = FollowersOf(group),
-            Group = group,
-            Origins = [.. channel.Feeds],
-        };
-        if (question.ConsumerLimit > 0)
-        {
-            var (count, page) = await deliveries.ConsumersOf(channel.Group)!.InspectAsync(question.ConsumerOffset, question.ConsumerLimit);
-            figures = figures with
-            {
-                ConsumerCount = count,
-                Consumers = [.. page.Select(consumer => WithGroup(consumer, group))],
-            };
-        }
-
-        return channel.Stream is null ? WithSubject(figures, channel.Subjects.Default, question)
-            : await channel.QueryStreamAsync(stream => WithSubjects(figures, stream, question));
+        return (StreamFigures?)await StreamInspection.ReadAsync(host, deliveries, channel, question);
     });
 
     public Task<StoredMessage?> ReadAsync(MessageQuery query) =>
@@ -141,7 +102,7 @@ public sealed partial class ChannelGrain : IStreamGrain
     {
         var group = await host.DescribeAsync(channel);
         var consumers = await deliveries.ConsumersOf(channel.Group)!.InspectAsync(name);
-        return (ConsumerFigures[]?)[.. consumers.Select(consumer => WithGroup(consumer, group))];
+        return (ConsumerFigures[]?)[.. consumers.Select(consumer => StreamInspection.WithGroup(consumer, group))];
     });
 
     public Task<bool?> PullAsync(string consumer, PullOrder order) =>
@@ -182,45 +143,8 @@ public sealed partial class ChannelGrain : IStreamGrain
         };
     }
 
-    /// <summary>All messages of a channel of NATS Streaming have the same subject.</summary>
-    private static StreamFigures WithSubject(StreamFigures figures, ReadOnlySpan<byte> subject, StreamQuestion question)
-    {
-        var isFound = figures.Messages > 0 && question.SubjectFilter is { } filter && new SubjectFilter(Encoding.UTF8.GetBytes(filter)).Matches(subject);
-        return !isFound ? figures : figures with
-        {
-            Subjects = question.Offset > 0 ? [] : new() { [Encoding.UTF8.GetString(subject)] = figures.Messages },
-            FoundSubjectCount = 1,
-        };
-    }
-
-    private static StreamFigures WithSubjects(StreamFigures figures, StreamTail stream, StreamQuestion question)
-    {
-        var (found, counts) = (0L, new Dictionary<string, long>(StringComparer.Ordinal));
-        if (question.SubjectFilter is { } filter)
-        {
-            var limit = question.Limit > 0 ? question.Limit : MaxListed;
-            var subjects = stream.Subjects.Subjects(new SubjectFilter(Encoding.UTF8.GetBytes(filter)), Encoding.UTF8.GetBytes(question.Behind ?? ""));
-            for (; (question.Limit == 0 || found <= limit) && subjects.MoveNext(); found++)
-            {
-                if (found >= question.Offset && counts.Count < limit)
-                {
-                    counts.Add(Encoding.UTF8.GetString(subjects.Subject), subjects.Count);
-                }
-            }
-        }
-
-        return figures with { SubjectCount = stream.Subjects.SubjectCount, Subjects = counts, FoundSubjectCount = found };
-    }
-
-    /// <summary>Adds the channel's replicas to a consumer's figures, also in the form that older gateways read.</summary>
-    private static ConsumerFigures WithGroup(ConsumerFigures consumer, GroupFigures group) =>
-        consumer with { Group = group, Leader = group.Leader ?? string.Empty, Followers = FollowersOf(group) };
-
-    private static Dictionary<string, bool> FollowersOf(GroupFigures group) =>
-        group.Followers.ToDictionary(static follower => follower.Name, static follower => follower.IsAlive, StringComparer.Ordinal);
-
     private async Task<ConsumerChange?> WithGroupAsync(ConsumerChange change, ChannelReplica channel) =>
-        change.Consumer is { } consumer ? change with { Consumer = WithGroup(consumer, await host.DescribeAsync(channel)) } : change;
+        change.Consumer is { } consumer ? change with { Consumer = StreamInspection.WithGroup(consumer, await host.DescribeAsync(channel)) } : change;
 
     /// <summary>
     /// Passes a request to a consumer's delivery; the leader's lease suffices. False if there is no such consumer, null if there is no channel.

@@ -5,6 +5,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Leaders;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
+using Bayou.Replication;
 
 namespace Bayou.Grains.Monitoring;
 
@@ -42,6 +43,13 @@ internal sealed class ServerReplicas : IServerReplicas
     public async Task<IReadOnlyList<StreamReplica>> ListAsync() =>
         [.. (await Task.WhenAll(_host.Channels.Select(ReadAsync))).OrderBy(static replica => replica.Stream.Name, StringComparer.Ordinal)];
 
+    public async Task<StreamFigures?[]> InspectAsync(IReadOnlyList<StreamSettings> streams)
+    {
+        var barrier = _host.Metadata.PassBarrierAsync();
+        await barrier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return barrier.IsCompletedSuccessfully ? await Task.WhenAll(streams.Select(InspectAsync)) : new StreamFigures?[streams.Count];
+    }
+
     public IReadOnlyList<(StreamSettings Stream, ReplicaTrouble Trouble)> FindTroubles() =>
     [
         // A replica that is being added knows no voters yet.
@@ -58,6 +66,25 @@ internal sealed class ServerReplicas : IServerReplicas
     public async Task<IReadOnlyList<string>> ListConsumersAsync(string channel) => _host.FindChannel(new ChannelName(channel)) is { } found
         ? await found.QueryFiguresAsync(static machine => machine.Consumers.Select(static consumer => consumer.DurableName).ToList())
         : [];
+
+    private async Task<StreamFigures?> InspectAsync(StreamSettings stream)
+    {
+        if (_host.FindChannel(new ChannelName(stream.Channel)) is not { IsLeading: true } channel)
+        {
+            return null;
+        }
+
+        try
+        {
+            await channel.RequireLeadingAsync(underLease: true);
+            return await StreamInspection.ReadAsync(_host, _deliveries(), channel, new StreamQuestion());
+        }
+        catch (ReplicaUnavailableException)
+        {
+            // The leadership has moved, and the stream's grain follows it.
+            return null;
+        }
+    }
 
     private Task<StreamReplica> ReadAsync(ChannelReplica channel) => channel.QueryFiguresAsync(machine => new StreamReplica(
         StreamOf(channel),

@@ -1,0 +1,95 @@
+using System.Text;
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Replicas;
+using Bayou.Grains.Streams;
+using Bayou.Storage.Subjects;
+
+namespace Bayou.Grains.Leaders;
+
+/// <summary>Reads the figures of a stream on its leader.</summary>
+internal static class StreamInspection
+{
+    /// <summary>Most subjects, or runs of removed messages, in one answer.</summary>
+    private const int MaxListed = 100_000;
+
+    /// <summary>The caller has made sure that this silo leads the channel and knows its newest settings.</summary>
+    public static async Task<StreamFigures> ReadAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, StreamQuestion question)
+    {
+        await channel.WhenRemovedAsync();
+        await channel.FinishPromotionAsync();
+        var figures = await channel.QueryAsync(machine => new StreamFigures
+        {
+            Messages = machine.MessageCount,
+            Bytes = machine.Bytes,
+            FirstSequence = machine.FirstSequence,
+            LastSequence = machine.LastSequence,
+            LastTimestamp = machine.LastTimestamp,
+            ConsumerCount = machine.LastingConsumerCount + deliveries.CountVolatileConsumers(channel.Group),
+            SubjectCount = machine.MessageCount > 0 ? 1 : 0,
+            RemovedCount = (long)machine.Removed.Count,
+            Removed = question.ListsRemoved
+                ? [.. machine.Removed.Ranges().Take(MaxListed).Select(static range => new SequenceRange(range.First, range.Last))]
+                : [],
+        });
+        var group = await host.DescribeAsync(channel);
+        figures = figures with
+        {
+            FirstTimestamp = MessageLookup.Read(channel, figures.FirstSequence)?.Timestamp ?? 0,
+            Leader = group.Leader ?? string.Empty,
+            Followers = FollowersOf(group),
+            Group = group,
+            Origins = [.. channel.Feeds],
+        };
+        if (question.ConsumerLimit > 0)
+        {
+            var (count, page) = await deliveries.ConsumersOf(channel.Group)!.InspectAsync(question.ConsumerOffset, question.ConsumerLimit);
+            figures = figures with
+            {
+                ConsumerCount = count,
+                Consumers = [.. page.Select(consumer => WithGroup(consumer, group))],
+            };
+        }
+
+        return channel.Stream is null ? WithSubject(figures, channel.Subjects.Default, question)
+            : await channel.QueryStreamAsync(stream => WithSubjects(figures, stream, question));
+    }
+
+    /// <summary>All messages of a channel of NATS Streaming have the same subject.</summary>
+    private static StreamFigures WithSubject(StreamFigures figures, ReadOnlySpan<byte> subject, StreamQuestion question)
+    {
+        var isFound = figures.Messages > 0 && question.SubjectFilter is { } filter && new SubjectFilter(Encoding.UTF8.GetBytes(filter)).Matches(subject);
+        return !isFound ? figures : figures with
+        {
+            Subjects = question.Offset > 0 ? [] : new() { [Encoding.UTF8.GetString(subject)] = figures.Messages },
+            FoundSubjectCount = 1,
+        };
+    }
+
+    private static StreamFigures WithSubjects(StreamFigures figures, StreamTail stream, StreamQuestion question)
+    {
+        var (found, counts) = (0L, new Dictionary<string, long>(StringComparer.Ordinal));
+        if (question.SubjectFilter is { } filter)
+        {
+            var limit = question.Limit > 0 ? question.Limit : MaxListed;
+            var subjects = stream.Subjects.Subjects(new SubjectFilter(Encoding.UTF8.GetBytes(filter)), Encoding.UTF8.GetBytes(question.Behind ?? ""));
+            for (; (question.Limit == 0 || found <= limit) && subjects.MoveNext(); found++)
+            {
+                if (found >= question.Offset && counts.Count < limit)
+                {
+                    counts.Add(Encoding.UTF8.GetString(subjects.Subject), subjects.Count);
+                }
+            }
+        }
+
+        return figures with { SubjectCount = stream.Subjects.SubjectCount, Subjects = counts, FoundSubjectCount = found };
+    }
+
+    /// <summary>Adds the channel's replicas to a consumer's figures, also in the form that older gateways read.</summary>
+    public static ConsumerFigures WithGroup(ConsumerFigures consumer, GroupFigures group) =>
+        consumer with { Group = group, Leader = group.Leader ?? string.Empty, Followers = FollowersOf(group) };
+
+    private static Dictionary<string, bool> FollowersOf(GroupFigures group) =>
+        group.Followers.ToDictionary(static follower => follower.Name, static follower => follower.IsAlive, StringComparer.Ordinal);
+}
