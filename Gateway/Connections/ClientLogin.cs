@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
@@ -86,7 +87,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
                 return ProtocolError.AuthorizationViolation;
             }
 
-            if (!connection.TryJoin(services.Accounts.GetOrAdd(attempt!.Account)))
+            if (!connection.TryJoin(services.Accounts.GetOrAdd(attempt.Account)))
             {
                 IsAccepted = false;
                 services.Registry.Refusals.Count(Refusal.MaxConnections);
@@ -167,6 +168,7 @@ internal sealed partial class ClientLogin(ClientConnection connection, Connectio
         return attempt is RefusedAttempt refused ? refused with { Reason = $"Auth callout in account {answer.Question.Account}: {refused.Reason}" } : attempt;
     }
 
+    [return: NotNullIfNotNull(nameof(attempt))]
     private LoginAttempt? CheckProxy(Authenticator authenticator, LoginAttempt? attempt) =>
         connection.IsInProcess ? attempt : authenticator.CheckProxy(attempt, connection.Options, connection.Nonce);
 

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Text;
 using Bayou.Gateway.Accounts;
@@ -131,6 +132,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     /// <summary>
     /// Refuses a login that needs a trusted proxy and has none, and any login with the signature of another proxy. Returns other attempts unchanged.
     /// </summary>
+    [return: NotNullIfNotNull(nameof(attempt))]
     public LoginAttempt? CheckProxy(LoginAttempt? attempt, ConnectOptions connect, string? nonce)
     {
         if (attempt is null or RefusedAttempt)
