@@ -25,6 +25,17 @@ await check({
     assert.deepEqual(await subjectsOf(jsm, name), [`${name}.long`, `${name}.plain`]);
   },
 
+  async get_finds_no_message_whose_life_has_just_ended({ js, jsm }) {
+    const name = await stream({ js, jsm }, 0, { allow_msg_ttl: true });
+    // The leader removes messages a few times a second, so most of these lives end between two of its turns.
+    await Promise.all([1000, 1025, 1050, 1075].map(async (life) => {
+      const { seq } = await js.publish(`${name}.a`, "x", { ttl: `${life}ms` });
+      const end = Date.now() + life + 1;
+      await until(() => Date.now() > end, "the end of its life");
+      assert.equal(await jsm.streams.getMessage(name, { seq }), null);
+    }));
+  },
+
   async never_outlives_the_age_limit({ js, jsm }) {
     const name = await stream({ js, jsm }, 2, { allow_msg_ttl: true, max_age: seconds(1) });
     await js.publish(`${name}.kept`, "x", { ttl: "never" });
