@@ -49,7 +49,7 @@ public sealed class JetStreamGateway : IDisposable
         Receivers = new AccountReceivers(Find);
         var isAlone = options.Cluster is null && !_hasStandbys;
         var health = new JetStreamHealth(accounts, replicas, () => service.IsServing && _catalog.IsKnown, () => _needsCluster || isAlone);
-        Page = new JetStreamPage(Find, _catalog, grains, replicas, health, options, counts, identity, time);
+        Page = new JetStreamPage(Find, _catalog, grains, replicas, health, options, streaming, counts, identity, time);
         _advisories = replicas is null ? null : new ReplicaAdvisories(replicas, accounts, options, identity, time, logger);
         _openClusterRequests = () => new ClusterRequests(Find(accounts.System.Name), Find, grains, replicas);
 

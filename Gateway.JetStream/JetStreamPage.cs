@@ -14,7 +14,7 @@ namespace Bayou.Gateway.JetStream;
 /// </summary>
 internal sealed class JetStreamPage(
     Func<string, JetStreamApi> find, StreamCatalog catalog, IGrainFactory grains, IServerReplicas? replicas, JetStreamHealth health, GatewayOptions options,
-    ApiCounts counts, ServerIdentity identity, TimeProvider time) : IJetStreamReports
+    StreamingOptions streaming, ApiCounts counts, ServerIdentity identity, TimeProvider time) : IJetStreamReports
 {
     private const int DefaultLimit = 1024;
 
@@ -22,7 +22,15 @@ internal sealed class JetStreamPage(
 
     private JetStreamOptions Own => options.JetStream;
 
-    private JetStreamLimitsReport Config => new(Own.MaxMemoryBytes ?? -1, Own.MaxFileBytes ?? -1, Own.StoreDirectory, Own.IsStrict);
+    private JetStreamLimitsReport Config => new(Own.MaxMemoryBytes ?? -1, Own.MaxFileBytes ?? -1, Own.StoreDirectory ?? Store, Own.IsStrict);
+
+    /// <summary>Where the streams are without <c>store_dir</c>. Tools take a server that names no place for one without JetStream.</summary>
+    private string Store => replicas is null ? "none" : streaming.Store switch
+    {
+        StoreKind.Memory => "memory",
+        StoreKind.Sql => "database",
+        _ => Path.GetFullPath(streaming.Directory),
+    };
 
     private ServerLimits Limits => new(Own.Limits.MaxAckPending, Own.Limits.MaxRequestBatch, Own.Limits.DuplicateWindow);
 

@@ -117,7 +117,7 @@ internal sealed record StreamDetail
 
     public string? StreamRaftGroup { get; init; }
 
-    /// <summary>Consumers are in the group of their stream.</summary>
+    /// <summary>Consumers are in the group of their stream. Each gets a name of its own for it, since tools tell consumers apart by that.</summary>
     public IReadOnlyList<ConsumerGroup>? ConsumerRaftGroups { get; init; }
 
     public static StreamDetail Of(StreamInfo info, IReadOnlyList<ConsumerInfo>? consumers, JszWishes wishes) => new()
@@ -132,7 +132,7 @@ internal sealed record StreamDetail
         Sources = info.Sources,
         StreamRaftGroup = wishes.HasGroups ? info.Cluster?.RaftGroup : null,
         ConsumerRaftGroups = wishes.HasGroups && info.Cluster?.RaftGroup is { } group
-            ? consumers?.Select(consumer => new ConsumerGroup(consumer.Name, group)).ToList()
+            ? consumers?.Select(consumer => new ConsumerGroup(consumer.Name, $"{group}-{consumer.Name}")).ToList()
             : null,
     };
 }

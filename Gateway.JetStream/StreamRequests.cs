@@ -280,8 +280,13 @@ internal sealed class StreamRequests(
         var streams = await MatchAsync(page);
         var shown = streams.Skip(page.Offset).Take(PageRequest.MaxDetails).ToList();
         var led = replicas is null ? null : await replicas.InspectAsync(shown);
-        return new StreamList(streams.Count, page.Offset, PageRequest.MaxDetails, await Task.WhenAll(shown.Select(async (stream, index) =>
-            led?[index] is { } figures ? Describe(stream, figures) : await DescribeAsync(stream))));
+        var infos = await Task.WhenAll(shown.Select(async (stream, index) =>
+            led?[index] is { } figures ? Describe(stream, figures) : await DescribeAsync(stream)));
+
+        // A single nats-server names no leader in lists, and tools would show it as a cluster.
+        return new StreamList(
+            streams.Count, page.Offset, PageRequest.MaxDetails,
+            account.ServerCount > 1 ? infos : Array.ConvertAll(infos, static info => info with { Cluster = null }));
     }
 
     private async Task<List<StreamSettings>> MatchAsync(PageRequest page) =>

@@ -23,6 +23,15 @@ public sealed class LifecycleTests
     }
 
     [Fact]
+    public async Task Server_with_jetstream_names_its_directory_without_store_dir()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        var config = (await server.GetPageAsync("varz")).GetProperty("jetstream").GetProperty("config");
+        Assert.Equal(directory.Path, config.GetProperty("store_dir").GetString());
+    }
+
+    [Fact]
     public async Task Orderly_stop_ends_without_an_error_and_keeps_everything()
     {
         using var directory = new TemporaryDirectory();

@@ -50,6 +50,7 @@ public sealed class ToolTests
 
         await CompareFieldsAsync(cluster["a"].Process);
         await PlaceAndMoveAsync(cluster, app);
+        await TellConsumersApartAsync(cluster["c"].Process, app);
         await RemoveServerAsync(cluster, app, system);
         await LoseMajorityAsync(cluster);
     }
@@ -91,6 +92,18 @@ public sealed class ToolTests
         Assert.Equal(HttpStatusCode.NotFound, await HealthOfAsync(cluster["c"], "?account=APP&stream=S&consumer=none"));
         Assert.Equal(HttpStatusCode.NotFound, await HealthOfAsync(cluster["a"], "?account=APP&stream=S"));
         Assert.Equal(HttpStatusCode.BadRequest, await HealthOfAsync(cluster["a"], "?stream=S"));
+    }
+
+    private static async Task TellConsumersApartAsync(ServerProcess server, NatsConnection app)
+    {
+        foreach (var name in (string[])["one", "two"])
+        {
+            await app.AskJetStreamAsync($"CONSUMER.CREATE.S.{name}", $$$"""{"stream_name":"S","config":{"durable_name":"{{{name}}}"}}""");
+        }
+
+        var stream = (await server.GetPageAsync("jsz?acc=APP&consumers=1&raft=1")).GetProperty("account_details")[0].GetProperty("stream_detail")[0];
+        var groups = stream.GetProperty("consumer_raft_groups").EnumerateArray().Select(static group => group.GetProperty("raft_group").GetString());
+        Assert.Equal(2, groups.Distinct(StringComparer.Ordinal).Count());
     }
 
     private static async Task RemoveServerAsync(ServerCluster cluster, NatsConnection app, NatsConnection system)

@@ -1,7 +1,7 @@
 // Answers of the API have all the fields that nats-server always sends: some clients take a missing number for "there is more", and ask again for ever.
 import assert from "node:assert/strict";
 import { unique } from "../support.mjs";
-import { check } from "./shared.mjs";
+import { check, stream } from "./shared.mjs";
 
 const page = ["total", "offset", "limit"];
 
@@ -12,7 +12,9 @@ const streamConfig = [
 
 const streamState = ["messages", "bytes", "first_seq", "first_ts", "last_seq", "last_ts", "consumer_count"];
 
-const streamInfo = ["created", "ts", "cluster.leader", ...below("config", streamConfig), ...below("state", streamState)];
+const listedStream = ["created", "ts", ...below("config", streamConfig), ...below("state", streamState)];
+
+const streamInfo = [...listedStream, "cluster.leader"];
 
 const consumerInfo = [
   "stream_name", "name", "created", "num_ack_pending", "num_redelivered", "num_waiting", "num_pending", "ts",
@@ -60,6 +62,12 @@ const compare = async (nc, requests) => {
 };
 
 await check({
+  async single_server_lists_no_leader({ nc, js, jsm }) {
+    const name = await stream({ js, jsm });
+    const { streams } = await ask(nc, "STREAM.LIST", { subject: `${name}.a` });
+    assert.deepEqual(streams.map((info) => [info.config.name, info.cluster]), [[name, undefined]]);
+  },
+
   async what_is_done({ nc }) {
     const [name, inbox] = [unique("S"), unique("inbox")];
     const config = { name, subjects: [`${name}.>`], storage: "file", retention: "limits", discard: "old" };
@@ -76,7 +84,7 @@ await check({
     await compare(nc, [
       [`STREAM.INFO.${name}`, { subjects_filter: ">" }, [...page, ...streamInfo, `state.subjects`]],
       ["STREAM.NAMES", undefined, [...page, "streams"]],
-      ["STREAM.LIST", { subject: `${name}.a` }, [...page, ...below("streams", streamInfo)]],
+      ["STREAM.LIST", { subject: `${name}.a` }, [...page, ...below("streams", listedStream)]],
       [`STREAM.MSG.GET.${name}`, { seq: 1 }, below("message", ["subject", "seq", "time"])],
       [`STREAM.MSG.DELETE.${name}`, { seq: 2 }, ["success"]],
       [`CONSUMER.DURABLE.CREATE.${name}.C`, consumer, consumerInfo],
