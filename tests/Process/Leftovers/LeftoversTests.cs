@@ -27,6 +27,9 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
         ("Orleans.Serialization.Invocation.ResponseCompletionSource", 1000), ("Orleans.Networking.Shared.MemoryPool", 5000), ("CallbackNode", 5000),
         ("Pipelines.BufferSegment", 1000),
 
+        // The array pool of .NET has one of these for each thread and type of element. Threads that stay would show by themselves.
+        ("SharedArrayPoolThreadLocalArray", 200),
+
         // A concurrent dictionary that has been large keeps up to 1,024 locks.
         ("System.Object", 4 * 1024),
 
