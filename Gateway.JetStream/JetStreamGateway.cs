@@ -48,7 +48,7 @@ public sealed class JetStreamGateway : IDisposable
         _open = account => new JetStreamApi(account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas);
         Receivers = new AccountReceivers(Find);
         var isAlone = options.Cluster is null && !_hasStandbys;
-        var health = new JetStreamHealth(accounts, replicas, () => service.IsServing && _catalog.IsKnown, () => _needsCluster || isAlone);
+        var health = new JetStreamHealth(accounts, replicas, () => service.IsServing && _catalog.Known.IsCompleted, () => _needsCluster || isAlone);
         Page = new JetStreamPage(Find, _catalog, grains, replicas, health, options, streaming, counts, identity, time);
         _advisories = replicas is null ? null : new ReplicaAdvisories(replicas, accounts, options, identity, time, logger);
         _openClusterRequests = () => new ClusterRequests(Find(accounts.System.Name), Find, grains, replicas);
@@ -70,6 +70,9 @@ public sealed class JetStreamGateway : IDisposable
 
     /// <summary>Delivers the messages of consumers to JetStream's clients.</summary>
     public IReceiverProtocol Receivers { get; }
+
+    /// <summary>Completes when the cluster's streams are known here, so that messages to their subjects are stored.</summary>
+    public Task Ready => _catalog.Known;
 
     internal JetStreamPage Page { get; }
 

@@ -24,6 +24,7 @@ internal sealed partial class StreamCatalog(
 
     private readonly ConcurrentDictionary<string, Entry> _streams = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
+    private readonly TaskCompletionSource _known = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ILookup<string, string> _mirrors = Array.Empty<string>().ToLookup(static name => name);
     private ulong _version;
@@ -39,8 +40,8 @@ internal sealed partial class StreamCatalog(
     /// <summary>The format level that is in force, as of a moment ago.</summary>
     public int Level => _level;
 
-    /// <summary>Whether the cluster has told its streams.</summary>
-    public bool IsKnown { get; private set; }
+    /// <summary>Completes when the cluster has told its streams.</summary>
+    public Task Known => _known.Task;
 
     public bool HasJetStream(string account) => accounts.Find(account) is { HasJetStream: true };
 
@@ -149,8 +150,9 @@ internal sealed partial class StreamCatalog(
                 StringComparer.Ordinal));
         }
 
-        (_version, IsKnown) = (news.Version, true);
+        _version = news.Version;
         ServerCount = Math.Max(1, news.ServerCount);
+        _known.TrySetResult();
         Interlocked.Exchange(ref _changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }
 

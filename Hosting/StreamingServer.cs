@@ -89,6 +89,7 @@ internal sealed class StreamingServer(
         jetStream?.Serve();
         partition?.Watch();
         replicas.AcceptLeaders();
+        await (jetStream?.Ready ?? Task.CompletedTask).WaitAsync(cancellationToken);
     }
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -22,8 +22,10 @@ public sealed partial class ServerProcess
             return null;
         }
 
-        answer.EnsureSuccessStatusCode();
-        return JsonElement.Parse(await answer.Content.ReadAsStringAsync());
+        var text = await answer.Content.ReadAsStringAsync();
+        return answer.IsSuccessStatusCode
+            ? JsonElement.Parse(text)
+            : throw new HttpRequestException($"{page} answers {(int)answer.StatusCode}: {text}", inner: null, answer.StatusCode);
     }
 
     /// <summary>Waits for a page with the expected content, by reading it again and again.</summary>
