@@ -12,6 +12,7 @@ namespace Bayou.Load.JetStream;
 public sealed class JetStreamPublishPort : IPublishPort
 {
     private readonly byte[] _operation;
+    private readonly Payload _payload;
     private readonly KeySpread? _keys;
     private readonly int _keyOffset;
     private readonly int _numberOffset;
@@ -20,9 +21,9 @@ public sealed class JetStreamPublishPort : IPublishPort
 
     /// <param name="connection">Its own.</param>
     /// <param name="subject">The subject, or what the subjects of all keys begin with.</param>
-    /// <param name="sizeBytes">Size of each payload.</param>
+    /// <param name="payload">The payloads.</param>
     /// <param name="keys">Keys of a bucket; null for a stream with one subject.</param>
-    public JetStreamPublishPort(NatsConnection connection, string subject, int sizeBytes, KeySpread? keys = null)
+    public JetStreamPublishPort(NatsConnection connection, string subject, Payload payload, KeySpread? keys = null)
     {
         Connection = connection;
         var inbox = UniqueName.Inbox();
@@ -31,9 +32,9 @@ public sealed class JetStreamPublishPort : IPublishPort
         _keyOffset = Encoding.UTF8.GetByteCount($"PUB {subject}");
         var start = $"PUB {subject}{(keys is null ? "" : new string('0', HexNumber.Width))} {inbox}.";
         _numberOffset = start.Length;
-        var payload = Payload.Create(sizeBytes);
-        _operation = [.. Encoding.UTF8.GetBytes($"{start}{new string('0', HexNumber.Width)} {sizeBytes}\r\n"), .. payload, .. "\r\n"u8];
-        _stampOffset = _operation.Length - 2 - sizeBytes;
+        _payload = payload;
+        _operation = [.. Encoding.UTF8.GetBytes($"{start}{new string('0', HexNumber.Width)} {payload.Size}\r\n"), .. Payload.Create(payload.Size), .. "\r\n"u8];
+        _stampOffset = _operation.Length - 2 - payload.Size;
     }
 
     public NatsConnection Connection { get; }
@@ -48,7 +49,7 @@ public sealed class JetStreamPublishPort : IPublishPort
         }
 
         HexNumber.Write(target[_numberOffset..], stamp.Number);
-        stamp.Write(target[_stampOffset..]);
+        _payload.Write(target[_stampOffset..], stamp);
     }
 
     public long? ReadAck(in Message message)

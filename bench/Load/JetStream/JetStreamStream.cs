@@ -21,7 +21,7 @@ public sealed class JetStreamStream : IDurableLog
     }
 
     public IPublishPort OpenPublisher(Crew crew, int index, Workload workload) =>
-        new JetStreamPublishPort(crew.Connect($"load-pub-{index}"), _subject, workload.SizeBytes);
+        new JetStreamPublishPort(crew.Connect($"load-pub-{index}"), _subject, workload.CreatePayload());
 
     public ISubscribePort OpenSubscriber(Crew crew, int index, LogStart start)
     {

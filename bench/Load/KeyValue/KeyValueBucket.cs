@@ -26,7 +26,7 @@ public sealed class KeyValueBucket : IDurableLog
     public static string SubjectsOf(string bucket) => $"$KV.{bucket}.{KeySpread.Prefix}";
 
     public IPublishPort OpenPublisher(Crew crew, int index, Workload workload) =>
-        new JetStreamPublishPort(crew.Connect($"load-put-{index}"), SubjectsOf(Name), workload.SizeBytes, _keys);
+        new JetStreamPublishPort(crew.Connect($"load-put-{index}"), SubjectsOf(Name), workload.CreatePayload(), _keys);
 
     public ISubscribePort OpenSubscriber(Crew crew, int index, LogStart start)
     {

@@ -32,7 +32,8 @@ public sealed class KeyValueWatchScenario(Workload workload, Func<Crew, KeyValue
 
     private void Watch(ISubscribePort watcher, IPublishPort publisher, LatencyHistogram latency, ProgressLine progress)
     {
-        var (output, check, quota) = (workload.CreateOutput(publisher.Connection), new OrderCheck(1, workload.SizeBytes), workload.QuotaOf(0));
+        var (output, quota) = (workload.CreateOutput(publisher.Connection), workload.QuotaOf(0));
+        var check = new OrderCheck(1, workload.SizeBytes, kind: workload.Content);
         while (!check.IsComplete)
         {
             var start = Stopwatch.GetTimestamp();

@@ -8,7 +8,7 @@ namespace Bayou.Load.Logs;
 public sealed class LogSubscriber(ISubscribePort port, Workload workload, ProgressLine progress)
 {
     private readonly OutputBuffer _acks = new(port.Connection);
-    private readonly OrderCheck _check = new(workload.Publishers, workload.SizeBytes, port.IsOrdered);
+    private readonly OrderCheck _check = new(workload.Publishers, workload.SizeBytes, port.IsOrdered, workload.Content);
 
     public long Count => _check.Count;
 

@@ -4,10 +4,10 @@ namespace Bayou.Load.Protocol;
 /// Check of the messages that one subscriber receives: from every publisher 0, 1, 2, ... without a gap, a repetition or a changed byte, ending with the one
 /// that is marked as the last. The members of a queue group get them in no order among each other: there each must come once.
 /// </summary>
-public sealed class OrderCheck(int publishers, int size, bool isOrdered = true)
+public sealed class OrderCheck(int publishers, int size, bool isOrdered = true, PayloadKind kind = PayloadKind.Pattern)
 {
     private readonly long[] _next = new long[publishers];
-    private readonly byte[] _pattern = Payload.Create(size);
+    private readonly Payload _sent = new(size, kind);
 
     /// <summary>Messages that came before an earlier one, and whether each is its publisher's last.</summary>
     private readonly Dictionary<(int Publisher, long Number), bool> _early = [];
@@ -21,7 +21,7 @@ public sealed class OrderCheck(int publishers, int size, bool isOrdered = true)
 
     public void Accept(ReadOnlySpan<byte> payload)
     {
-        if (payload.Length != _pattern.Length || !payload[Stamp.Size..].SequenceEqual(_pattern.AsSpan(Stamp.Size)))
+        if (payload.Length != size || !payload[Stamp.Size..].SequenceEqual(_sent.ContentOf(Stamp.Read(payload).Number)))
         {
             throw new LoadException($"Message {Count} of a subscriber arrived with other bytes than were published.");
         }

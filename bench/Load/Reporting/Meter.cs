@@ -8,6 +8,7 @@ public sealed class Meter
     private readonly ServerProcesses _processes;
     private readonly TimeSpan _serverCpu;
     private readonly long? _serverWrites;
+    private readonly long? _serverBytes;
     private readonly TimeSpan _toolCpu;
     private readonly long _start;
 
@@ -16,6 +17,7 @@ public sealed class Meter
         _processes = processes;
         _serverCpu = processes.CpuTime();
         _serverWrites = processes.WriteCalls();
+        _serverBytes = processes.WrittenBytes();
         _toolCpu = Environment.CpuUsage.TotalTime;
         _start = Stopwatch.GetTimestamp();
     }
@@ -42,6 +44,11 @@ public sealed class Meter
         metrics.Add(new("tool CPU", Microseconds(Environment.CpuUsage.TotalTime - _toolCpu, messages), "us/msg"));
         return metrics;
     }
+
+    /// <summary>Bytes that the server has written to its disks for each byte of payload; nothing where the processes are not known.</summary>
+    public IReadOnlyList<Metric> WrittenPerByte(long payloadBytes) => !_processes.IsEmpty && _processes.WrittenBytes() - _serverBytes is { } written
+        ? [new("written", (double)written / Math.Max(1, payloadBytes), "B/B")]
+        : [];
 
     private static double Microseconds(TimeSpan time, long messages) => time.TotalMicroseconds / Math.Max(1, messages);
 }

@@ -12,25 +12,25 @@ public sealed class ServerProcesses(IReadOnlyList<int> processIds)
     public TimeSpan CpuTime() => new(Sum(static process => process.TotalProcessorTime.Ticks));
 
     /// <summary>Write system calls so far (write, writev and their kin; not send), or null where the system does not tell us.</summary>
-    public long? WriteCalls()
-    {
-        if (!OperatingSystem.IsLinux())
-        {
-            return null;
-        }
+    public long? WriteCalls() => SumOfIo("syscw:");
 
+    /// <summary>Bytes so far that were sent to a disk, or are in the page cache on their way there; null where the system does not tell us.</summary>
+    public long? WrittenBytes() => SumOfIo("write_bytes:");
+
+    /// <summary>Resident memory of all processes, in bytes.</summary>
+    public long ResidentBytes() => Sum(static process => process.WorkingSet64);
+
+    private long? SumOfIo(string field)
+    {
         try
         {
-            return processIds.Sum(id => FieldOf($"/proc/{id}/io", "syscw:"));
+            return OperatingSystem.IsLinux() ? processIds.Sum(id => FieldOf($"/proc/{id}/io", field)) : null;
         }
         catch (UnauthorizedAccessException)
         {
             return null;
         }
     }
-
-    /// <summary>Resident memory of all processes, in bytes.</summary>
-    public long ResidentBytes() => Sum(static process => process.WorkingSet64);
 
     private long Sum(Func<Process, long> field)
     {

@@ -8,13 +8,13 @@ public static class CoreCommands
     public static IEnumerable<ScenarioCommand> All() =>
     [
         PubSub("pub", "Core publish only; ends when the server has read everything",
-            new WorkloadOptions(messages: 5_000_000, size: 16)),
+            new WorkloadOptions(messages: 5_000_000, size: 16, areStored: false)),
         PubSub("pubsub", "Core publish and subscribe, every subscriber receives all",
-            new WorkloadOptions(messages: 3_000_000, size: 16, subscribers: 1)),
+            new WorkloadOptions(messages: 3_000_000, size: 16, subscribers: 1, areStored: false)),
         PubSub("fanout", "Core publish and subscribe, one publisher to several subscribers",
-            new WorkloadOptions(messages: 1_000_000, size: 128, publishers: 0, subscribers: 4)),
+            new WorkloadOptions(messages: 1_000_000, size: 128, publishers: 0, subscribers: 4, areStored: false)),
         new("request", "Core request and reply, one request outstanding per requester (--publishers)",
-            new WorkloadOptions(messages: 50_000, size: 16), [], (_, workload) => new RequestScenario(workload)),
+            new WorkloadOptions(messages: 50_000, size: 16, areStored: false), [], (_, workload) => new RequestScenario(workload)),
     ];
 
     private static ScenarioCommand PubSub(string name, string description, WorkloadOptions workloadOptions)

@@ -62,6 +62,10 @@ public sealed class LogPublishScenario(Workload workload, int window, Func<Crew,
     private List<Metric> Throughput(Meter meter, long count)
     {
         var rate = count / meter.Elapsed.TotalSeconds;
-        return [new("published", rate, "msg/s"), new("payload", rate * workload.SizeBytes / 1e6, "MB/s"), .. meter.CostPerMessage(count)];
+        return
+        [
+            new("published", rate, "msg/s"), new("payload", rate * workload.SizeBytes / 1e6, "MB/s"), .. meter.CostPerMessage(count),
+            .. meter.WrittenPerByte(count * workload.SizeBytes),
+        ];
     }
 }

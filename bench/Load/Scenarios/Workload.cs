@@ -14,6 +14,11 @@ namespace Bayou.Load.Scenarios;
 /// <param name="Patience">Longest silence before a run counts as failed.</param>
 public sealed record Workload(long Messages, TimeSpan? Duration, int SizeBytes, int Publishers, int Subscribers, int BatchBytes, TimeSpan Patience)
 {
+    /// <summary>What the payloads for channels, streams and buckets hold.</summary>
+    public PayloadKind Content { get; init; }
+
+    public Payload CreatePayload() => new(SizeBytes, Content);
+
     public OutputBuffer CreateOutput(NatsConnection connection) => new(connection, BatchBytes);
 
     /// <summary>The amount of a run that warms up server and tool: as many messages as asked for, or else a tenth.</summary>

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using Bayou.Load.Protocol;
 
 namespace Bayou.Load.Scenarios;
 
@@ -13,12 +14,14 @@ public sealed class WorkloadOptions
     private readonly Option<int>? _subscribers;
     private readonly Option<int> _batch;
     private readonly Option<double> _timeout;
+    private readonly Option<PayloadKind>? _content;
 
     /// <summary>
     /// With <paramref name="sync"/> given on the command line a tenth of the messages is the default.
-    /// Zero <paramref name="publishers"/> or <paramref name="subscribers"/>: the command has no such option.
+    /// Zero <paramref name="publishers"/> or <paramref name="subscribers"/>: the command has no such option. Core NATS does not look at payloads, so only
+    /// commands whose messages <paramref name="areStored"/> have a choice of content.
     /// </summary>
-    public WorkloadOptions(long messages, int size = 128, int publishers = 1, int subscribers = 0, Option<bool>? sync = null)
+    public WorkloadOptions(long messages, int size = 128, int publishers = 1, int subscribers = 0, Option<bool>? sync = null, bool areStored = true)
     {
         _messages =
             new("--messages", "-n")
@@ -28,14 +31,19 @@ public sealed class WorkloadOptions
                 : messages
             };
         _duration = new("--duration", "-d") { Description = "Publish for so many seconds instead of counting" };
-        _size = new("--size", "-s") { Description = $"Payload bytes, at least {Protocol.Stamp.Size}", DefaultValueFactory = _ => size };
+        _size = new("--size", "-s") { Description = $"Payload bytes, at least {Stamp.Size}", DefaultValueFactory = _ => size };
         _batch =
             new("--batch")
             {
                 Description = "Bytes that a publisher collects before it writes to its socket; 1 for a write per message",
-                DefaultValueFactory = _ => Protocol.OutputBuffer.DefaultBatchBytes
+                DefaultValueFactory = _ => OutputBuffer.DefaultBatchBytes
             };
         _timeout = new("--timeout") { Description = "Seconds of silence after which a run has failed", DefaultValueFactory = _ => 30 };
+        if (areStored)
+        {
+            _content = new("--payload") { Description = "What the messages hold", DefaultValueFactory = _ => PayloadKind.Json };
+        }
+
         if (publishers > 0)
         {
             _publishers = new("--publishers", "-p") { Description = "Publishing connections", DefaultValueFactory = _ => publishers };
@@ -49,7 +57,7 @@ public sealed class WorkloadOptions
 
     public void AddTo(Command command)
     {
-        foreach (var option in new Option?[] { _messages, _duration, _size, _publishers, _subscribers, _batch, _timeout })
+        foreach (var option in new Option?[] { _messages, _duration, _size, _content, _publishers, _subscribers, _batch, _timeout })
         {
             if (option is not null)
             {
@@ -67,7 +75,10 @@ public sealed class WorkloadOptions
             _publishers is null ? 1 : parse.GetValue(_publishers),
             _subscribers is null ? 0 : parse.GetValue(_subscribers),
             parse.GetValue(_batch),
-            TimeSpan.FromSeconds(parse.GetValue(_timeout)));
+            TimeSpan.FromSeconds(parse.GetValue(_timeout)))
+        {
+            Content = _content is null ? PayloadKind.Pattern : parse.GetValue(_content),
+        };
         Check(workload);
         return workload;
     }
@@ -76,14 +87,14 @@ public sealed class WorkloadOptions
 
     private static void Check(Workload workload)
     {
-        if (workload.SizeBytes < Protocol.Stamp.Size)
+        if (workload.SizeBytes < Stamp.Size)
         {
-            throw new LoadException($"--size must be at least {Protocol.Stamp.Size}: the first bytes of a payload number the message.");
+            throw new LoadException($"--size must be at least {Stamp.Size}: the first bytes of a payload number the message.");
         }
 
-        if (workload.Publishers is < 1 or > Protocol.Stamp.MaxPublishers)
+        if (workload.Publishers is < 1 or > Stamp.MaxPublishers)
         {
-            throw new LoadException($"--publishers must be between 1 and {Protocol.Stamp.MaxPublishers}.");
+            throw new LoadException($"--publishers must be between 1 and {Stamp.MaxPublishers}.");
         }
 
         if (workload.Messages < workload.Publishers)

@@ -7,7 +7,8 @@ namespace Bayou.Load.Stan;
 public sealed class StanChannel(string clusterId, string channel, int maxInFlight, int count = 1, int members = 0) : IDurableLog
 {
     public IPublishPort OpenPublisher(Crew crew, int index, Workload workload) =>
-        new StanPublishPort(StanSession.Open(crew, clusterId, $"pub-{index}"), count == 1 ? channel : $"{channel}.{index % count}", workload.SizeBytes);
+        new StanPublishPort(
+            StanSession.Open(crew, clusterId, $"pub-{index}"), count == 1 ? channel : $"{channel}.{index % count}", workload.CreatePayload());
 
     public ISubscribePort OpenSubscriber(Crew crew, int index, LogStart start) =>
         new StanSubscribePort(StanSession.Open(crew, clusterId, $"sub-{index}"), channel, maxInFlight, start, members);

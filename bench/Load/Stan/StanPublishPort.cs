@@ -11,19 +11,21 @@ public sealed class StanPublishPort : IPublishPort
     private readonly StanSession _session;
     private readonly byte[] _guidPrefix = Encoding.ASCII.GetBytes(UniqueName.Token()[..10]);
     private readonly byte[] _operation;
+    private readonly Payload _payload;
     private readonly int _numberOffset;
     private readonly int _stampOffset;
     private readonly int _ackSid;
 
-    public StanPublishPort(StanSession session, string channel, int sizeBytes)
+    public StanPublishPort(StanSession session, string channel, Payload payload)
     {
         _session = session;
+        _payload = payload;
         var ackInbox = "_STAN.acks." + UniqueName.Token();
         _ackSid = session.Connection.Subscribe(ackInbox);
 
         // 22 characters, as many as the guids of the common clients have.
         byte[] guid = [.. _guidPrefix, .. new byte[HexNumber.Width]];
-        var message = new StanPublish(session, channel, guid, Payload.Create(sizeBytes));
+        var message = new StanPublish(session, channel, guid, Payload.Create(payload.Size));
         _operation = PublishOperation.Encode(session.PublishSubject(channel), ackInbox, message.Bytes);
         var start = _operation.Length - 2 - message.Bytes.Length;
         _numberOffset = start + message.GuidOffset + _guidPrefix.Length;
@@ -37,7 +39,7 @@ public sealed class StanPublishPort : IPublishPort
         var target = output.Take(_operation.Length);
         _operation.CopyTo(target);
         HexNumber.Write(target[_numberOffset..], stamp.Number);
-        stamp.Write(target[_stampOffset..]);
+        _payload.Write(target[_stampOffset..], stamp);
     }
 
     public long? ReadAck(in Message message)
