@@ -48,6 +48,7 @@ internal static class SettingsCodec
         MarkerTtl = config.MarkerTtl,
         AllowsSchedules = config.AllowSchedules,
         IsCounter = config.IsCounter,
+        IsCompressed = config.Compression == Compression.S2,
         Tags = config.Placement?.Tags?.ToArray(),
     };
 

@@ -62,7 +62,7 @@ internal static class StreamRules
 
     /// <summary>
     /// Whether a create request only repeats the stored configuration. Programs repeat their request at each start, so what earlier versions stored
-    /// differently is ignored: compression and mirror direct, which have no effect here, and the default window of a stream with sources.
+    /// differently is ignored: compression, mirror direct, and the default window of a stream with sources.
     /// </summary>
     public static bool Repeats(StreamConfig requested, StreamConfig stored) => stored.IsSameAs(requested with
     {

@@ -24,6 +24,9 @@ public static class FormatLevels
     /// </summary>
     public const int CurrentJetStream = 3;
 
+    /// <summary>Streams whose batches are compressed.</summary>
+    public const int Compression = 3;
+
     /// <summary>Consumer acks and pulls sent over links. They are never stored, so it is enough that the receiver knows the level.</summary>
     public const int LinkedAcks = 3;
 }

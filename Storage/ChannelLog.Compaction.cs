@@ -73,23 +73,26 @@ public sealed partial class ChannelLog
             // Segments with only trimmed messages are removed whole. The factor scales accounted sizes to the larger sizes on disk.
             var trimmed = _segments.TakeWhile(segment => segment.Last < _first).Count();
             var counted = messageBytes + _segments.Skip(trimmed).Sum(static segment => segment.DeadBytes);
-            var factor = counted == 0 ? 1 : _segments.Skip(trimmed).Sum(static segment => segment.Length) / counted;
+            var factor = counted == 0 ? 1 : _segments.Skip(trimmed).Sum(static segment => segment.PlainLength) / counted;
             var (dead, length, best) = (0.0, 0L, -1);
             for (var i = trimmed; i < _segments.Count && _segments[i].IsSealed; i++)
             {
                 var segment = _segments[i];
-                dead += Math.Min(segment.DeadBytes * factor, segment.Length);
+                dead += Math.Clamp(Gain(segment), 0, segment.Length);
                 length += segment.Length;
                 if ((segment.DeadBytes > 0 || segment.Key.Generation == 0) && !maySpare(segment.Key.First, segment.Last)
-                    && (best < 0 || segment.DeadBytes / segment.Length > _segments[best].DeadBytes / _segments[best].Length))
+                    && (best < 0 || Gain(segment) / segment.Length > Gain(_segments[best]) / _segments[best].Length))
                 {
                     best = i;
                 }
             }
 
             return best >= 0 && dead * 100 >= length * (double)_services.Options.CompactionPercent
-                ? Extend(best, segment => segment.Length - (segment.DeadBytes * factor), maySpare)
+                ? Extend(best, segment => segment.Length - Gain(segment), maySpare)
                 : null;
+
+            // A compacted segment is not compressed, since replicas could compress differently. So it may be larger than before.
+            double Gain(ChannelSegment segment) => (segment.DeadBytes * factor) - segment.SavedBytes;
         }
     }
 
@@ -100,7 +103,7 @@ public sealed partial class ChannelLog
         {
             return IsBusy ? null
                 : sequence > _last || _segments.Count == 0 || _segments[0].Key.First > sequence ? (sequence, sequence)
-                : Extend(SegmentOf(sequence), static segment => segment.Length, static (_, _) => false);
+                : Extend(SegmentOf(sequence), static segment => segment.PlainLength, static (_, _) => false);
         }
     }
 

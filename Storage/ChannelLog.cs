@@ -92,7 +92,10 @@ public sealed partial class ChannelLog : IChannelLog, ITail
     }
 
     /// <inheritdoc/>
-    public void Append(in RecordBatch batch, ulong logIndex)
+    public void Append(in RecordBatch batch, ulong logIndex) => Append(batch, logIndex, stored: batch.Bytes);
+
+    /// <summary>Appends a batch whose log entry was <paramref name="stored"/>: its own bytes, or those of a <see cref="CompressedBatch"/>.</summary>
+    public void Append(in RecordBatch batch, ulong logIndex, ReadOnlyMemory<byte> stored)
     {
         TailBatch added;
         lock (_gate)
@@ -106,12 +109,12 @@ public sealed partial class ChannelLog : IChannelLog, ITail
                             + $"{Group}.");
             }
 
-            var frameBytes = SegmentLayout.FrameHeaderBytes + batch.Bytes.Length;
-            var segment = ActiveFor(frameBytes, batch.BaseSequence, batch.Timestamp);
+            var segment = ActiveFor(SegmentLayout.FrameHeaderBytes + batch.Bytes.Length, batch.BaseSequence, batch.Timestamp);
             segment.Index ??= new SparseIndex(segment.Length);
             segment.Index.Add(batch.BaseSequence, batch.Timestamp, segment.Length);
-            added = new TailBatch(batch, logIndex, segment.Length);
-            segment.Length += frameBytes;
+            added = new TailBatch(batch, logIndex, segment.Length) { Stored = stored };
+            segment.Length += SegmentLayout.FrameHeaderBytes + stored.Length;
+            segment.SavedBytes += batch.Bytes.Length - stored.Length;
             segment.Last = _last = batch.LastSequence;
             segment.LastTimestamp = batch.Timestamp;
             segment.LastLogIndex = _lastLogIndex = logIndex;
@@ -310,7 +313,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
     {
         var active = _segments.Count > 0 ? _segments[^1] : null;
         if (active is { IsSealed: false }
-            && (active.Length == SegmentLayout.HeaderBytes || active.Length + frameBytes <= _services.Options.SegmentBytes))
+            && (active.Length == SegmentLayout.HeaderBytes || active.PlainLength + frameBytes <= _services.Options.SegmentBytes))
         {
             return active;
         }
@@ -342,6 +345,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
         if (_unwrittenCount > 0)
         {
             _writer.Write(_segments[^1], _tail, _unwrittenCount);
+            _tail.DropStored(_unwrittenCount);
             _unwrittenCount = 0;
         }
     }

@@ -106,10 +106,17 @@ public sealed class ChannelLogReader : IBatchReader
 
         try
         {
-            if (!_cursor.TryNext(out var frame, out var offset))
+            // Frames before the wanted message are passed over without expanding them.
+            SegmentFrame frame;
+            long offset;
+            do
             {
-                return false;
+                if (!_cursor.TryNext(out frame, out offset))
+                {
+                    return false;
+                }
             }
+            while (frame.Last < _wanted);
 
             // Frames cover the sequences without gaps, so a missing frame is damage even if the following frames are intact.
             if (frame.First > _wanted)
@@ -119,11 +126,11 @@ public sealed class ChannelLogReader : IBatchReader
 
             if (frame.IsBatch)
             {
-                batch = frame.Batch;
+                batch = frame.Expand(_segment.Key, offset);
                 return true;
             }
 
-            (_run, _runAt, _runLast) = (frame.Unpack(), 0, frame.Last);
+            (_run, _runAt, _runLast) = (frame.Unpack(_segment.Key, offset), 0, frame.Last);
             _runCount = _run.Length;
         }
         catch (StorageCorruptException e)

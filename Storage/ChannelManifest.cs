@@ -16,7 +16,7 @@ namespace Bayou.Storage;
 ///  32  u64 first sequence of the first segment; each segment begins where the one before ended
 /// </code>
 /// Version 2 is used if a segment has a generation or compaction orders are pending: each segment is followed by its generation as u64, and the orders come
-/// last.
+/// last. If a segment has compressed batches, 1 &lt;&lt; 30 is set in the count too, and each segment ends with the bytes that they save, as u32.
 /// </summary>
 public sealed class ChannelManifest : IEquatable<ChannelManifest>
 {
@@ -28,6 +28,7 @@ public sealed class ChannelManifest : IEquatable<ChannelManifest>
     private const int GenerationBytes = sizeof(ulong);
     private const uint SealedMark = 1U << 31;
     private const uint SecondVersionMark = 1U << 31;
+    private const uint CompressedMark = 1U << 30;
 
     private readonly SegmentInfo[] _segments;
     private readonly CompactionOrder[] _orders;
@@ -60,10 +61,13 @@ public sealed class ChannelManifest : IEquatable<ChannelManifest>
     public IReadOnlyList<CompactionOrder> Orders => _orders;
 
     /// <summary>Size of the encoding.</summary>
-    public int EncodedBytes =>
-        HeaderBytes + (_segments.Length * (IsSecondVersion ? SegmentBytes + GenerationBytes : SegmentBytes)) + _orders.Sum(static order => order.EncodedBytes);
+    public int EncodedBytes => HeaderBytes
+        + (_segments.Length * (SegmentBytes + (IsSecondVersion ? GenerationBytes : 0) + (IsCompressed ? sizeof(uint) : 0)))
+        + _orders.Sum(static order => order.EncodedBytes);
 
     private bool IsSecondVersion => _orders.Length > 0 || Array.Exists(_segments, static segment => segment.Generation != 0);
+
+    private bool IsCompressed => Array.Exists(_segments, static segment => segment.SavedBytes != 0);
 
     public bool Equals(ChannelManifest? other) =>
         other is not null
@@ -92,7 +96,7 @@ public sealed class ChannelManifest : IEquatable<ChannelManifest>
 
         var count = BinaryPrimitives.ReadUInt32LittleEndian(bytes[4..]);
         var isSecondVersion = (count & SecondVersionMark) != 0;
-        var segments = new SegmentInfo[count & ~SecondVersionMark];
+        var segments = new SegmentInfo[count & ~(SecondVersionMark | CompressedMark)];
         var first = BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..]);
         var rest = bytes[HeaderBytes..];
         for (var i = 0; i < segments.Length; i++)
@@ -104,6 +108,12 @@ public sealed class ChannelManifest : IEquatable<ChannelManifest>
             {
                 segments[i] = segments[i] with { Generation = BinaryPrimitives.ReadUInt64LittleEndian(rest) };
                 rest = rest[GenerationBytes..];
+            }
+
+            if ((count & CompressedMark) != 0)
+            {
+                segments[i] = segments[i] with { SavedBytes = BinaryPrimitives.ReadUInt32LittleEndian(rest) };
+                rest = rest[sizeof(uint)..];
             }
         }
 
@@ -132,8 +142,9 @@ public sealed class ChannelManifest : IEquatable<ChannelManifest>
     internal void Encode(Span<byte> bytes)
     {
         bytes = bytes[..EncodedBytes];
-        var isSecondVersion = IsSecondVersion;
-        BinaryPrimitives.WriteUInt32LittleEndian(bytes[4..], (uint)_segments.Length | (isSecondVersion ? SecondVersionMark : 0));
+        var (isSecondVersion, isCompressed) = (IsSecondVersion, IsCompressed);
+        var marks = (isSecondVersion ? SecondVersionMark : 0) | (isCompressed ? CompressedMark : 0);
+        BinaryPrimitives.WriteUInt32LittleEndian(bytes[4..], (uint)_segments.Length | marks);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[8..], FirstSequence);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[16..], LastSequence);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[24..], LastLogIndex);
@@ -152,6 +163,12 @@ public sealed class ChannelManifest : IEquatable<ChannelManifest>
             {
                 BinaryPrimitives.WriteUInt64LittleEndian(rest, segment.Generation);
                 rest = rest[GenerationBytes..];
+            }
+
+            if (isCompressed)
+            {
+                BinaryPrimitives.WriteUInt32LittleEndian(rest, (uint)segment.SavedBytes);
+                rest = rest[sizeof(uint)..];
             }
         }
 

@@ -25,5 +25,8 @@ public readonly record struct SegmentInfo(
     /// </summary>
     public ulong Generation { get; init; }
 
+    /// <summary>How much longer the segment would be if none of its batches were compressed.</summary>
+    public long SavedBytes { get; init; }
+
     internal SegmentKey KeyIn(GroupId group) => new(group, First, Generation);
 }

@@ -91,6 +91,9 @@ public sealed record StreamSettings
 
     /// <summary>Tags that a server must have to get a replica or, with a leading <c>!</c>, must not have; null for none.</summary>
     [Id(30)] public string[]? Tags { get; init; }
+
+    /// <summary>Whether new batches of messages are compressed.</summary>
+    [Id(31)] public bool IsCompressed { get; init; }
 }
 
 /// <summary>How long messages stay in a stream, beside its limits.</summary>

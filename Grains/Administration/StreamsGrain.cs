@@ -182,6 +182,12 @@ public sealed class StreamsGrain(
                 return new StreamChange(StreamOutcome.Unavailable, Reason: obstacle);
             }
 
+            // Earlier versions took such a stream too, so during an upgrade it is stored without compression instead of being refused.
+            if (stream.IsCompressed && await host.RequireLevelAsync(FormatLevels.Compression) is not null)
+            {
+                stream = stream with { IsCompressed = false };
+            }
+
             // A single server keeps a placement in the configuration and ignores it, as nats-server does.
             stream = host.Services.Peers.Current.Silos.Count > 1 ? stream : stream with { Tags = null };
             var result = (stream.Tags is null ? null : await CheckTagsAsync(stream)) ?? await change(stream);

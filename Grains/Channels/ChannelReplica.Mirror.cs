@@ -99,7 +99,10 @@ public sealed partial class ChannelReplica
 
     private void Prepare(Memory<byte> bytes, ulong term, long time, List<ReadOnlyMemory<byte>> commands, bool isOwn = false)
     {
-        commands.Add(_tail!.Stamp(bytes, term, time, isOwn));
+        var stamped = _tail!.Stamp(bytes, term, time, isOwn);
+
+        // A database reads the batches in its rows, and compresses large values by itself.
+        commands.Add(_stream is { IsCompressed: true } && _log.Files is not null ? _tail.Compressor.Compress(stamped) : stamped);
         if (_tail.TakeRemoved() is { } removed)
         {
             commands.Add(new Log.ChannelCommand { Remove = removed }.ToByteArray());

@@ -333,12 +333,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     object? IReplicatedStateMachine.Apply(ulong index, ReadOnlyMemory<byte> command)
     {
         (_known, _foreseen) = (null, null);
-        if (command.Span[0] == RecordBatch.KindByte)
-        {
-            return ApplyBatch(index, Read(command));
-        }
-
-        return ApplyCommand(index, ChannelCommand.Parser.ParseFrom(command.Span));
+        return BatchIn(command) is { } batch ? ApplyBatch(index, batch, command) : ApplyCommand(index, ChannelCommand.Parser.ParseFrom(command.Span));
     }
 
     void IReplicatedStateMachine.OnApplied()
@@ -433,9 +428,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             _foreseen = foreseen = (ChannelStateMachine.Restore(_machine.Save()), commands.Count);
             foreach (var command in commands)
             {
-                _ = command.Span[0] == RecordBatch.KindByte
-                    ? foreseen.Machine.Apply(Read(command))
-                    : foreseen.Machine.Apply(ChannelCommand.Parser.ParseFrom(command.Span));
+                _ = BatchIn(command) is { } batch ? foreseen.Machine.Apply(batch) : foreseen.Machine.Apply(ChannelCommand.Parser.ParseFrom(command.Span));
             }
         }
 
@@ -444,14 +437,32 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
 
     private long NowNanoseconds => UnixTime.ToNanoseconds(_services.Time.GetUtcNow());
 
-    private object ApplyBatch(ulong index, in RecordBatch batch)
+    /// <summary>The messages of a log entry; null for another command.</summary>
+    private RecordBatch? BatchIn(ReadOnlyMemory<byte> command) => command.Span[0] switch
+    {
+        RecordBatch.KindByte => Read(command),
+        CompressedBatch.KindByte => CompressedBatch.TryRead(command, out var compressed)
+            && ((_tail is { } tail && tail.TryFindProposed(compressed, out var batch)) || compressed.TryExpand(isKept: true, out batch))
+                ? batch
+                : throw new InvalidDataException("A channel's log holds a damaged compressed batch."),
+        _ => null,
+    };
+
+    private object ApplyBatch(ulong index, in RecordBatch batch, ReadOnlyMemory<byte> command)
     {
         var isTaken = _machine.Apply(batch);
 
         // After a restart the journal replays batches that may already be in the segments. A batch of only duplicates has no messages to append.
         if (isTaken && batch.Count > 0 && batch.BaseSequence > _log.LastSequence)
         {
-            _log.Append(batch, index);
+            if (command.Span[0] == CompressedBatch.KindByte)
+            {
+                _log.Files!.Append(batch, index, command);
+            }
+            else
+            {
+                _log.Append(batch, index);
+            }
         }
 
         NoteUse();

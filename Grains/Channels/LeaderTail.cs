@@ -45,6 +45,8 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <inheritdoc/>
     public PayloadCipher? Cipher { get; init; }
 
+    public BatchCompressor Compressor => field ??= new();
+
     /// <summary>Whether old messages are trimmed. In a stream with TTLs the <see cref="StreamTimers"/> remove them.</summary>
     private bool TrimsByAge => Limits.MaxAge > TimeSpan.Zero && Stream is not { Settings.AllowsTtl: true };
 
@@ -147,6 +149,10 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         entry.Remains = Stream.TakeRemains(_firstSequence);
         return entry;
     }
+
+    /// <summary>Finds the batch that this leader compressed, so that it need not be expanded again.</summary>
+    public bool TryFindProposed(in CompressedBatch compressed, out RecordBatch batch) =>
+        _proposed.TryPeek(out batch) && batch.Bytes.Span.StartsWith(compressed.Header);
 
     /// <summary>Forgets a proposed batch, which is in the segments now.</summary>
     public void OnApplied(in RecordBatch batch)

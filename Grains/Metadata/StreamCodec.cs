@@ -39,6 +39,7 @@ internal static class StreamCodec
         AllowsSchedules = stream.AllowsSchedules,
         IsCounter = stream.IsCounter,
         IsPromoted = stream.IsPromoted,
+        IsCompressed = stream.IsCompressed,
         Tags = { stream.Tags ?? [] },
     };
 
@@ -73,6 +74,7 @@ internal static class StreamCodec
         AllowsSchedules = record.AllowsSchedules,
         IsCounter = record.IsCounter,
         IsPromoted = record.IsPromoted,
+        IsCompressed = record.IsCompressed,
         Tags = record.Tags.Count > 0 ? [.. record.Tags] : null,
     };
 

@@ -16,6 +16,12 @@ internal sealed class ChannelSegment(SegmentKey key)
     /// <summary>Bytes of header and frames, those still in memory included.</summary>
     public long Length { get; set; } = SegmentLayout.HeaderBytes;
 
+    /// <inheritdoc cref="SegmentInfo.SavedBytes"/>
+    public long SavedBytes { get; set; }
+
+    /// <summary>Length without compression. This one decides when the segment is full, so that it fits into one segment after a compaction too.</summary>
+    public long PlainLength => Length + SavedBytes;
+
     /// <summary>Bytes of header and frames that are in the file; 0 while there is no file.</summary>
     public long Written { get; set; }
 
@@ -36,7 +42,11 @@ internal sealed class ChannelSegment(SegmentKey key)
     /// <summary>Damage that was seen and not repaired.</summary>
     public SegmentFault? Fault { get; set; }
 
-    public SegmentInfo ToInfo() => new(key.First, Last, FirstTimestamp, LastTimestamp, LastLogIndex, Length, IsSealed, Hash) { Generation = key.Generation };
+    public SegmentInfo ToInfo() => new(key.First, Last, FirstTimestamp, LastTimestamp, LastLogIndex, Length, IsSealed, Hash)
+    {
+        Generation = key.Generation,
+        SavedBytes = SavedBytes,
+    };
 
     public static ChannelSegment From(Records.GroupId group, SegmentInfo info) => new(info.KeyIn(group))
     {
@@ -45,6 +55,7 @@ internal sealed class ChannelSegment(SegmentKey key)
         LastTimestamp = info.LastTimestamp,
         LastLogIndex = info.LastLogIndex,
         Length = info.Length,
+        SavedBytes = info.SavedBytes,
         Written = info.Length,
         IsSealed = info.IsSealed,
         Hash = info.Hash,

@@ -45,7 +45,7 @@ internal sealed class Compaction : IDisposable
                 return true;
             }
 
-            if (!_cursor.TryNext(out var frame, out _))
+            if (!_cursor.TryNext(out var frame, out var offset))
             {
                 _at++;
                 Open();
@@ -53,7 +53,7 @@ internal sealed class Compaction : IDisposable
             }
 
             bytes += _cursor.Frame.Length;
-            foreach (var batch in frame.Unpack())
+            foreach (var batch in frame.Unpack(Source.KeyIn(Key.Group), offset))
             {
                 bytes += Copy(batch);
             }

@@ -25,8 +25,9 @@ namespace Bayou.Storage.Segments;
 ///                                                                       80  u64 generation, 88 u32 zero
 ///                                                                       92  u32 CRC-32C of the footer up to here
 /// </code>
-/// Version 1 is a segment as it was appended, with batches as their leader stamped them. Version 2 is written by compaction: it has a generation, and each
-/// batch is a <see cref="PackedBatch"/>, whose log index is that of the last batch that the segment covers.
+/// Version 1 is a segment as it was appended, with batches as their leader stamped them, or from level 3 on <see cref="CompressedBatch"/>es.
+/// Version 2 is written by compaction: it has a generation, and each batch is a <see cref="PackedBatch"/>, whose log index is that of the last batch
+/// that the segment covers.
 /// </summary>
 internal static class SegmentLayout
 {

@@ -44,6 +44,9 @@ internal sealed class SegmentWalk
 
     public ulong LastLogIndex { get; private set; }
 
+    /// <inheritdoc cref="SegmentInfo.SavedBytes"/>
+    public long SavedBytes { get; private set; }
+
     /// <summary>XxHash128 of what was walked.</summary>
     public UInt128 Hash => _hash.GetCurrentHashAsUInt128();
 
@@ -69,6 +72,7 @@ internal sealed class SegmentWalk
                 FirstTimestamp = offset == SegmentLayout.HeaderBytes ? frame.FirstTimestamp : FirstTimestamp;
                 (Last, LastTimestamp, LastLogIndex) = (frame.Last, frame.LastTimestamp, logIndex);
                 _next = Last + 1;
+                SavedBytes += frame.SavedBytes;
                 _hash.Append(_cursor.Frame.Span);
                 Index.Add(frame.First, frame.FirstTimestamp, offset);
                 WholeBytes = _cursor.Offset;
@@ -87,5 +91,9 @@ internal sealed class SegmentWalk
 
     /// <summary>Manifest entry of the segment if it ends here.</summary>
     public SegmentInfo ToInfo(bool isSealed) =>
-        new(_key.First, Last, FirstTimestamp, LastTimestamp, LastLogIndex, WholeBytes, isSealed, isSealed ? Hash : 0) { Generation = _key.Generation };
+        new(_key.First, Last, FirstTimestamp, LastTimestamp, LastLogIndex, WholeBytes, isSealed, isSealed ? Hash : 0)
+        {
+            Generation = _key.Generation,
+            SavedBytes = SavedBytes,
+        };
 }

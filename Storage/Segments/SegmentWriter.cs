@@ -30,8 +30,8 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
             for (var i = tail.Count - count; i < tail.Count; i++)
             {
                 var batch = tail[i];
-                var length = FrameHeaderBytes + batch.Batch.Bytes.Length;
-                WriteFrame(frames[..length], segment.Key, batch.Offset, batch.LogIndex, batch.Batch.Bytes.Span);
+                var length = FrameHeaderBytes + batch.Stored.Length;
+                WriteFrame(frames[..length], segment.Key, batch.Offset, batch.LogIndex, batch.Stored.Span);
                 frames = frames[length..];
             }
 

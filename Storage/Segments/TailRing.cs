@@ -33,6 +33,15 @@ internal sealed class TailRing
         Count++;
     }
 
+    /// <summary>Lets go of the stored form of the newest batches, now that the file has it.</summary>
+    public void DropStored(int count)
+    {
+        for (var i = Count - count; i < Count; i++)
+        {
+            _ring[(_head + i) & (_ring.Length - 1)] = this[i] with { Stored = default };
+        }
+    }
+
     public TailBatch RemoveOldest()
     {
         var batch = this[0];
@@ -67,6 +76,9 @@ internal readonly record struct TailBatch(RecordBatch Batch, ulong LogIndex, lon
 {
     /// <summary>Estimated bytes of bookkeeping per cached batch.</summary>
     public const int Overhead = 96;
+
+    /// <summary>The content of the batch's frame, which may be compressed; empty once the frame is written.</summary>
+    public ReadOnlyMemory<byte> Stored { get; init; } = Batch.Bytes;
 
     /// <summary>Bytes that the batch counts in the cache. A batch with its own array keeps the whole array alive, which may be much longer.</summary>
     public int CachedBytes =>

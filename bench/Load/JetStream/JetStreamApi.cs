@@ -16,13 +16,14 @@ public sealed class JetStreamApi
         connection.Subscribe(_inbox);
     }
 
-    public void CreateStream(string name, string subject, string storage, int replicas) => Request($"STREAM.CREATE.{name}", new JsonObject
+    public void CreateStream(string name, string subject, JetStreamSettings settings) => Request($"STREAM.CREATE.{name}", new JsonObject
     {
         ["name"] = name,
         ["subjects"] = new JsonArray(subject),
         ["retention"] = "limits",
-        ["storage"] = storage,
-        ["num_replicas"] = replicas,
+        ["storage"] = settings.Storage,
+        ["num_replicas"] = settings.Replicas,
+        ["compression"] = settings.IsCompressed ? "s2" : "none",
         ["discard"] = "old",
         ["max_consumers"] = -1,
         ["max_msgs"] = -1,

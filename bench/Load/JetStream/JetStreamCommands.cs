@@ -11,7 +11,7 @@ public static class JetStreamCommands
     {
         var (stream, log) = (new JetStreamOptions(), new LogOptions());
         return new("js-pub", "Publish to a new JetStream stream until all is acknowledged; --sync for one at a time",
-            new WorkloadOptions(messages: 200_000, sync: log.Sync), [stream.Storage, stream.Replicas, log.Window, log.Sync],
+            new WorkloadOptions(messages: 200_000, sync: log.Sync), [stream.Storage, stream.Replicas, stream.Compress, log.Window, log.Sync],
             (parse, workload) => new LogPublishScenario(workload, log.BindWindow(parse), stream.Bind(parse, maxInFlight: 1)));
     }
 
@@ -20,7 +20,7 @@ public static class JetStreamCommands
         var (stream, log) = (new JetStreamOptions(), new LogOptions());
         return new("js-consume", "Publish to a new JetStream stream while durable consumers receive and acknowledge all",
             new WorkloadOptions(messages: 200_000, subscribers: 1),
-            [stream.Storage, stream.Replicas, stream.Pull, stream.PullBatch, log.Window, log.MaxInFlight],
+            [stream.Storage, stream.Replicas, stream.Compress, stream.Pull, stream.PullBatch, log.Window, log.MaxInFlight],
             (parse, workload) => new LogConsumeScenario(workload, log.BindWindow(parse), stream.Bind(parse, parse.GetValue(log.MaxInFlight))));
     }
 
@@ -29,7 +29,7 @@ public static class JetStreamCommands
         var (stream, log) = (new JetStreamOptions(), new LogOptions());
         return new("js-replay", "Fill a new JetStream stream, then replay it from the first message to durable consumers",
             new WorkloadOptions(messages: 100_000, publishers: 0, subscribers: 1),
-            [stream.Storage, stream.Replicas, stream.Pull, stream.PullBatch, log.Window, log.MaxInFlight],
+            [stream.Storage, stream.Replicas, stream.Compress, stream.Pull, stream.PullBatch, log.Window, log.MaxInFlight],
             (parse, workload) => new LogReplayScenario(workload, log.BindWindow(parse), stream.Bind(parse, parse.GetValue(log.MaxInFlight))));
     }
 }

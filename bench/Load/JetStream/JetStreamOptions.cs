@@ -11,6 +11,8 @@ public sealed class JetStreamOptions
 
     public Option<int> Replicas { get; } = new("--replicas") { Description = "Copies of the stream", DefaultValueFactory = _ => 1 };
 
+    public Option<bool> Compress { get; } = new("--compress") { Description = "Create the stream with \"compression\": \"s2\"" };
+
     public Option<bool> Pull { get; } = new("--pull") { Description = "Pull consumers instead of push" };
 
     public Option<int> PullBatch { get; } =
@@ -19,7 +21,7 @@ public sealed class JetStreamOptions
     public Func<Crew, IDurableLog> Bind(ParseResult parse, int maxInFlight)
     {
         var settings = new JetStreamSettings(
-            parse.GetRequiredValue(Storage), parse.GetValue(Replicas), maxInFlight, parse.GetValue(Pull), parse.GetValue(PullBatch));
+            parse.GetRequiredValue(Storage), parse.GetValue(Replicas), maxInFlight, parse.GetValue(Pull), parse.GetValue(PullBatch), parse.GetValue(Compress));
         return crew => new JetStreamStream(crew, settings);
     }
 }

@@ -6,4 +6,5 @@ namespace Bayou.Load.JetStream;
 /// <param name="MaxInFlight">Unacknowledged messages a consumer may have (<c>max_ack_pending</c>).</param>
 /// <param name="IsPull">Pull consumer instead of push.</param>
 /// <param name="PullBatch">Messages asked for ahead by a pull consumer.</param>
-public sealed record JetStreamSettings(string Storage, int Replicas, int MaxInFlight, bool IsPull, int PullBatch);
+/// <param name="IsCompressed">Whether the stream asks for compression.</param>
+public sealed record JetStreamSettings(string Storage, int Replicas, int MaxInFlight, bool IsPull, int PullBatch, bool IsCompressed);

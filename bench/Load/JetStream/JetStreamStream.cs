@@ -17,7 +17,7 @@ public sealed class JetStreamStream : IDurableLog
     {
         _settings = settings;
         _api = new JetStreamApi(crew.Connect("load-api"));
-        _api.CreateStream(_name, _subject, settings.Storage, settings.Replicas);
+        _api.CreateStream(_name, _subject, settings);
     }
 
     public IPublishPort OpenPublisher(Crew crew, int index, Workload workload) =>
