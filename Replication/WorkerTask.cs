@@ -4,8 +4,8 @@ namespace Bayou.Replication;
 internal abstract class WorkerTask
 {
     /// <summary>
-    /// Whether the task may wait for the disk or for a journal write, and so must not run on a thread that others depend on: the journal's thread, or a socket
-    /// event thread.
+    /// Whether the task takes long, or may wait for the disk or for a journal write, and so must not run on a thread that others depend on: the journal's
+    /// thread, or one that reads a socket.
     /// </summary>
     public virtual bool MayBlock => false;
 

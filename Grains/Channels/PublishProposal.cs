@@ -9,11 +9,16 @@ namespace Bayou.Grains.Channels;
 /// <summary>A record batch on its way into a channel's log.</summary>
 internal sealed class PublishProposal(Replica replica, ChannelReplica channel, RecordBatch header, Memory<byte> batch) : Proposal(replica)
 {
+    /// <summary>Full batches come from a client that sends without waiting. Its thread goes on reading, while another one stamps and compresses.</summary>
+    private const int LargeBatchBytes = 32 << 10;
+
     // Continuations run inline to save a thread switch: an in-process gateway continues on the worker, a grain on its own scheduler.
     private readonly TaskCompletionSource<PublishResult> _applied = new();
     private PublishProposal? _attached;
 
     public Task<PublishResult> Applied => _applied.Task;
+
+    public override bool MayBlock => batch.Length >= LargeBatchBytes;
 
     /// <summary>The batch's header: gateway, batch number and count of batches ahead. The leader's fields are not stamped yet.</summary>
     public RecordBatch Header { get; } = header;
