@@ -22,6 +22,9 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     /// </summary>
     private const int TasksPerVisit = 64;
 
+    /// <summary>A round ends after this many long tasks, so that the journal writes their entries while the next ones are prepared.</summary>
+    private const int LongTasksPerRound = 4;
+
     private readonly ConcurrentQueue<WorkerTask> _inbox = new();
     private readonly SortedDictionary<GroupId, Replica> _replicas = [];
     private readonly List<Replica> _touched = [];
@@ -312,7 +315,8 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     /// <summary>Runs queued tasks, then the output of the touched replicas. False if this thread must leave the remaining tasks to the scheduler.</summary>
     private bool RunInbox(bool isVisit, ref int left)
     {
-        while (left > 0 && (_held is not null || _inbox.TryDequeue(out _held)))
+        var longTasks = 0;
+        while (left > 0 && longTasks < LongTasksPerRound && (_held is not null || _inbox.TryDequeue(out _held)))
         {
             if (isVisit && _held.MayBlock)
             {
@@ -322,6 +326,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
             var task = _held;
             _held = null;
             left--;
+            longTasks += task.MayBlock ? 1 : 0;
             task.Run(this);
         }
 
