@@ -273,6 +273,23 @@ public readonly struct RecordBatch
     }
 }
 
+/// <summary>The header of a batch whose records are not at hand, because they are compressed.</summary>
+public readonly ref struct RecordBatchHeader(ReadOnlySpan<byte> bytes)
+{
+    public ReadOnlySpan<byte> Bytes { get; } = bytes;
+
+    public bool IsSound => Bytes[0] == Kind && RecordBatch.HeaderCrc(Bytes) == BinaryPrimitives.ReadUInt32LittleEndian(Bytes[HeaderCrcOffset..]);
+
+    /// <summary>Bytes of the whole batch.</summary>
+    public int Length => BinaryPrimitives.ReadInt32LittleEndian(Bytes[LengthOffset..]);
+
+    public ulong BaseSequence => BinaryPrimitives.ReadUInt64LittleEndian(Bytes[BaseSequenceOffset..]);
+
+    public ulong LastSequence => BaseSequence + BinaryPrimitives.ReadUInt32LittleEndian(Bytes[CountOffset..]) - 1;
+
+    public long Timestamp => BinaryPrimitives.ReadInt64LittleEndian(Bytes[TimestampOffset..]);
+}
+
 /// <summary>Every way in which bytes can fail to be a record batch.</summary>
 public enum RecordBatchError
 {

@@ -51,5 +51,10 @@ if (loaded.Signal is { } signal)
     return SignalSender.Send(signal, Console.Error);
 }
 
+if (loaded.Options is { Gateway.JetStream.IsEnabled: true })
+{
+    Rehearsal.BeginJetStream();
+}
+
 SocketThreads.Prepare();
 return loaded.Options is { } options ? await ServerProcess.RunAsync(options, loaded, () => ServerConfiguration.Load(args, environment)) : loaded.ExitCode;

@@ -1,3 +1,4 @@
+using Bayou.Gateway.JetStream;
 using Bayou.Grains.Sessions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -22,6 +23,15 @@ internal static class Rehearsal
                 MakeSerializer();
                 SessionDirectory.Rehearse(new JsonGrainStorageSerializer(new OrleansJsonSerializer(Options.Create(new OrleansJsonSerializerOptions()))));
             });
+        }
+    }
+
+    /// <summary>The same for JetStream's first requests, once the configuration has turned JetStream on.</summary>
+    public static void BeginJetStream()
+    {
+        if (Environment.ProcessorCount > 1)
+        {
+            _ = Task.Run(ApiRehearsal.Run);
         }
     }
 

@@ -1,4 +1,4 @@
-using Bayou.Records;
+using Bayou.Storage;
 
 namespace Bayou.Grains.Channels;
 

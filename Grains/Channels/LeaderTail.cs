@@ -152,7 +152,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
 
     /// <summary>Finds the batch that this leader compressed, so that it need not be expanded again.</summary>
     public bool TryFindProposed(in CompressedBatch compressed, out RecordBatch batch) =>
-        _proposed.TryPeek(out batch) && batch.Bytes.Span.StartsWith(compressed.Header);
+        _proposed.TryPeek(out batch) && batch.Bytes.Span.StartsWith(compressed.Header.Bytes);
 
     /// <summary>Forgets a proposed batch, which is in the segments now.</summary>
     public void OnApplied(in RecordBatch batch)

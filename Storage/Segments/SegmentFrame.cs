@@ -18,16 +18,16 @@ internal readonly struct SegmentFrame
     private SegmentFrame(CompressedBatch compressed) => _compressed = compressed;
 
     /// <summary>First sequence that the frame covers. Frames follow each other without gaps.</summary>
-    public ulong First => _packed?.First ?? _compressed?.BaseSequence ?? _batch.BaseSequence;
+    public ulong First => _packed?.First ?? _compressed?.Header.BaseSequence ?? _batch.BaseSequence;
 
-    public ulong Last => _packed?.Last ?? _compressed?.LastSequence ?? _batch.LastSequence;
+    public ulong Last => _packed?.Last ?? _compressed?.Header.LastSequence ?? _batch.LastSequence;
 
-    public long FirstTimestamp => _packed?.FirstTimestamp ?? _compressed?.Timestamp ?? _batch.Timestamp;
+    public long FirstTimestamp => _packed?.FirstTimestamp ?? _compressed?.Header.Timestamp ?? _batch.Timestamp;
 
     public long LastTimestamp => _packed?.LastTimestamp ?? FirstTimestamp;
 
     /// <summary>Bytes that compression has saved.</summary>
-    public int SavedBytes => _compressed is { } compressed ? compressed.PlainLength - compressed.Bytes.Length : 0;
+    public int SavedBytes => _compressed is { } compressed ? compressed.Header.Length - compressed.Bytes.Length : 0;
 
     /// <summary>Whether the frame holds a single unpacked batch, which <see cref="Expand"/> returns.</summary>
     public bool IsBatch => _packed is null;

@@ -92,9 +92,48 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
         using var deleted = await StreamApi.AskAsync(other, "STREAM.DELETE." + _stream, request: null);
     }
 
-    private async Task UpdateAsync(NatsConnection connection, int replicas)
+    [Fact]
+    public async Task Compressed_stream_is_small_on_every_server_and_whole_after_its_leader_is_killed()
     {
-        var stream = new { name = _stream, subjects = new[] { _stream, _stream + ".*" }, storage = "file", num_replicas = replicas };
+        const int PayloadBytes = 200_000;
+        var cluster = await nodes.GetAsync();
+        await using var connection = await ServerCluster.ConnectAsync(cluster.Nodes);
+        var known = cluster.Nodes.SelectMany(SegmentsOf).Select(static file => file.DirectoryName).ToHashSet(StringComparer.Ordinal);
+        await StreamApi.CreateAsync(connection, _stream, replicas: 1);
+        await UpdateAsync(connection, replicas: 1, compression: "s2");
+
+        // The new replicas get the first messages as files, and the rest through the log.
+        for (var i = 1; i <= Messages; i++)
+        {
+            await connection.RequestAsync(_stream, PayloadOf(i), Patience.Long);
+            if (i == Messages - 10)
+            {
+                await UpdateAsync(connection, replicas: 3, compression: "s2");
+                await UntilAsync(connection, current: 2);
+            }
+        }
+
+        await UntilAsync(connection, current: 2);
+        Assert.All(cluster.Nodes, node => Assert.InRange(
+            SegmentsOf(node).Where(file => !known.Contains(file.DirectoryName)).Sum(static file => file.Length), 1, Messages * PayloadBytes / 10));
+        await cluster[(await InspectAsync(connection)).Leader].KillAsync();
+        var read = new List<byte[]>();
+        await StreamApi.ReplayAsync(cluster.Running.First().Endpoint, _stream, (_, payload) => read.Add(payload.ToArray()));
+        Assert.Equal(Messages, read.Count);
+        Assert.All(read, static (payload, index) => Assert.True(payload.AsSpan().SequenceEqual(PayloadOf(index + 1))));
+
+        await cluster.RestoreAsync();
+        await using var other = await ServerCluster.ConnectAsync(cluster.Nodes);
+        using var deleted = await StreamApi.AskAsync(other, "STREAM.DELETE." + _stream, request: null);
+
+        static byte[] PayloadOf(int number) => Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat($"{number:d9},", PayloadBytes / 10)));
+
+        static FileInfo[] SegmentsOf(ClusterNode node) => new DirectoryInfo(node.DataDirectory).GetFiles("*.seg", SearchOption.AllDirectories);
+    }
+
+    private async Task UpdateAsync(NatsConnection connection, int replicas, string compression = "none")
+    {
+        var stream = new { name = _stream, subjects = new[] { _stream, _stream + ".*" }, storage = "file", num_replicas = replicas, compression };
         using var answer = await StreamApi.AskAsync(connection, "STREAM.UPDATE." + _stream, stream);
         Assert.Equal(replicas, answer.RootElement.GetProperty("config").GetProperty("num_replicas").GetInt32());
     }

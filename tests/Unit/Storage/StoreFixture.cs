@@ -31,13 +31,16 @@ internal static class StoreFixture
     /// <summary>Opens a store that continues past damage.</summary>
     public static SiloStore OpenDamaged(IDisk disk) => Open(disk, policy: DamagePolicy.Report);
 
-    public static RecordBatch Batch(ulong first, int count = 1, int payloadBytes = 16, long? timestamp = null)
+    /// <summary>A batch that compresses to a third or so: only the beginning of each payload is random.</summary>
+    public static RecordBatch TextBatch(ulong first, int count) => Batch(first, count, payloadBytes: 300, randomBytes: 64);
+
+    public static RecordBatch Batch(ulong first, int count = 1, int payloadBytes = 16, long? timestamp = null, int? randomBytes = null)
     {
         var builder = new RecordBatchBuilder();
         for (var i = 0; i < count; i++)
         {
             var payload = new byte[payloadBytes];
-            new Random((int)first + i).NextBytes(payload);
+            new Random((int)first + i).NextBytes(payload.AsSpan(0, randomBytes ?? payloadBytes));
             builder.Add([], [], [], [], payload);
         }
 

@@ -1,9 +1,8 @@
 using System.Buffers;
-using System.Buffers.Binary;
+using Bayou.Records;
 using K4os.Compression.LZ4;
-using static Bayou.Records.RecordBatchLayout;
 
-namespace Bayou.Records;
+namespace Bayou.Storage;
 
 /// <summary>
 /// A stamped batch whose records are compressed. The leader compresses once, and the log, the links and the segments pass on its bytes, so replicas have the
@@ -22,6 +21,7 @@ public readonly struct CompressedBatch
 
     private const byte Lz4 = 1;
     private const int HeaderOffset = 2;
+    private const int HeaderBytes = RecordBatch.HeaderLength;
     private const int ContentOffset = HeaderOffset + HeaderBytes;
 
     /// <summary>LZ4 needs a byte for each 255 bytes of a match, so a greater length is damage.</summary>
@@ -32,16 +32,7 @@ public readonly struct CompressedBatch
     public ReadOnlyMemory<byte> Bytes { get; }
 
     /// <summary>The header of the batch, which is not compressed.</summary>
-    public ReadOnlySpan<byte> Header => Bytes.Span[HeaderOffset..ContentOffset];
-
-    public ulong BaseSequence => BinaryPrimitives.ReadUInt64LittleEndian(Header[BaseSequenceOffset..]);
-
-    public ulong LastSequence => BaseSequence + BinaryPrimitives.ReadUInt32LittleEndian(Header[CountOffset..]) - 1;
-
-    public long Timestamp => BinaryPrimitives.ReadInt64LittleEndian(Header[TimestampOffset..]);
-
-    /// <summary>Bytes of the batch before it was compressed.</summary>
-    public int PlainLength => BinaryPrimitives.ReadInt32LittleEndian(Header[LengthOffset..]);
+    public RecordBatchHeader Header => new(Bytes.Span[HeaderOffset..ContentOffset]);
 
     /// <summary>Compresses a stamped batch; false if that would save less than an eighth.</summary>
     public static bool TryCompress(ReadOnlySpan<byte> batch, out CompressedBatch compressed)
@@ -73,9 +64,8 @@ public readonly struct CompressedBatch
     public static bool TryRead(ReadOnlyMemory<byte> bytes, out CompressedBatch batch)
     {
         batch = new CompressedBatch(bytes);
-        return bytes.Length > ContentOffset && bytes.Span is [KindByte, Lz4, Kind, ..]
-            && RecordBatch.HeaderCrc(batch.Header) == BinaryPrimitives.ReadUInt32LittleEndian(batch.Header[HeaderCrcOffset..])
-            && batch.PlainLength > bytes.Length && batch.PlainLength / BestRatio <= bytes.Length;
+        return bytes.Length > ContentOffset && bytes.Span is [KindByte, Lz4, ..]
+            && batch.Header is { IsSound: true, Length: var length } && length > bytes.Length && length / BestRatio <= bytes.Length;
     }
 
     /// <summary>Restores the batch in a new array; false if the bytes are damaged.</summary>
@@ -83,8 +73,8 @@ public readonly struct CompressedBatch
     /// <param name="batch">The batch as the leader stamped it.</param>
     public bool TryExpand(bool isKept, out RecordBatch batch)
     {
-        var plain = isKept ? RecordBatchBuilder.AllocateArray(PlainLength) : GC.AllocateUninitializedArray<byte>(PlainLength);
-        Header.CopyTo(plain);
+        var plain = isKept ? RecordBatchBuilder.AllocateArray(Header.Length) : GC.AllocateUninitializedArray<byte>(Header.Length);
+        Header.Bytes.CopyTo(plain);
         batch = default;
         return LZ4Codec.Decode(Bytes.Span[ContentOffset..], plain.AsSpan(HeaderBytes)) == plain.Length - HeaderBytes
             && RecordBatch.TryRead(plain, out batch) == RecordBatchError.None;
