@@ -111,6 +111,13 @@ public sealed class ChannelConnection : IAsyncDisposable
         return _session.ExistsAsync(channel, cancellationToken);
     }
 
+    /// <summary>Whether a channel exists and has no messages. Creates nothing. Always false with nats-streaming-server, which does not tell.</summary>
+    public Task<bool> IsEmptyAsync(string channel, CancellationToken cancellationToken = default)
+    {
+        CheckName(channel);
+        return _session.IsEmptyAsync(channel, cancellationToken);
+    }
+
     /// <summary>Closes the session at the server. Durables keep their positions; publishes that still wait for their ack fail.</summary>
     public ValueTask DisposeAsync() => _session.DisposeAsync();
 

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Dashboard;
 
 /// <summary>
-/// The server's own page beside Orleans' dashboard: a live view of channels, subscriptions, clients and servers. Its files are embedded unchanged.
+/// The server's own page beside Orleans' dashboard: a live view of streams, channels, their readers, and servers. Its files are embedded unchanged.
 /// </summary>
 internal static class BayouPage
 {
@@ -12,17 +12,10 @@ internal static class BayouPage
 
     private const string Folder = "Bayou.Dashboard.Page.";
 
-    private static readonly Dictionary<string, (string File, string ContentType)> Files = new(StringComparer.Ordinal)
-    {
-        ["/"] = ("index.html", "text/html; charset=utf-8"),
-        ["/page/style.css"] = ("style.css", "text/css; charset=utf-8"),
-        ["/page/page.js"] = ("page.js", "text/javascript; charset=utf-8"),
-        ["/page/buckets.js"] = ("buckets.js", "text/javascript; charset=utf-8"),
-        ["/page/messages.js"] = ("messages.js", "text/javascript; charset=utf-8"),
-        ["/page/payload.js"] = ("payload.js", "text/javascript; charset=utf-8"),
-        ["/page/table.js"] = ("table.js", "text/javascript; charset=utf-8"),
-        ["/page/text.js"] = ("text.js", "text/javascript; charset=utf-8"),
-    };
+    /// <summary>The embedded files by their paths.</summary>
+    private static readonly Dictionary<string, string> Files = typeof(BayouPage).Assembly.GetManifestResourceNames()
+        .Where(static name => name.StartsWith(Folder, StringComparison.Ordinal))
+        .ToDictionary(static name => name == Folder + "index.html" ? "/" : "/page/" + name[Folder.Length..], StringComparer.Ordinal);
 
     /// <summary>Whether a request is for one of the files.</summary>
     public static bool Has(PathString path) => Files.ContainsKey(path.Value ?? "");
@@ -34,6 +27,7 @@ internal static class BayouPage
         var headers = context.Response.Headers;
         headers.ContentSecurityPolicy = "default-src 'self'; frame-ancestors 'none'";
         headers.CacheControl = "no-cache";
-        return Results.Stream(typeof(BayouPage).Assembly.GetManifestResourceStream(Folder + file.File)!, file.ContentType).ExecuteAsync(context);
+        var type = Path.GetExtension(file) switch { ".js" => "javascript", ".css" => "css", _ => "html" };
+        return Results.Stream(typeof(BayouPage).Assembly.GetManifestResourceStream(file)!, $"text/{type}; charset=utf-8").ExecuteAsync(context);
     }
 }

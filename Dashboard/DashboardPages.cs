@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Bayou.Gateway;
+using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
@@ -27,8 +28,9 @@ internal static class DashboardPages
     {
         if (options.Gateway.Dashboard is not null)
         {
+            builder.Services.AddSingleton<StreamHistory>();
             builder.Services.AddSingleton(static provider => new RateHistory(
-                async () => (await provider.GetRequiredService<IGrainFactory>().GetGrain<IMonitoringGrain>(0).GetTotalsAsync()).Stored,
+                async () => provider.GetRequiredService<StreamHistory>().Add(await provider.GetRequiredService<IChannelAdministration>().CountAsync()),
                 provider.GetRequiredService<TimeProvider>()));
             builder.Services.AddHostedService(static provider => provider.GetRequiredService<RateHistory>());
         }

@@ -18,6 +18,8 @@ namespace Bayou.Gateway.JetStream;
 /// </summary>
 internal sealed partial class JetStreamApi
 {
+    private const string PullPrefix = ApiSubject.ConsumerPrefix + "MSG.NEXT.";
+
     private static readonly string[] Deletions = [ApiSubject.Prefix + "STREAM.DELETE.", ApiSubject.Prefix + "ACCOUNT.PURGE."];
 
     private readonly SubjectRouter _router;
@@ -123,6 +125,10 @@ internal sealed partial class JetStreamApi
             }
         });
     }
+
+    /// <summary>Handles a request of the operator, of a kind that is answered in JSON.</summary>
+    public async Task<byte[]> RequestAsync(string subject, byte[] body) =>
+        (await HandleAsync(new ApiCall(ApiSubject.Prefix + subject, body, static () => null), replyTo: ""))!.Value.Body;
 
     private ApiCall CallOf(in PublishedMessage message, int prefixLength)
     {
@@ -234,8 +240,9 @@ internal sealed partial class JetStreamApi
         Advisories.Audit(call, answer, _serverName);
         if (!ApiAnswer.IsRefusal(answer) && Array.Exists(Deletions, prefix => call.Subject.StartsWith(prefix, StringComparison.Ordinal)))
         {
-            var client = call.DescribeClient();
-            LogDeleted(call.Subject, _account, GoQuote.Quote(Encoding.UTF8.GetBytes(client?.User ?? "")), client?.Host, client?.Id);
+            LogDeleted(call.Subject, _account, call.DescribeClient() is { } client
+                ? $"user {GoQuote.Quote(Encoding.UTF8.GetBytes(client.User ?? ""))} at {client.Host} - cid:{client.Id}"
+                : "an operator");
         }
 
         return new(default, answer);
@@ -247,8 +254,8 @@ internal sealed partial class JetStreamApi
         return Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail));
     }
 
-    [LoggerMessage(3207, LogLevel.Information, "{Subject} in account {Account} done for user {User} at {Host} - cid:{Client}")]
-    private partial void LogDeleted(string subject, string account, string user, string? host, ulong? client);
+    [LoggerMessage(3207, LogLevel.Information, "{Subject} in account {Account} done for {Client}")]
+    private partial void LogDeleted(string subject, string account, string client);
 
     [LoggerMessage(3203, LogLevel.Warning, "JetStream request on {Subject} failed without an answer")]
     private partial void LogRequestFailed(Exception exception, string subject);
@@ -261,6 +268,11 @@ internal sealed partial class JetStreamApi
             if (!message.ReplyTo.IsEmpty)
             {
                 var (call, replyTo) = (api.CallOf(message, prefixLength), Encoding.UTF8.GetString(message.ReplyTo));
+                if (message.Publisher is ClientConnection client && call.Subject.StartsWith(PullPrefix, StringComparison.Ordinal))
+                {
+                    client.NotePull(api._account, call.Subject.AsSpan(PullPrefix.Length), api._time);
+                }
+
                 _ = api.AnswerAsync(api.ClientOf(message), replyTo, () => hold is null
                     ? api.HandleAsync(call, replyTo)
                     : api.HandleEarlyAsync(hold(call.Body.Length), call, replyTo));
@@ -341,7 +353,7 @@ internal sealed partial class JetStreamApi
         /// <summary>The pull waits for the ack: if it overtook that, it would bring the same message again.</summary>
         private bool AddAndPull(Target target, in ConsumerAck ack, StreamingConnection client, string replyTo, bool isOwn, byte[] request)
         {
-            var subject = $"{ApiSubject.ConsumerPrefix}MSG.NEXT.{Encoding.UTF8.GetString(target.Stream)}.{Encoding.UTF8.GetString(target.Consumer)}";
+            var subject = $"{PullPrefix}{Encoding.UTF8.GetString(target.Stream)}.{Encoding.UTF8.GetString(target.Consumer)}";
             var call = new ApiCall(subject, request, static () => null);
             return target.Collector.Add(
                 ack, client, isTaken => _ = !isOwn && isTaken != true ? null : api.AnswerAsync(client, replyTo, () => api.HandleAsync(call, replyTo)));

@@ -50,6 +50,7 @@ public sealed class JetStreamGateway : IDisposable
         var isAlone = options.Cluster is null && !_hasStandbys;
         var health = new JetStreamHealth(accounts, replicas, () => service.IsServing && _catalog.Known.IsCompleted, () => _needsCluster || isAlone);
         Page = new JetStreamPage(Find, _catalog, grains, replicas, health, options, streaming, counts, identity, time);
+        Administration = new StreamAdministration(accounts, Find, time);
         _advisories = replicas is null ? null : new ReplicaAdvisories(replicas, accounts, options, identity, time, logger);
         _openClusterRequests = () => new ClusterRequests(Find(accounts.System.Name), Find, grains, replicas);
 
@@ -75,6 +76,8 @@ public sealed class JetStreamGateway : IDisposable
     public Task Ready => _catalog.Known;
 
     internal JetStreamPage Page { get; }
+
+    internal IStreamAdministration Administration { get; }
 
     public void Dispose()
     {

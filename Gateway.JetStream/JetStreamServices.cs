@@ -33,5 +33,6 @@ public static class JetStreamServices
             provider.GetRequiredService<CurrentSettings>(),
             provider.GetService<IServerReplicas>()))
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Receivers)
+        .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Administration)
         .AddSingleton<IJetStreamReports>(static provider => provider.GetRequiredService<JetStreamGateway>().Page);
 }

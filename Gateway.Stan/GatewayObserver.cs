@@ -1,12 +1,14 @@
 using System.Text;
+using Bayou.Gateway.Monitoring;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Gateway.Stan;
 
 /// <summary>Calls of grains to this gateway, each for the clients of one account.</summary>
-internal sealed class GatewayObserver(Func<string, StanAccount> find) : IGatewayObserver
+internal sealed class GatewayObserver(Func<string, StanAccount> find, ClientList clients) : IGatewayObserver
 {
     public Task<DeliveryOutcome> DeliverAsync(Delivery delivery) =>
         find(ChannelKey.Parse(delivery.Channel.Value).Account).Deliveries.DeliverAsync(delivery).AsTask();
@@ -28,4 +30,12 @@ internal sealed class GatewayObserver(Func<string, StanAccount> find) : IGateway
 
         return Task.CompletedTask;
     }
+
+    public Task<ConnectedClient[]> ListClientsAsync(Dictionary<string, string> heartbeatInboxes, ReaderQuestion? question) => Task.FromResult(
+        question is not null ? clients.List(question) : clients.List(
+            from session in heartbeatInboxes
+            let inbox = StanKeys.Read(session.Value)
+            select (session.Key, inbox.Account, inbox.Subject)));
+
+    public Task<ConnectedClient?> CloseClientAsync(string serverId, ulong cid, bool dryRun) => Task.FromResult(clients.Close(serverId, cid, dryRun));
 }

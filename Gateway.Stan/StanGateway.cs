@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.Monitoring;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Gateway.Stan.Wire;
@@ -61,6 +62,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         ChannelClient channels,
         StreamingTraffic traffic,
         PublishBacklog backlog,
+        ClientList clients,
         TimeProvider time,
         ILogger<StanGateway> logger,
         Partition? partition = null,
@@ -90,7 +92,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         _registration = new GatewayRegistration(Id, () => grains.GetGrain<IGatewayRegistryGrain>(0), ForgetSessions, time, logger);
 
         // Orleans holds observers weakly, so this field keeps ours alive.
-        _observer = new GatewayObserver(Find);
+        _observer = new GatewayObserver(Find, clients);
         Find(ChannelKey.Global);
     }
 

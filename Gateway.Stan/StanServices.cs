@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.Monitoring;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Grains.Interfaces;
 using Bayou.Records.Encryption;
@@ -25,6 +26,7 @@ public static class StanServices
             provider.GetRequiredService<ChannelClient>(),
             provider.GetRequiredService<StreamingTraffic>(),
             provider.GetRequiredService<PublishBacklog>(),
+            provider.GetRequiredService<ClientList>(),
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILogger<StanGateway>>(),
             provider.GetService<Partition>(),

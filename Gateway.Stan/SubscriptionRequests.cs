@@ -6,6 +6,7 @@ using Bayou.Gateway.Stan.Wire;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.Stan;
 
@@ -19,6 +20,11 @@ internal sealed class SubscriptionRequests(
     StanSubjects subjects, SessionCache sessions, IGrainFactory grains, IReadOnlyDictionary<string, AckInbox> adopted, TimeProvider time, Partition? partition,
     AckPrefix? acks, bool takesWildcards)
 {
+    /// <summary>
+    /// The protocol cannot say that a channel is empty. Bayou's own client asks by closing this inbox, which nats-streaming-server refuses as unknown.
+    /// </summary>
+    private const string EmptyQuestion = "_BAYOU.is_empty";
+
     public async Task SubscribeAsync(StreamingRequest request)
     {
         if (!SessionRequests.TryParse(SubscriptionRequest.Parser, request.Payload, out var subscribe))
@@ -159,6 +165,15 @@ internal sealed class SubscriptionRequests(
 
         var client = sessions.Keys.Client(unsubscribe.ClientID);
         var channel = new ChannelName(sessions.Keys.Channel(unsubscribe.Subject));
+        if (unsubscribe.Inbox == EmptyQuestion)
+        {
+            var isEmpty = request.Sender.MaySubscribe(subjects.Subscribe, unsubscribe.Subject)
+                && await LeaderCalls.RetryAsync(time, () => grains.GetStream(channel.Value).InspectAsync(new StreamQuestion()), request.GivenUp)
+                    is { Messages: 0 };
+            Refuse(request, isEmpty ? "bayou: empty channel" : StanErrors.InvalidUnsubscribe);
+            return;
+        }
+
         var isOthers = request.Sender.IsRestricted && await sessions.FindAsync(client, request.GivenUp) is { } session && !request.Sender.MayChange(session);
         if (isOthers || (isWildcard && !StanNames.IsClientId(unsubscribe.ClientID)))
         {

@@ -12,6 +12,9 @@ public interface IChannelAdministration
     /// <summary>A page of the channels that match a pattern, sorted ordinally by name, with their subscriptions.</summary>
     Task<FigurePage<ChannelFigures>> ListAsync(string pattern, int offset, int limit);
 
+    /// <summary>The figures of all channels and streams, with one call for each server.</summary>
+    Task<Census> CountAsync();
+
     /// <summary>Creates a channel, within <c>max_channels</c>; the name must be one that clients may use.</summary>
     Task<AdminResult> CreateAsync(string channel, bool dryRun);
 
@@ -41,4 +44,17 @@ public interface IMessageAdministration
 {
     /// <summary>A page of a channel's messages; null if there is no such channel.</summary>
     Task<MessagePage?> ReadAsync(string channel, MessageSelection selection);
+
+    /// <summary>The key of a stream's channel; null if there is no such stream.</summary>
+    Task<string?> FindChannelAsync(string stream);
+}
+
+/// <summary>JetStream for the operator, who acts as a client of the account would. A server without JetStream has no such service.</summary>
+public interface IStreamAdministration
+{
+    /// <summary>Sends a request to a subject below <c>$JS.API</c>, such as <c>STREAM.INFO.ORDERS</c>, and returns the JSON of the answer.</summary>
+    Task<byte[]> RequestAsync(string account, string subject, byte[] body);
+
+    /// <summary>Publishes a message, and returns the JSON of the stream's ack; null if none came in time.</summary>
+    Task<byte[]?> PublishAsync(string account, string subject, ReadOnlyMemory<byte> headers, ReadOnlyMemory<byte> payload);
 }

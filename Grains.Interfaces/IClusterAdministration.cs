@@ -35,4 +35,10 @@ public interface IClientAdministration
 {
     /// <summary>Ends a client's session, subscriptions and connection. Durables stay; a healthy client may reconnect at once.</summary>
     Task<AdminResult> CloseAsync(string client, bool dryRun);
+
+    /// <summary>Closes a connection; a healthy client reconnects at once.</summary>
+    Task<AdminResult> CloseAsync(string serverId, ulong cid, bool dryRun);
+
+    /// <summary>All clients or, with a question, those that read one consumer.</summary>
+    Task<ClientCensus> ListAsync(ReaderQuestion? question = null);
 }

@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
@@ -59,4 +60,14 @@ public interface IGatewayObserver : IGrainObserver
     /// <summary>A session has ended: answered once the gateway no longer takes publishes for it.</summary>
     [AlwaysInterleave, Alias("EndSession"), ResponseTimeout("00:00:01")]
     Task EndSessionAsync(SessionInfo session);
+
+    /// <summary>The gateway's own clients or, with a question, those that read one consumer.</summary>
+    /// <param name="heartbeatInboxes">By client id; a session belongs to the connection that listens there.</param>
+    /// <param name="question">Null for all clients.</param>
+    [AlwaysInterleave, Alias("ListClients"), ResponseTimeout("00:00:02")]
+    Task<ConnectedClient[]> ListClientsAsync(Dictionary<string, string> heartbeatInboxes, ReaderQuestion? question);
+
+    /// <summary>Closes a connection, if it is one of this gateway's, and describes it; null otherwise.</summary>
+    [AlwaysInterleave, Alias("CloseClient"), ResponseTimeout("00:00:02")]
+    Task<ConnectedClient?> CloseClientAsync(string serverId, ulong cid, bool dryRun);
 }

@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 
@@ -38,6 +39,10 @@ public interface IMonitoringGrain : IGrainWithIntegerKey
     [Alias("GetClients")]
     Task<FigurePage<ClientFigures>> GetClientsAsync(int offset, int limit, bool withSubscriptions);
 
+    /// <summary>The heartbeat inbox of each session, by client id.</summary>
+    [Alias("GetHeartbeatInboxes")]
+    Task<Dictionary<string, string>> GetHeartbeatInboxesAsync();
+
     /// <summary>One session, or null; with its subscriptions where asked.</summary>
     [Alias("GetClient")]
     Task<ClientFigures?> GetClientAsync(ClientId client, bool withSubscriptions);
@@ -61,6 +66,10 @@ public interface ISiloGrain : IGrainWithStringKey
     /// <summary>Makes this silo record its tags in the metadata; false if those have no leader. Needs <see cref="FormatLevels.Placement"/>.</summary>
     [Alias("TellTags"), ResponseTimeout("00:00:05")]
     Task<bool> TellTagsAsync();
+
+    /// <summary>The figures of the channels that this silo answers for.</summary>
+    [Alias("CountChannels"), ResponseTimeout("00:00:02")]
+    Task<ChannelCount[]> CountChannelsAsync();
 
     /// <summary>Totals for the channels of the given groups, as far as this silo has replicas of them.</summary>
     [Alias("SumChannels"), ResponseTimeout("00:00:02")]

@@ -30,7 +30,7 @@ public static class GrainServices
     private static readonly Type[] Shared =
     [
         typeof(StreamingOptions), typeof(TimeProvider), typeof(ReplicaHost), typeof(SiloDeliveries), typeof(GatewayDirectory), typeof(SessionCount),
-        typeof(SiloDirectory), typeof(SiloCalls), typeof(ChannelReader), typeof(ReplicaReader), typeof(IClusterAdministration),
+        typeof(SiloDirectory), typeof(SiloCalls), typeof(ChannelReader), typeof(ReplicaReader), typeof(IClusterAdministration), typeof(ChannelCensus),
     ];
 
     /// <summary>
@@ -83,8 +83,8 @@ public static class GrainServices
         services.AddSingleton<SiloCalls>();
         services.AddSingleton(static provider => new GrainMetrics(
             provider.GetRequiredService<IMeterFactory>(), provider.GetRequiredService<ReplicaHost>(), provider.GetRequiredService<SessionCount>(),
-            provider.GetRequiredService<ConsumerBacklogs>()));
-        services.AddSingleton<ConsumerBacklogs>();
+            provider.GetRequiredService<ChannelCensus>()));
+        services.AddSingleton<ChannelCensus>();
         services.AddSingleton<IServerReplicas>(static provider => new ServerReplicas(
             provider.GetRequiredService<ReplicaHost>(), provider.GetRequiredService<SiloDeliveries>, provider.GetRequiredService<StreamingOptions>()));
         services.AddSingleton<IClusterAdministration, ClusterAdministration>();

@@ -197,6 +197,9 @@ internal sealed partial class Replica
     /// <summary>Queues a task for the worker's next run, without starting one. Any thread.</summary>
     public void Enqueue(WorkerTask task) => _worker.Enqueue(task);
 
+    /// <summary>The worker on which the replica runs.</summary>
+    public ReplicaWorker Worker => _worker;
+
     /// <summary>Lets the worker run, on this thread if it is free. Any thread.</summary>
     public void Run() => _worker.Run();
 

@@ -84,9 +84,9 @@ internal static class TelemetryServices
             app.MapPrometheusScrapingEndpoint(PagePath);
 
             // A gateway has no consumers, and so an empty page.
-            var backlogs = app.Services.GetService<ConsumerBacklogs>();
+            var census = app.Services.GetService<ChannelCensus>();
             app.MapGet(BacklogPage.Path, async () =>
-                Results.Text(BacklogPage.Write(backlogs is null ? [] : await backlogs.ReadAsync()), PrometheusText.ContentType));
+                Results.Text(BacklogPage.Write(census is null ? [] : await census.ReadBacklogsAsync()), PrometheusText.ContentType));
         }
     }
 

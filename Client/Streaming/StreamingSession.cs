@@ -13,6 +13,10 @@ internal sealed class StreamingSession : IAsyncDisposable
     private const string UnknownClient = "stan: unknown clientID";
     private const string UnknownChannel = "stan: unknown channel";
 
+    /// <summary>Bayou answers a request to close this inbox with <see cref="EmptyChannel"/>, if the channel is empty.</summary>
+    private const string EmptyQuestion = "_BAYOU.is_empty";
+    private const string EmptyChannel = "bayou: empty channel";
+
     private readonly INatsBus _bus;
     private readonly ChannelConnectionOptions _options;
     private readonly Registration _registration;
@@ -124,6 +128,13 @@ internal sealed class StreamingSession : IAsyncDisposable
         ThrowIfEnded();
         var request = new UnsubscribeRequest { ClientId = ClientId, Subject = channel, Inbox = _bus.NewInbox() };
         return await AskAsync(_registration.Subjects.SubCloseRequests, request, cancellation) is not { Error: UnknownChannel };
+    }
+
+    public async Task<bool> IsEmptyAsync(string channel, CancellationToken cancellation)
+    {
+        ThrowIfEnded();
+        var request = new UnsubscribeRequest { ClientId = ClientId, Subject = channel, Inbox = EmptyQuestion };
+        return await AskAsync(_registration.Subjects.SubCloseRequests, request, cancellation) is { Error: EmptyChannel };
     }
 
     public async ValueTask DisposeAsync()

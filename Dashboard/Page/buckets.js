@@ -1,16 +1,14 @@
-// What is in a key-value bucket or an object store, a page at a time, and changes of keys. A change names the revision that somebody saw, and the server
+// What is in a key-value bucket or an object store, a page at a time, and changes of keys. A change names the revision that the user saw, and the server
 // refuses it if that is no longer the newest.
 
 import { cell } from "./payload.js";
+import { act, ask, post, read } from "./server.js";
 import { show, showBelow } from "./table.js";
-import { moment, plain, size } from "./text.js";
+import { duration, moment, number, path, plain, size } from "./text.js";
 
 const $ = id => document.getElementById(id);
 const shown = 50;
-const path = (...names) => `#${names.map(encodeURIComponent).join("/")}`;
 const query = values => new URLSearchParams({ limit: shown, ...values });
-
-let server;
 
 // What is looked at; null elsewhere. Its starts are where this page and those before it begin.
 let place = null;
@@ -21,11 +19,11 @@ const isEditable = value => value.text !== undefined && !value.cut && !value.tex
 async function store(key, text, revision, effect) {
   const bucket = place.name;
   const question = revision ? `Change ${key}` : `Create ${key}`;
-  while ((text = await server.ask(question, effect, { confirm: "Store", field: "words", label: "Value", value: text })) !== null) {
-    const done = await server.post("/bayou/buckets/put", { bucket, key, text, revision });
+  while ((text = await ask(question, effect, { confirm: "Store", field: "words", label: "Value", value: text })) !== null) {
+    const done = await post("/bayou/buckets/put", { bucket, key, text, revision });
     if (!done.error) break;
 
-    // The text stays, so that nobody has to write it again.
+    // The text stays, so that it need not be written again.
     effect = [done.error, ...(done.allowed ?? [])].join(" ");
   }
   await look();
@@ -37,7 +35,7 @@ const edit = ({ key, deleted, value }) => store(
     : "Its value is not shown as a whole, or is no plain text. What you write takes its place.");
 
 async function remove({ key, value }) {
-  await server.act("Delete", key, "/bayou/buckets/delete_key", { bucket: place.name, key, revision: value.sequence });
+  await act("Delete", key, "/bayou/buckets/delete_key", { bucket: place.name, key, revision: value.sequence });
   await look();
 }
 
@@ -46,7 +44,7 @@ const fileOf = name => `/bayou/object_stores/content?${new URLSearchParams({ sto
 const keyLine = (page, isNewest) => entry => [
   place.key ? entry.key : { text: entry.key, href: path("buckets", place.name, entry.key) },
   entry.value.sequence, moment(entry.value.time), { measure: size(entry.value.size) },
-  entry.deleted ? "deleted" : cell(page.channel, entry.value),
+  entry.deleted ? "deleted" : cell({ channel: page.channel }, entry.value),
   isNewest(entry) ? [["Edit…", entry.key, () => edit(entry)], ...entry.deleted ? [] : [["Delete…", entry.key, () => remove(entry)]]] : "",
 ];
 
@@ -79,12 +77,12 @@ function render() {
   showBelow("", starts.length > 1 && turn("Back", starts.slice(0, -1)), page?.next && turn("More", [...starts, page.next]));
 }
 
-/** Reads a page, and shows it unless somebody has gone on meanwhile. */
+/** Reads a page, and shows it unless the user has gone on meanwhile. */
 async function look(starts = place?.starts) {
   const here = place;
   if (!here) return;
   try {
-    const page = await server.read(here.view.read(starts.at(-1)));
+    const page = await read(here.view.read(starts.at(-1)));
     Object.assign(here, { page, starts });
   } catch (failure) {
     Object.assign(here, { page: null, problem: plain(failure.message) });
@@ -92,19 +90,53 @@ async function look(starts = place?.starts) {
   if (here === place) render();
 }
 
-/** Has the controls work. The functions read a page, post a change, ask somebody, and do what was confirmed. */
-export function begin(functions) {
-  server = functions;
-  $("form").addEventListener("change", () => place?.page && render());
-  $("keys").addEventListener("submit", event => {
-    event.preventDefault();
-    look([""]);
-  });
-  $("add").addEventListener("click", async () => {
-    const key = await server.ask(`New key in ${place.name}`, "Such as orders.17.", { confirm: "Next", field: "name", label: "Key" });
-    if (key) await store(key, "", 0, "Clients that watch the bucket are told.");
-  });
+const limits = one => [
+  one.max_age && `gone after ${duration(one.max_age)}`,
+  one.max_bytes && `${size(one.max_bytes)} in all`,
+  one.max_value_bytes && `${size(one.max_value_bytes)} a value`,
+].filter(limit => limit).join(", ") || "none";
+const answered = (value, cell = value => value) => value === undefined ? { trouble: "no answer" } : cell(value);
+
+// A list of buckets or of object stores, a page at a time.
+function listOf(kind, address, heads, more, none) {
+  let offset = 0;
+  const turn = (text, rows) => [text, () => {
+    offset = Math.max(0, offset + rows);
+    dispatchEvent(new Event("changed"));
+  }];
+  return {
+    async load() {
+      const page = await read(address, { offset, limit: shown });
+      return () => {
+        show($("table"), heads, page.buckets.map(one => [
+          { text: one.name, href: path(kind, one.name) }, answered(one.entries), answered(one.bytes, bytes => ({ measure: size(bytes) })),
+          ...more(one), limits(one),
+        ]), none);
+        showBelow(
+          page.total > page.count ? `${number(page.count)} of ${number(page.total)}.` : "",
+          page.offset > 0 && turn("Previous page", -shown), page.offset + page.count < page.total && turn("Next page", shown));
+      };
+    },
+  };
 }
+
+export const buckets = listOf(
+  "buckets", "/bayou/buckets", ["Bucket", "#Keys", "#Size", "#Values a key", "Limits"], one => [one.history],
+  "There are no key-value buckets. JetStream's clients create them, and bayou kv add.");
+
+export const stores = listOf(
+  "objects", "/bayou/object_stores", ["Object store", "#Objects", "#Size", "Limits"], () => [],
+  "There are no object stores. JetStream's clients create them, and bayou object add.");
+
+$("form").addEventListener("change", () => place?.page && render());
+$("keys").addEventListener("submit", event => {
+  event.preventDefault();
+  look([""]);
+});
+$("add").addEventListener("click", async () => {
+  const key = await ask(`New key in ${place.name}`, "Such as orders.17.", { confirm: "Next", field: "name", label: "Key" });
+  if (key) await store(key, "", 0, "Clients that watch the bucket are told.");
+});
 
 /** Shows the keys of a bucket, the revisions of one of them, or the objects of a store; without a name nothing. */
 export function open(kind, name, key) {
@@ -112,7 +144,7 @@ export function open(kind, name, key) {
   $("keys").hidden = !kind;
   place = kind ? { name, key, view: views[view], starts: [""], page: null } : null;
 
-  // There is one choice of how contents are shown, wherever somebody looks at them.
+  // There is one choice of how contents are shown, wherever they are looked at.
   $(kind ? "wanted" : "time-label").after($("shown"));
   $("shown").hidden = view === "objects";
   if (!kind) return;

@@ -1,6 +1,6 @@
 // What clients stored, as people can read it: text, JSON or bytes, as they choose.
 
-import { hex, indented, size, written } from "./text.js";
+import { hex, indented, plain, size, written } from "./text.js";
 
 const $ = id => document.getElementById(id);
 
@@ -26,16 +26,22 @@ function contentOf(message) {
   return box;
 }
 
-function fileOf(channel, message) {
+function fileOf(source, message) {
   const link = document.createElement("a");
-  link.href = `/bayou/messages/payload?channel=${encodeURIComponent(channel)}&sequence=${message.sequence}`;
+  link.href = `/bayou/messages/payload?${new URLSearchParams({ ...source, sequence: message.sequence })}`;
   link.download = "";
   link.textContent = message.cut ? `This is the beginning. Save all ${size(message.size)}` : "Save";
   link.setAttribute("aria-label", `${link.textContent}, message ${message.sequence}`);
   return link;
 }
 
-/** The cell of a table for what a message of a channel holds: its beginning, and the way to the whole. */
-export const cell = (channel, message) => ({
-  nodes: message.unreadable || message.size === 0 ? [contentOf(message)] : [contentOf(message), fileOf(channel, message)],
+function headersOf(message) {
+  const lines = message.headers ?? (message.reply ? [`Reply: ${message.reply}`] : []);
+  return lines.map(line => Object.assign(document.createElement("div"), { className: "header", textContent: plain(line) }));
+}
+
+/** The cell of a table for what a message holds: its headers, its beginning, and the way to the whole. The source is { stream } or { channel }. */
+export const cell = (source, message) => ({
+  shows: [source, message.sequence, message.time, $("form").value],
+  nodes: [...headersOf(message), contentOf(message), ...message.unreadable || message.size === 0 ? [] : [fileOf(source, message)]],
 });

@@ -18,6 +18,15 @@ export function duration(seconds) {
   return `${number(seconds / length)} ${unit}${seconds === length ? "" : "s"}`;
 }
 
+/** Seconds, roughly. */
+export function age(seconds) {
+  const [unit, length] = [["d", 86400], ["h", 3600], ["min", 60]].find(([, length]) => seconds >= 2 * length) ?? ["s", 1];
+  return `${number(Math.floor(seconds / length))} ${unit}`;
+}
+
+/** The address of a page of the dashboard. */
+export const path = (...names) => `#${names.map(encodeURIComponent).join("/")}`;
+
 /** A name, in one line. */
 export const plain = text => String(text).replace(new RegExp(unseen, "gu"), escape);
 

@@ -20,11 +20,15 @@ internal sealed record ActionRequest : IActionRequest
     public bool DryRun { get; init; }
 }
 
-/// <summary>The body of <c>/bayou/clients/close</c>.</summary>
+/// <summary>The body of <c>/bayou/clients/close</c>, which names a session of NATS Streaming, or a connection and its server.</summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record CloseClientRequest : IActionRequest
 {
     public string? ClientId { get; init; }
+
+    public string? ServerId { get; init; }
+
+    public ulong? Cid { get; init; }
 
     public bool DryRun { get; init; }
 }

@@ -1,4 +1,3 @@
-using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -19,16 +18,17 @@ public static class AdministrationEndpoints
     public static IEndpointRouteBuilder MapAdministration(this IEndpointRouteBuilder endpoints)
     {
         var responder = new AdministrationResponder(new AdministrationAccess(endpoints.ServiceProvider.GetRequiredService<CurrentSettings>()));
+        var jetStream = new JetStreamCalls(endpoints.ServiceProvider.GetService<IStreamAdministration>());
         ActivatorUtilities.CreateInstance<ClusterEndpoints>(endpoints.ServiceProvider).Map(endpoints, responder);
         ActivatorUtilities.CreateInstance<ChannelEndpoints>(endpoints.ServiceProvider).Map(endpoints, responder);
-        ActivatorUtilities.CreateInstance<MessageEndpoints>(endpoints.ServiceProvider).Map(endpoints, responder);
+        ActivatorUtilities.CreateInstance<MessageEndpoints>(endpoints.ServiceProvider, jetStream).Map(endpoints, responder);
         ActivatorUtilities.CreateInstance<BucketEndpoints>(endpoints.ServiceProvider).Map(endpoints, responder);
         ActivatorUtilities.CreateInstance<ObjectEndpoints>(endpoints.ServiceProvider).Map(endpoints, responder);
         ActivatorUtilities.CreateInstance<MirrorEndpoints>(endpoints.ServiceProvider).Map(endpoints, responder);
-        var clients = endpoints.ServiceProvider.GetRequiredService<IClientAdministration>();
-        responder.MapAction<CloseClientRequest>(endpoints, "/bayou/clients/close", request => StanNames.IsClientId(request.ClientId ?? "")
-            ? clients.CloseAsync(request.ClientId!, request.DryRun)
-            : AdministrationResponder.Missing("client_id"));
+        ActivatorUtilities.CreateInstance<ClientEndpoints>(endpoints.ServiceProvider).Map(endpoints, responder);
+        ActivatorUtilities.CreateInstance<ListEndpoints>(endpoints.ServiceProvider).Map(endpoints);
+        ActivatorUtilities.CreateInstance<StreamEndpoints>(endpoints.ServiceProvider, jetStream).Map(endpoints, responder);
+        ActivatorUtilities.CreateInstance<ConsumerEndpoints>(endpoints.ServiceProvider, jetStream).Map(endpoints, responder);
         var backups = endpoints.ServiceProvider.GetRequiredService<IBackupAdministration>();
         responder.MapFile(endpoints, "/bayou/backup", (query, file, cancellation) =>
             backups.WriteAsync(ChannelFilter.Parse(query).Pattern, file, cancellation));

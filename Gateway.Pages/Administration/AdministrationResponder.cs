@@ -93,7 +93,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
                 return;
             }
 
-            var result = await act(request);
+            var result = await TryAsync(act, request);
             result = result.Outcome == AdminOutcome.Unavailable ? result with { Message = WithCause(endpoints, result.Message) } : result;
             await WriteAsync(context, StatusOf(result.Outcome), ActionReport.Of(result, request.DryRun));
         });
@@ -134,6 +134,22 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
 
     public static IResult NotFound(string reason) => Answer(StatusCodes.Status404NotFound, ActionReport.Failed(reason, []));
 
+    private static async Task<AdminResult> TryAsync<TRequest>(Func<TRequest, Task<AdminResult>> act, TRequest request)
+    {
+        try
+        {
+            return await act(request);
+        }
+        catch (AdminRefusedException refusal)
+        {
+            return refusal.Result;
+        }
+        catch (Exception exception) when (exception is OrleansException or TimeoutException or IOException)
+        {
+            return new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"The result is unknown: {exception.Message}" };
+        }
+    }
+
     private static async Task AnswerAsync(IEndpointRouteBuilder endpoints, HttpContext context, Func<IQueryCollection, Task<IResult>> read)
     {
         IResult answer;
@@ -144,6 +160,10 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
         catch (MonitoringQueryException exception)
         {
             answer = Answer(StatusCodes.Status400BadRequest, ActionReport.Failed(exception.Message, []));
+        }
+        catch (AdminRefusedException refusal)
+        {
+            answer = Answer(StatusOf(refusal.Result.Outcome), ActionReport.Failed(refusal.Message, []));
         }
         catch (Exception exception) when (exception is OrleansException or TimeoutException or IOException)
         {

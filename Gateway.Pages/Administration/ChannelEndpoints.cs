@@ -4,6 +4,8 @@ using Bayou.Gateway.Stan;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 
@@ -35,7 +37,7 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Pa
     private async Task<ChannelsReport> ReadChannelsAsync(IQueryCollection query)
     {
         var filter = ChannelFilter.Parse(query);
-        var page = await administration.ListAsync(filter.Pattern, filter.Offset, filter.Limit);
+        var page = await ListAsync(filter, query);
         return new ChannelsReport
         {
             Offset = filter.Offset,
@@ -51,7 +53,7 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Pa
     {
         var filter = ChannelFilter.Parse(query);
         var isWanted = SubscriptionFilter.Parse(query);
-        var page = await administration.ListAsync(filter.Pattern, filter.Offset, filter.Limit);
+        var page = await ListAsync(filter, query);
         return new SubscriptionsReport
         {
             Offset = filter.Offset,
@@ -61,6 +63,26 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Pa
             Subscriptions = [.. page.Items.SelectMany(SubscriptionOverview.AllOf).Where(isWanted)],
             Unanswered = page.Unanswered,
         };
+    }
+
+    /// <summary>With the parameter <c>only</c>, the other channels take no room on a page.</summary>
+    private async Task<FigurePage<ChannelFigures>> ListAsync(ChannelFilter filter, IQueryCollection query)
+    {
+        Func<ChannelFigures, bool>? isWanted = query["only"].ToString() switch
+        {
+            "" => null,
+            "stan" => static channel => StanNames.IsChannel(Encoding.UTF8.GetBytes(ChannelKey.Parse(channel.Name).Name)),
+            "subscribed" => static channel => channel.Subscriptions.Count > 0,
+            var other => throw new MonitoringQueryException($"There are no channels \"{other}\". Allowed are: stan, subscribed"),
+        };
+        if (isWanted is null)
+        {
+            return await administration.ListAsync(filter.Pattern, filter.Offset, filter.Limit);
+        }
+
+        var all = await administration.ListAsync(filter.Pattern, 0, int.MaxValue);
+        var found = all.Items.Where(isWanted).ToList();
+        return new FigurePage<ChannelFigures>(found.Count, [.. found.Skip(filter.Offset).Take(filter.Limit)]) { Unanswered = all.Unanswered };
     }
 
     private Task<AdminResult> Create(CreateChannelRequest request) =>

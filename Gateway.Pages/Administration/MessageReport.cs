@@ -13,6 +13,15 @@ internal sealed record MessageReport
     /// <summary>When the message was stored.</summary>
     public required string Time { get; init; }
 
+    /// <summary>The subject of a stream's message.</summary>
+    public string? Subject { get; init; }
+
+    /// <summary>The lines of its headers, such as <c>Nats-Msg-Id: 17</c>.</summary>
+    public IReadOnlyList<string>? Headers { get; init; }
+
+    /// <summary>The reply field of NATS Streaming, in which a dead letter names its origin.</summary>
+    public string? Reply { get; init; }
+
     /// <summary>Bytes of the whole payload.</summary>
     public required int Size { get; init; }
 
@@ -34,6 +43,9 @@ internal sealed record MessageReport
         {
             Sequence = message.Sequence,
             Time = GoFormat.Time(message.Time),
+            Subject = message.Subject,
+            Headers = Encoding.UTF8.GetString(message.Headers.Span).Split("\r\n", StringSplitOptions.RemoveEmptyEntries) is [_, _, ..] all ? all[1..] : null,
+            Reply = message.ReplyTo,
             Size = message.Size,
             Text = message.Payload is null ? null : text,
             Base64 = isText ? null : Convert.ToBase64String(payload.Span),
@@ -55,6 +67,9 @@ internal sealed record MessagesReport : Report
 
     /// <summary>Messages on this page.</summary>
     public required int Count { get; init; }
+
+    /// <inheritdoc cref="MessagePage.Next"/>
+    public ulong? Next { get; init; }
 
     /// <summary>Oldest first.</summary>
     public required IReadOnlyList<MessageReport> Messages { get; init; }

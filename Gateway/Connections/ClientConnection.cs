@@ -57,6 +57,13 @@ public sealed class ClientConnection : Connection
     /// <summary>The account whose subjects the client uses; the global account until it has logged in.</summary>
     internal Account Account { get; private set; }
 
+    /// <summary>Null until the client pulls from a consumer.</summary>
+    internal RecentPulls? Pulls { get; private set; }
+
+    /// <summary>Notes a pull request to <c>stream.consumer</c> of an account. On the read loop only.</summary>
+    public void NotePull(string account, ReadOnlySpan<char> consumer, TimeProvider time) =>
+        (Pulls ??= new()).Note(account, consumer, Moment.ReadMonotonic(time));
+
     /// <summary>Session that serves the connection; null if there is none.</summary>
     internal ClientSession? Session { get; set; }
 

@@ -74,6 +74,11 @@ public static class MonitoringEndpoints
             provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<HealthPage>();
         services.AddSingleton<ConnzPage>();
+        services.AddSingleton(static provider => new ClientList(
+            provider.GetRequiredService<ConnectionRegistry>(),
+            provider.GetRequiredService<AccountTable>(),
+            provider.GetRequiredService<ServerIdentity>(),
+            provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<SubszPage>();
         services.AddSingleton<AccountzPage>();
         services.AddSingleton<AccstatzPage>();

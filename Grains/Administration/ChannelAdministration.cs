@@ -1,7 +1,9 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Grains.Monitoring;
 using Bayou.Grains.Replicas;
 using Bayou.Records;
 using Microsoft.Extensions.Logging;
@@ -13,11 +15,37 @@ namespace Bayou.Grains.Administration;
 /// retry cannot hit a newer channel of the same name.
 /// </summary>
 public sealed partial class ChannelAdministration(
-    ReplicaHost host, IGrainFactory grains, OperatorPublisher publisher, StreamingOptions options, TimeProvider time, ILogger<ChannelAdministration> logger)
-    : IChannelAdministration
+    ReplicaHost host, IGrainFactory grains, OperatorPublisher publisher, StreamingOptions options, TimeProvider time, ILogger<ChannelAdministration> logger,
+    ChannelCensus census, SiloCalls silos) : IChannelAdministration
 {
     public Task<FigurePage<ChannelFigures>> ListAsync(string pattern, int offset, int limit) =>
         grains.GetGrain<IMonitoringGrain>(0).FindChannelsAsync(pattern, offset, limit);
+
+    public async Task<Census> CountAsync()
+    {
+        var unanswered = new List<string>();
+        var alive = host.Services.Peers.Current.Silos.Values.Select(static silo => silo.Name).Except(host.AbsentPeers);
+        var answers = await silos.AskAsync(alive, unanswered, _ => census.ReadAsync(), static (_, silo) => silo.CountChannelsAsync());
+        var counts = new Dictionary<string, ChannelCount>(host.Registry.PlacementCount, StringComparer.Ordinal);
+        foreach (var (silo, count) in answers.SelectMany(static answer => answer.Value.Select(count => (answer.Key, count))))
+        {
+            // While a leadership moves, two silos may answer for one channel.
+            if (!counts.TryAdd(count.Channel, count) && count.Leader == silo)
+            {
+                counts[count.Channel] = count;
+            }
+        }
+
+        return new Census([.. host.Registry.Placements.Select(placement => Describe(placement.Key.Value, placement.Value))], unanswered);
+
+        CountedChannel Describe(string channel, ChannelPlacement placement) => new(
+            channel,
+            placement.Stream?.Name ?? StreamChannels.Of(channel),
+            StreamChannels.IsStream(channel),
+            placement.Stream?.Subjects ?? [],
+            placement.Replicas.Count,
+            counts.GetValueOrDefault(channel));
+    }
 
     public Task<AdminResult> CreateAsync(string channel, bool dryRun) => DecideAsync(channel, async () =>
     {

@@ -1,3 +1,4 @@
+using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
@@ -5,9 +6,40 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>Closes a client's session through its grain, which tells every gateway.</summary>
-public sealed partial class ClientAdministration(IGrainFactory grains, TimeProvider time, ILogger<ClientAdministration> logger) : IClientAdministration
+/// <summary>Lists and closes clients: a session through its grain, which tells every gateway, and a connection at the gateway that has it.</summary>
+public sealed partial class ClientAdministration(IGrainFactory grains, GatewayDirectory gateways, TimeProvider time, ILogger<ClientAdministration> logger)
+    : IClientAdministration
 {
+    public async Task<ClientCensus> ListAsync(ReaderQuestion? question = null)
+    {
+        var sessions = question is null ? await grains.GetGrain<IMonitoringGrain>(0).GetHeartbeatInboxesAsync() : [];
+        var (answers, unanswered) = await gateways.AskAllAsync(gateway => gateway.ListClientsAsync(sessions, question));
+        var connections = answers.SelectMany(static clients => clients).ToList();
+        return new ClientCensus(connections, [.. sessions.Keys.Except(connections.SelectMany(static client => client.Sessions))], unanswered);
+    }
+
+    public async Task<AdminResult> CloseAsync(string serverId, ulong cid, bool dryRun)
+    {
+        var (answers, unanswered) = await gateways.AskAllAsync(gateway => gateway.CloseClientAsync(serverId, cid, dryRun));
+        if (answers.OfType<ConnectedClient>().FirstOrDefault() is not { } client)
+        {
+            return unanswered == 0
+                ? new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Server {serverId} has no connection {cid}." }
+                : new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"The result for connection {cid} is unknown: a server did not answer." };
+        }
+
+        if (!dryRun)
+        {
+            LogConnectionClosed(cid, client.Server);
+        }
+
+        return new AdminResult
+        {
+            Outcome = AdminOutcome.Done,
+            Message = $"The connection from {client.Address} to server {client.Server} is closed. Most clients connect again by themselves.",
+        };
+    }
+
     public async Task<AdminResult> CloseAsync(string client, bool dryRun)
     {
         try
@@ -42,4 +74,7 @@ public sealed partial class ClientAdministration(IGrainFactory grains, TimeProvi
 
     [LoggerMessage(2214, LogLevel.Information, "Session of client {Client} closed by an operator")]
     private partial void LogClosed(string client);
+
+    [LoggerMessage(2229, LogLevel.Information, "Connection cid:{Cid} of server {Server} closed by an operator")]
+    private partial void LogConnectionClosed(ulong cid, string server);
 }

@@ -1,6 +1,11 @@
+using System.Text;
 using Bayou.Grains.Backups;
+using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Replicas;
 using Bayou.Records;
 using Bayou.Records.Encryption;
@@ -10,32 +15,31 @@ namespace Bayou.Grains.Administration;
 /// <summary>Reads messages from the channel's leader, as a backup does. Payloads travel between servers as stored, and are decrypted on this server.</summary>
 public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains, TimeProvider time, PayloadCipher? cipher = null) : IMessageAdministration
 {
+    /// <summary>Most messages of a stream in one call.</summary>
+    private const ulong ScanCount = 4096;
+
     public async Task<MessagePage?> ReadAsync(string channel, MessageSelection selection)
     {
-        var since = selection.Since is { } moment ? UnixTime.ToNanoseconds(moment) : (long?)null;
-        if (await host.Metadata.FindChannelAsync(channel) is not { } group
-            || await CallAsync(channel, grain => grain.FindMessagesAsync(group.Value, since)) is not { } held)
+        if (await host.Metadata.FindChannelAsync(channel) is not { } group || await FindAsync(selection.Since) is not { } held)
         {
             return null;
         }
 
-        var messages = new List<ShownMessage>();
-        foreach (var range in MessagePlan.Select(held, selection))
-        {
-            var next = range.First;
-            while (next <= range.Last
-                && await CallAsync(channel, grain => grain.ReadMessagesAsync(group.Value, next, range.Last)) is { Bytes.IsEmpty: false } read)
-            {
-                foreach (var batch in StoredBatches.In(read.Bytes))
-                {
-                    Take(batch, next, range.Last, selection.MaxPayloadBytes, messages);
-                    next = batch.LastSequence + 1;
-                }
-            }
-        }
+        var first = Math.Max(held.FirstSequence, selection.From ?? (selection.Since is null ? 0 : held.Since));
+        var end = Math.Min(held.LastSequence + 1, selection.Before ?? ulong.MaxValue);
+        end = Math.Min(end, (selection.Until is null ? null : await FindAsync(selection.Until))?.Since ?? end);
+        var isStream = host.Registry.PlacementOf(new ChannelName(channel))?.Stream is not null;
+        var search = new MessageSearch(
+            selection, (from, to) => isStream ? ScanAsync(channel, selection, from, to) : ReadAsync(channel, group, held.Gaps, from, to));
+        var (found, next) = selection is { From: null, Since: null } ? await search.FindLastAsync(first, end) : await search.FindFirstAsync(first, end);
+        return new MessagePage(held.FirstSequence, held.LastSequence, found) { Next = next };
 
-        return new MessagePage(held.FirstSequence, held.LastSequence, messages);
+        Task<HeldMessages?> FindAsync(DateTimeOffset? since) =>
+            CallAsync(channel, grain => grain.FindMessagesAsync(group.Value, since is { } moment ? UnixTime.ToNanoseconds(moment) : null));
     }
+
+    public async Task<string?> FindChannelAsync(string stream) =>
+        (await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IStreamsGrain>(0).FindAsync(stream)))?.Channel;
 
     /// <summary>The beginning of a payload, without cutting a UTF-8 character in two.</summary>
     internal static ReadOnlySpan<byte> Cut(ReadOnlySpan<byte> payload, int maxBytes)
@@ -80,17 +84,48 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
         return cipher?.TryDecrypt(stored, plain) == true;
     }
 
-    private void Take(RecordBatch batch, ulong first, ulong last, int maxPayloadBytes, List<ShownMessage> messages)
+    /// <summary>Reads the batches of a channel of NATS Streaming, whose messages have a reply field.</summary>
+    private async Task<(IReadOnlyList<ShownMessage>, ulong)> ReadAsync(string channel, GroupId group, IReadOnlyList<SequenceRange> gaps, ulong first, ulong end)
     {
-        foreach (var record in batch)
+        var (messages, next, hidden) = (new List<ShownMessage>(), end, new RangeSet());
+        gaps.Where(gap => gap.Last >= first && gap.First < end).ToList().ForEach(hidden.Add);
+        var read = await CallAsync(channel, grain => grain.ReadMessagesAsync(group.Value, first, end - 1));
+        foreach (var batch in StoredBatches.In(read?.Bytes ?? default))
         {
-            if (record.Sequence < first || record.Sequence > last || record.IsSkipped)
+            next = batch.LastSequence + 1;
+            foreach (var record in batch)
             {
-                continue;
+                if (record.Sequence >= first && record.Sequence < end && !record.IsSkipped && !hidden.Contains(record.Sequence))
+                {
+                    var message = Show(record.Sequence, record.Timestamp, record.Payload, record.IsEncrypted, int.MaxValue, cipher);
+                    messages.Add(record.ReplyTo.IsEmpty ? message : message with { ReplyTo = Encoding.UTF8.GetString(record.ReplyTo) });
+                }
             }
-
-            messages.Add(Show(record.Sequence, record.Timestamp, record.Payload, record.IsEncrypted, maxPayloadBytes, cipher));
         }
+
+        return (messages, next);
+    }
+
+    /// <summary>Reads a stream, whose leader knows which messages were removed, and where those of a subject are.</summary>
+    private async Task<(IReadOnlyList<ShownMessage>, ulong)> ScanAsync(string channel, MessageSelection selection, ulong first, ulong end)
+    {
+        var count = Math.Min(end - first, selection is { Text: null } and ({ From: not null } or { Since: not null }) ? (ulong)selection.Limit : ScanCount);
+        var scan = new MessageScan { Filters = selection.Subjects, From = first, Count = (long)count };
+        var page = await LeaderCalls.RetryAsync(time, () => grains.GetStream(channel).ScanAsync(scan));
+        var next = page is { PendingCount: > 0, Messages: [.., var last] } ? last.Sequence + 1 : end;
+        return ([.. (page?.Messages ?? []).Where(message => message.Sequence < end).Select(Show)], next);
+    }
+
+    private ShownMessage Show(StoredMessage message)
+    {
+        var plain = new byte[message.IsEncrypted ? message.Headers.Length : 0];
+        return Show(message.Sequence, message.Timestamp, message.Payload, message.IsEncrypted, int.MaxValue, cipher) with
+        {
+            Subject = message.Subject,
+            Headers = cipher is not null && plain.Length > 0 && EncryptedHeaders.TryDecrypt(message.Headers, cipher, plain, out var length)
+                ? plain.AsMemory(0, length)
+                : message.Headers,
+        };
     }
 
     private Task<T> CallAsync<T>(string channel, Func<IChannelGrain, Task<T>> call) =>

@@ -414,8 +414,8 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         NoteUse();
     }
 
-    /// <summary>The state as it will be once a leader has committed what is stored here.</summary>
-    private ChannelStateMachine Foresee()
+    /// <summary>On the channel's worker: the state as it will be once a leader has committed what is stored here.</summary>
+    internal ChannelStateMachine Foresee()
     {
         var commands = _replica.CommandsWithoutLeader();
         if (commands.Count == 0)

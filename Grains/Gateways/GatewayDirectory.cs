@@ -53,6 +53,29 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
         }
     }
 
+    /// <summary>Asks every gateway, and counts those that do not answer. Without the registry, only the gateway in this process is asked.</summary>
+    public async Task<(IReadOnlyList<T> Answers, int UnansweredCount)> AskAllAsync<T>(Func<IGatewayObserver, Task<T>> ask)
+    {
+        var list = await TryAsync(() => grains.GetGrain<IGatewayRegistryGrain>(0).ListAsync());
+        var asked = list is [var known] ? known.Gateways : local?.Current is { } own ? [own] : [];
+        var answers = await Task.WhenAll(asked.Select(gateway => TryAsync(() => ask(gateway))));
+        return ([.. answers.SelectMany(static answer => answer)], answers.Count(static answer => answer is []) + (list is [] ? 1 : 0));
+
+        // A gateway of an earlier version does not know the question, and Orleans may have no exception of its own for that.
+        async Task<TAnswer[]> TryAsync<TAnswer>(Func<Task<TAnswer>> call)
+        {
+            try
+            {
+                return [await call()];
+            }
+            catch (Exception exception)
+            {
+                LogNotAnswered(exception);
+                return [];
+            }
+        }
+    }
+
     private async ValueTask<IGatewayObserver?> FindRemoteAsync()
     {
         var list = await grains.GetGrain<IGatewayRegistryGrain>(0).ListAsync();
@@ -100,4 +123,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
 
     [LoggerMessage(2107, LogLevel.Debug, "Gateway was not told that the session of client {Client} ended; its lease has expired")]
     private partial void LogNotTold(string client);
+
+    [LoggerMessage(2119, LogLevel.Debug, "Gateway did not answer a question about its clients")]
+    private partial void LogNotAnswered(Exception exception);
 }

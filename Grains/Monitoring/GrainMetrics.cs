@@ -16,7 +16,7 @@ public sealed class GrainMetrics
 
     private readonly ReplicaHost _host;
 
-    internal GrainMetrics(IMeterFactory meters, ReplicaHost host, SessionCount sessions, ConsumerBacklogs backlogs)
+    internal GrainMetrics(IMeterFactory meters, ReplicaHost host, SessionCount sessions, ChannelCensus census)
     {
         _host = host;
         var meter = meters.Create(MeterName);
@@ -36,13 +36,13 @@ public sealed class GrainMetrics
             "bayou.streaming.messages.abandoned", () => host.Registry.GivenUp.Value, "{message}",
             "Messages that subscriptions and consumers have given up after their last delivery.");
         meter.CreateObservableUpDownCounter(
-            "bayou.streaming.consumers.lag", () => backlogs.Last.Sum(static backlog => (long)backlog.Lag), "{message}",
+            "bayou.streaming.consumers.lag", () => census.LastBacklogs.Sum(static backlog => (long)backlog.Lag), "{message}",
             "Messages that subscriptions and consumers have not been sent yet.");
         meter.CreateObservableUpDownCounter(
-            "bayou.streaming.consumers.pending", () => backlogs.Last.Sum(static backlog => (long)backlog.Pending), "{message}",
+            "bayou.streaming.consumers.pending", () => census.LastBacklogs.Sum(static backlog => (long)backlog.Pending), "{message}",
             "Messages that wait for their acks.");
         meter.CreateObservableUpDownCounter(
-            "bayou.streaming.consumers.stalled", () => backlogs.Last.Count(static backlog => backlog.IsStalled), "{consumer}",
+            "bayou.streaming.consumers.stalled", () => census.LastBacklogs.Count(static backlog => backlog.IsStalled), "{consumer}",
             "Subscriptions and consumers that have messages left, and have finished none for a minute.");
         meter.CreateObservableUpDownCounter("bayou.streaming.peers", () => Peers().Count(), "{server}", "Other servers of the cluster.");
         meter.CreateObservableUpDownCounter(

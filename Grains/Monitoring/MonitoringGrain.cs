@@ -57,6 +57,9 @@ public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions,
         return new FigurePage<ClientFigures>(all.Count, page) { Unanswered = unanswered };
     }
 
+    public async Task<Dictionary<string, string>> GetHeartbeatInboxesAsync() =>
+        (await sessions.ListAsync()).ToDictionary(static session => session.Key, static session => session.Value.HeartbeatInbox, StringComparer.Ordinal);
+
     public async Task<ClientFigures?> GetClientAsync(ClientId client, bool withSubscriptions)
     {
         var all = await sessions.ListAsync();

@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Placement;
@@ -12,9 +13,11 @@ namespace Bayou.Grains.Monitoring;
 
 /// <summary>Answers requests for one silo. Stateless.</summary>
 [NamedSiloPlacement, Reentrant]
-public sealed class SiloGrain(ReplicaHost host, ReplicaReader replicas, ChannelReader channels) : Grain, ISiloGrain
+public sealed class SiloGrain(ReplicaHost host, ReplicaReader replicas, ChannelReader channels, ChannelCensus census) : Grain, ISiloGrain
 {
     public Task<IReadOnlyList<ReplicaFigures>> DescribeReplicasAsync() => replicas.ReadAsync();
+
+    public Task<ChannelCount[]> CountChannelsAsync() => census.ReadAsync();
 
     public Task<bool> TransferAsync(ulong group, ulong target) => host.TransferAsync(new GroupId(group), new SiloNumber(target));
 

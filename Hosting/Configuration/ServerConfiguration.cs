@@ -37,7 +37,7 @@ internal static class ServerConfiguration
         var arguments = CommandLineArguments.Read(args);
         if (arguments.Errors.Count > 0)
         {
-            return new LoadResult { ExitCode = BadCommandLine, ErrorOutput = $"{HelpText.Usage}\n{string.Join('\n', arguments.Errors)}\n" };
+            return new LoadResult { ExitCode = BadCommandLine, ErrorOutput = Explain(args, arguments.Errors) };
         }
 
         if (arguments.IsOn(FlagTable.Help))
@@ -62,6 +62,13 @@ internal static class ServerConfiguration
 
         return LoadLayers(arguments, environment);
     }
+
+    /// <summary>A suggestion says all that is needed; other errors come after the usage.</summary>
+    private static string Explain(IReadOnlyList<string> args, IReadOnlyList<string> errors) =>
+        args[0] is not ['-', ..] && Language.Spelling.Nearest(args[0], HelpText.Commands.Select(static command => command.Name)) is { } meant
+            ? $"unknown command \"{args[0]}\"{Language.Spelling.Hint(meant)}\n"
+            : errors[0].EndsWith('?') ? errors[0] + "\n"
+            : $"{HelpText.Usage}\n{string.Join('\n', errors)}\n";
 
     private static LoadResult LoadLayers(CommandLineArguments arguments, ConfigurationEnvironment environment)
     {

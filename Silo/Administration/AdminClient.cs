@@ -15,9 +15,10 @@ internal sealed class AdminClient : IDisposable
     private readonly HttpClient _http;
 
     /// <param name="server">The server's address, with <c>user:password@</c> before the host if it requires a login.</param>
-    public AdminClient(Uri server)
+    /// <param name="timeout">How long to wait for an answer; null for the usual time.</param>
+    public AdminClient(Uri server, TimeSpan? timeout = null)
     {
-        _http = new HttpClient { BaseAddress = new UriBuilder(server) { UserName = "", Password = "" }.Uri, Timeout = Patience };
+        _http = new HttpClient { BaseAddress = new UriBuilder(server) { UserName = "", Password = "" }.Uri, Timeout = timeout ?? Patience };
         if (server.UserInfo.Length > 0)
         {
             var login = Uri.UnescapeDataString(server.UserInfo);
@@ -32,6 +33,12 @@ internal sealed class AdminClient : IDisposable
     /// <param name="page">Path below <c>/bayou</c>, with its query.</param>
     /// <param name="cancellation">Cancels the request.</param>
     public Task<AdminAnswer> GetAsync(string page, CancellationToken cancellation) => SendAsync(_http.GetAsync($"/bayou/{page}", cancellation), cancellation);
+
+    /// <summary>Reads a page with a query. Parameters without a value are not sent.</summary>
+    public Task<AdminAnswer> GetAsync(string page, IReadOnlyDictionary<string, object?> query, CancellationToken cancellation) => GetAsync(
+        $"{page}?" + string.Join('&', query.Where(static parameter => parameter.Value is not null).Select(static parameter =>
+            $"{parameter.Key}={Uri.EscapeDataString(TextOf(parameter.Value!))}")),
+        cancellation);
 
     /// <summary>Posts an action, by its path below <c>/bayou</c>. Null properties are not sent.</summary>
     public Task<AdminAnswer> ActAsync(string action, IReadOnlyDictionary<string, object?> request, CancellationToken cancellation) => SendAsync(
@@ -50,7 +57,9 @@ internal sealed class AdminClient : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    private static async Task<AdminAnswer> SendAsync(Task<HttpResponseMessage> sending, CancellationToken cancellation)
+    private static string TextOf(object value) => FormattableString.Invariant(value is DateTimeOffset time ? $"{time:O}" : (FormattableString)$"{value}");
+
+    private async Task<AdminAnswer> SendAsync(Task<HttpResponseMessage> sending, CancellationToken cancellation)
     {
         try
         {
@@ -64,7 +73,7 @@ internal sealed class AdminClient : IDisposable
         }
         catch (TaskCanceledException exception) when (!cancellation.IsCancellationRequested)
         {
-            throw new HttpRequestException($"No answer within {Patience.TotalSeconds} seconds.", exception);
+            throw new HttpRequestException($"No answer within {_http.Timeout.TotalSeconds} seconds.", exception);
         }
     }
 }

@@ -13,7 +13,7 @@ internal static class AdminCommand
     public static bool Handles(IReadOnlyList<string> args) => args is
     [
         ClusterCommand.Name or ChannelCommand.Name or MirrorCommand.Name or BackupCommand.Name or PubCommand.Name or SubCommand.Name or ReqCommand.Name
-            or KeyValueCommand.Name or ObjectCommand.Name, ..
+            or KeyValueCommand.Name or ObjectCommand.Name or StreamCommand.Name or ConsumerCommand.Name or ClientCommand.Name or CompletionCommand.Name, ..
     ];
 
     /// <summary>Runs a command line that it handles; returns an <see cref="AdminExitCode"/>.</summary>
@@ -33,6 +33,9 @@ internal static class AdminCommand
         return new RootCommand("A messaging server for NATS and NATS Streaming clients.")
         {
             new ClusterCommand(console).Create(),
+            new StreamCommand(console).Create(),
+            new ConsumerCommand(console).Create(),
+            new ClientCommand(console).Create(),
             new ChannelCommand(console, messaging).Create(),
             new MirrorCommand(console).Create(),
             new BackupCommand(console).Create(),
@@ -41,6 +44,7 @@ internal static class AdminCommand
             new ReqCommand(messaging).Create(),
             new KeyValueCommand(messaging).Create(),
             new ObjectCommand(messaging).Create(),
+            new CompletionCommand(output).Create(),
         };
     }
 }

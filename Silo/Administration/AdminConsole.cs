@@ -18,6 +18,13 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
         Recursive = true,
     };
     private readonly Option<bool> _json = new("--json") { Description = "Print the answer as JSON", Recursive = true };
+    private readonly Option<TimeSpan?> _timeout = new("--timeout")
+    {
+        Description = "Seconds to wait for the answer, or a duration such as 500ms (default: 15)",
+        HelpName = "time",
+        CustomParser = OptionValues.Timeout,
+        Recursive = true,
+    };
 
     public Option<bool> DryRun { get; } = new("--dry-run") { Description = "Show what would be done, and change nothing" };
 
@@ -28,11 +35,30 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
     {
         command.Options.Add(_server);
         command.Options.Add(_json);
+        command.Options.Add(_timeout);
         return command;
     }
 
     /// <summary>Creates a client for the server that the command line names.</summary>
-    public AdminClient Connect(ParseResult parse) => new(parse.GetValue(_server)!);
+    public AdminClient Connect(ParseResult parse) => new(parse.GetValue(_server)!, parse.GetValue(_timeout));
+
+    /// <summary>Makes a command read a page, by its path below <c>/bayou</c>.</summary>
+    public Command Read(Command command, string page, Func<ParseResult, Dictionary<string, object?>> query, Func<JsonElement, string> format)
+    {
+        command.SetAction((parse, cancellation) => ExecuteAsync(parse, client => client.GetAsync(page, query(parse), cancellation), format));
+        return command;
+    }
+
+    /// <summary>Makes a command post an action, by its path below <c>/bayou</c>.</summary>
+    public Command Act(Command command, string action, Func<ParseResult, Dictionary<string, object?>> request)
+    {
+        command.Options.Add(DryRun);
+        command.SetAction((parse, cancellation) => ExecuteAsync(
+            parse,
+            client => client.ActAsync(action, new Dictionary<string, object?>(request(parse)) { ["dry_run"] = parse.GetValue(DryRun) }, cancellation),
+            AdminTables.Action));
+        return command;
+    }
 
     /// <summary>
     /// Like the other overload, for a page that lists channels. If a name without wildcards matches no channel, reports that and fails instead of showing an
@@ -140,7 +166,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
             return server;
         }
 
-        argument.AddError($"\"{text}\" is no address such as {DefaultServer}.");
+        argument.AddError($"\"{text}\" is no address of a monitoring port, such as {DefaultServer}.");
         return null;
     }
 }

@@ -122,5 +122,5 @@ internal static class AdminTables
     public static string Text(JsonElement owner, string name) => owner.TryGetProperty(name, out var value) ? TextOf(value) : "-";
 
     /// <summary>A value as escaped text, since clients choose the names.</summary>
-    private static string TextOf(JsonElement value) => PayloadText.Escape(value.ToString());
+    public static string TextOf(JsonElement value) => PayloadText.Escape(value.ToString());
 }

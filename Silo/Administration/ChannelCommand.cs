@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
-using System.Globalization;
 using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
@@ -29,6 +27,8 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
         List(),
         Subscriptions(),
         new ShowCommand(messaging).Create(),
+        new MessageCommands(console, _channel).Search("search"),
+        new MessageCommands(console, _channel).Resend(),
         CreateChannel(),
         Purge(),
         Delete(),
@@ -41,8 +41,12 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
     {
         var command = new Command("list", "List channels with messages, sizes, subscriptions and lag") { _pattern, _offset, _limit };
         command.SetAction((parse, cancellation) =>
-            console.ExecuteAsync(
-                parse, parse.GetValue(_pattern), client => client.GetAsync($"channels?{PageOf(parse)}", cancellation), ChannelTables.Channels));
+        {
+            // Streams have a list of their own; scripts still find them here.
+            var only = parse.GetValue(_pattern) is null && !parse.GetValue<bool>("--json") ? "&only=stan" : "";
+            return console.ExecuteAsync(
+                parse, parse.GetValue(_pattern), client => client.GetAsync($"channels?{PageOf(parse)}{only}", cancellation), ChannelTables.Channels);
+        });
         return command;
     }
 
@@ -60,7 +64,7 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
             parse,
             parse.GetValue(_pattern),
             parsed => parsed.GetAsync(
-                $"subscriptions?{PageOf(parse)}&state={parse.GetValue(state)}"
+                $"subscriptions?{PageOf(parse)}&only=subscribed&state={parse.GetValue(state)}"
                     + $"&client={Escape(parse.GetValue(client))}&durable={(parse.GetValue(durable) ? 1 : 0)}",
                 cancellation),
             ChannelTables.Subscriptions));
@@ -72,8 +76,8 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
 
     private Command Purge()
     {
-        var before = new Option<ulong?>("--before") { Description = "Only messages below this sequence", CustomParser = ParseNumber };
-        var keep = new Option<ulong?>("--keep") { Description = "Keep this number of the newest messages", CustomParser = ParseNumber };
+        var before = new Option<ulong?>("--before") { Description = "Only messages below this sequence", CustomParser = OptionValues.Number };
+        var keep = new Option<ulong?>("--keep") { Description = "Keep this number of the newest messages", CustomParser = OptionValues.Number };
         return Action(
             new Command("purge", "Remove messages of a channel (default: all)") { _channel, before, keep },
             "purge",
@@ -88,7 +92,7 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
     private Command DeleteMessage()
     {
         var sequence =
-            new Argument<ulong>("sequence") { Description = "Sequence of the message", CustomParser = static argument => ParseNumber(argument) ?? 0 };
+            new Argument<ulong>("sequence") { Description = "Sequence of the message", CustomParser = static argument => OptionValues.Number(argument) ?? 0 };
         return Action(
             new Command("delete-message", "Delete one message") { _channel, sequence },
             "delete_message",
@@ -121,29 +125,8 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
         ["queue_group"] = parse.GetValue(_group),
     };
 
-    private Command Action(Command command, string action, Func<ParseResult, Dictionary<string, object?>> request)
-    {
-        command.Options.Add(console.DryRun);
-        command.SetAction((parse, cancellation) => console.ExecuteAsync(
-            parse,
-            client => client.ActAsync(
-                $"channels/{action}",
-                new Dictionary<string, object?>(request(parse)) { ["channel"] = parse.GetValue(_channel), ["dry_run"] = parse.GetValue(console.DryRun) },
-                cancellation),
-            AdminTables.Action));
-        return command;
-    }
-
-    private static ulong? ParseNumber(ArgumentResult argument)
-    {
-        if (ulong.TryParse(argument.Tokens[0].Value, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
-        {
-            return number;
-        }
-
-        argument.AddError($"\"{argument.Tokens[0].Value}\" is no number such as 0 or 1000.");
-        return null;
-    }
+    private Command Action(Command command, string action, Func<ParseResult, Dictionary<string, object?>> request) =>
+        console.Act(command, $"channels/{action}", parse => new(request(parse)) { ["channel"] = parse.GetValue(_channel) });
 
     private string PageOf(ParseResult parse) =>
         FormattableString.Invariant($"offset={parse.GetValue(_offset)}&limit={parse.GetValue(_limit)}&channel={Escape(parse.GetValue(_pattern))}");

@@ -14,7 +14,7 @@ internal static class ChannelTables
             table.Add([.. Texts(channel, "name", "messages", "bytes", "first_seq", "last_seq", "subscriptions", "offline", "max_lag", "pending")]);
         }
 
-        return $"{table}\n{Footer(page)}";
+        return $"{table}\n{Footer(page, "channels")}";
     }
 
     public static string Subscriptions(JsonElement page)
@@ -27,11 +27,11 @@ internal static class ChannelTables
                 string.Join(' ', subscription.GetProperty("members").EnumerateArray().Select(static member => AdminTables.Text(member, "client_id")))]);
         }
 
-        return $"{table}\n{Footer(page)}";
+        return $"{table}\n{Footer(page, "channels with subscriptions")}";
     }
 
-    private static string Footer(JsonElement page) =>
-        $"{AdminTables.Text(page, "count")} of {AdminTables.Text(page, "total")} channels. Lag: messages not sent yet; pending: sent and not acknowledged\n"
+    private static string Footer(JsonElement page, string noun) =>
+        $"{AdminTables.Text(page, "count")} of {AdminTables.Text(page, "total")} {noun}. Lag: messages not sent yet; pending: sent and not acknowledged\n"
         + AdminTables.Unanswered(page);
 
     private static IEnumerable<string> Texts(JsonElement owner, params IReadOnlyList<string> names) => names.Select(name => AdminTables.Text(owner, name));

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Bayou.Grains.Interfaces;
 using NATS.Client.JetStream;
 using NATS.Client.KeyValueStore;
 
@@ -33,15 +32,7 @@ internal sealed class KeyValueCommand
     {
         Description = "Time after which a value is removed, such as 90m",
         HelpName = "duration",
-        CustomParser = static argument =>
-        {
-            if (!GoDuration.TryParse(argument.Tokens[0].Value, out var time))
-            {
-                argument.AddError($"\"{argument.Tokens[0].Value}\" is no duration such as 90m.");
-            }
-
-            return time;
-        },
+        CustomParser = static argument => OptionValues.Duration(argument) ?? default,
     };
 
     public KeyValueCommand(MessagingConsole console) => _console = console;
@@ -101,6 +92,12 @@ internal sealed class KeyValueCommand
 
         await using var output = Console.OpenStandardOutput();
         await output.WriteAsync(found.Value.Value, cancellation);
+        if (!Console.IsOutputRedirected)
+        {
+            // In a terminal the prompt would stick to the value.
+            await _console.Output.WriteLineAsync();
+        }
+
         return AdminExitCode.Done;
     }
 

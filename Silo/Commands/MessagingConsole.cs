@@ -2,6 +2,7 @@ using System.CommandLine;
 using Bayou.Client;
 using NATS.Client.Core;
 using NATS.Client.JetStream;
+using NATS.Client.KeyValueStore;
 
 namespace Bayou.Silo.Commands;
 
@@ -26,12 +27,27 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
     private readonly Option<string?> _server = new("--server", "-s")
     {
         Description = $"Server, such as {DefaultUrl}, tls://host or nats://user:password@host; separated by commas. "
-            + $"Default: {UrlVariable} in the environment, then this machine",
+            + $"Default: {UrlVariable} in the environment, then the context, then this machine",
         HelpName = "url",
     };
     private readonly Option<string?> _certificate = new("--tlscert") { Description = "Certificate of this client, PEM", HelpName = "file" };
     private readonly Option<string?> _key = new("--tlskey") { Description = "Its private key, PEM", HelpName = "file" };
     private readonly Option<string?> _authorities = new("--tlscacert") { Description = "Root certificates of the server, PEM", HelpName = "file" };
+    private readonly Option<string?> _credentials = new("--creds") { Description = "A user's JWT and key, as nsc writes them", HelpName = "file" };
+    private readonly Option<string?> _context = new("--context")
+    {
+        Description = "A context of the nats command. Default: NATS_CONTEXT in the environment, then the selected one, unless a server is named",
+        HelpName = "name",
+    };
+    private string? _result;
+
+    /// <summary>How long to wait for the server.</summary>
+    public Option<TimeSpan?> Timeout { get; } = new("--timeout")
+    {
+        Description = "Seconds to wait for the connection and for each answer, or a duration such as 500ms",
+        HelpName = "time",
+        CustomParser = OptionValues.Timeout,
+    };
 
     public TextWriter Output => output;
 
@@ -49,13 +65,18 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
     public Task<ChannelConnection> OpenChannelsAsync(ParseResult parse, NatsConnection nats, string? clientId, CancellationToken cancellation) =>
         ChannelConnection.OpenAsync(
             nats,
-            new ChannelConnectionOptions { ClusterId = parse.GetValue(Cluster)!, ClientId = clientId, RequestTimeout = TimeSpan.FromSeconds(30) },
+            new ChannelConnectionOptions
+            {
+                ClusterId = parse.GetValue(Cluster)!,
+                ClientId = clientId,
+                RequestTimeout = parse.GetValue(Timeout) ?? TimeSpan.FromSeconds(30),
+            },
             cancellation);
 
     /// <summary>Adds the common options to a command.</summary>
     public Command Extend(Command command)
     {
-        foreach (var option in (Option[])[_server, _certificate, _key, _authorities])
+        foreach (var option in (Option[])[_server, _context, _credentials, _certificate, _key, _authorities, Timeout])
         {
             command.Options.Add(option);
         }
@@ -66,21 +87,17 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
     /// <summary>Connects and runs an action on the connection; a failure is reported in one line.</summary>
     public async Task<int> ExecuteAsync(ParseResult parse, Func<NatsConnection, CancellationToken, Task<int>> act, CancellationToken cancellation)
     {
-        var url = parse.GetValue(_server) ?? (Environment.GetEnvironmentVariable(UrlVariable) is { Length: > 0 } usual ? usual : DefaultUrl);
-        if (ServerUrls.Parse(url) is not { } servers)
+        NatsOpts options;
+        try
         {
-            return await FailAsync($"\"{url}\" is no address such as {DefaultUrl}.", AdminExitCode.Usage);
+            options = ReadOptions(parse);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or FormatException)
+        {
+            return await FailAsync(exception.Message, AdminExitCode.Usage);
         }
 
-        await using var nats = new NatsConnection(new NatsOpts
-        {
-            Url = servers.Addresses,
-            Name = "bayou",
-            AuthOpts = servers.Login,
-            TlsOpts = new NatsTlsOpts { CertFile = parse.GetValue(_certificate), KeyFile = parse.GetValue(_key), CaFile = parse.GetValue(_authorities) },
-            ConnectTimeout = ConnectPatience,
-            ReconnectWaitMin = ReconnectWait,
-        });
+        await using var nats = new NatsConnection(options);
         var refusal = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         nats.ServerError += (_, refused) =>
         {
@@ -91,10 +108,14 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
         {
             await nats.ConnectAsync();
         }
+        catch (NatsException exception) when (exception.GetBaseException() is NatsServerException { IsAuthError: true } refused)
+        {
+            return await FailAsync($"{options.Url} refused the login: {refused.Error}", AdminExitCode.Refused);
+        }
         catch (NatsException exception)
         {
             var reason = exception.InnerException is null ? "" : $": {exception.GetBaseException().Message}";
-            return await FailAsync($"No connection to {servers.Addresses}{reason}", AdminExitCode.Unavailable);
+            return await FailAsync($"No connection to {options.Url}{reason}", AdminExitCode.Unavailable);
         }
 
         try
@@ -106,6 +127,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
                 var exitCode = await acting;
                 if (await Task.WhenAny(refusal.Task, Task.Delay(RefusalWait, CancellationToken.None)) != refusal.Task)
                 {
+                    await output.WriteAsync(_result);
                     return exitCode;
                 }
             }
@@ -118,7 +140,8 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
         {
             return AdminExitCode.Done;
         }
-        catch (Exception exception) when (exception is ChannelException or ArgumentException or NatsNoRespondersException or NatsJSApiException)
+        catch (Exception exception) when (exception is ChannelException or ArgumentException or NatsNoRespondersException or NatsJSApiException
+            or NatsKVException)
         {
             return await FailAsync(exception.Message, AdminExitCode.Refused);
         }
@@ -127,6 +150,9 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
             return await FailAsync(exception.Message, AdminExitCode.Unavailable);
         }
     }
+
+    /// <summary>Prints a line when the action is over, unless the server refuses what it has sent.</summary>
+    public void ReportLater(string line) => _result = line + Environment.NewLine;
 
     /// <summary>Awaits an action on a bucket or object store, and reports by name a store that does not exist.</summary>
     public async Task<int> ExecuteOnAsync(string store, Task<int> acting)
@@ -150,6 +176,37 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
     {
         await errors.WriteLineAsync(PayloadText.Escape(reason));
         return exitCode;
+    }
+
+    private static string? Variable(string name) => NatsContext.Given(Environment.GetEnvironmentVariable(name));
+
+    private NatsOpts ReadOptions(ParseResult parse)
+    {
+        // The login of the selected context is not sent to another server that the user has named.
+        var (named, contextName) = (parse.GetValue(_server), parse.GetValue(_context) ?? Variable("NATS_CONTEXT"));
+        named ??= parse.GetValue(_context) is null ? Variable(UrlVariable) : null;
+        var context = named is null || contextName is not null ? NatsContext.Read(NatsContext.Folder, contextName) : new NatsContext();
+        var url = named ?? NatsContext.Given(context.Url) ?? DefaultUrl;
+        var servers = ServerUrls.Parse(url) ?? throw new FormatException($"\"{url}\" is no address such as {DefaultUrl}.");
+        return new NatsOpts
+        {
+            Url = servers.Addresses,
+            Name = "bayou",
+            AuthOpts = NatsContext.Find(parse.GetValue(_credentials) ?? Variable("NATS_CREDS")) is { } file ? servers.Login with { CredsFile = file }
+                : servers.Login.IsAnonymous ? context.ToLogin()
+                : servers.Login,
+            TlsOpts = new NatsTlsOpts
+            {
+                CertFile = NatsContext.Find(parse.GetValue(_certificate) ?? context.Cert),
+                KeyFile = NatsContext.Find(parse.GetValue(_key) ?? context.Key),
+                CaFile = NatsContext.Find(parse.GetValue(_authorities) ?? context.Ca),
+                Mode = context.TlsFirst ? TlsMode.Implicit : TlsMode.Auto,
+            },
+            InboxPrefix = NatsContext.Given(context.InboxPrefix) ?? NatsOpts.Default.InboxPrefix,
+            ConnectTimeout = parse.GetValue(Timeout) ?? ConnectPatience,
+            RequestTimeout = parse.GetValue(Timeout) ?? NatsOpts.Default.RequestTimeout,
+            ReconnectWaitMin = ReconnectWait,
+        };
     }
 }
 

@@ -56,7 +56,7 @@ internal sealed class PubCommand(MessagingConsole console)
         {
             await nats.PublishAsync(subject, message, cancellationToken: cancellation);
             await nats.PingAsync(cancellation);
-            await console.Output.WriteLineAsync($"Published {message.Length} bytes to {PayloadText.Escape(subject)}");
+            console.ReportLater($"Published {message.Length} bytes to {PayloadText.Escape(subject)}");
         }
 
         return AdminExitCode.Done;

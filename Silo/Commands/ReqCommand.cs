@@ -14,11 +14,10 @@ internal sealed class ReqCommand(MessagingConsole console)
         Description = "Request (default: standard input)",
         DefaultValueFactory = static _ => null,
     };
-    private readonly Option<int> _timeout = new("--timeout") { Description = "Seconds to wait for the answer", DefaultValueFactory = static _ => 5 };
 
     public Command Create()
     {
-        var command = console.Extend(new Command(Name, "Send a request and show the answer") { _subject, _message, _timeout });
+        var command = console.Extend(new Command(Name, "Send a request and show the answer") { _subject, _message });
         command.SetAction((parse, cancellation) => console.ExecuteAsync(parse, (nats, ending) => RequestAsync(parse, nats, ending), cancellation));
         return command;
     }
@@ -32,7 +31,7 @@ internal sealed class ReqCommand(MessagingConsole console)
             var answer = await nats.RequestAsync<byte[], byte[]>(
                 subject,
                 message,
-                replyOpts: new NatsSubOpts { Timeout = TimeSpan.FromSeconds(parse.GetValue(_timeout)), ThrowIfNoResponders = true },
+                replyOpts: new NatsSubOpts { Timeout = nats.Opts.RequestTimeout, ThrowIfNoResponders = true },
                 cancellationToken: cancellation);
             await console.Output.WriteLineAsync(PayloadText.Of(answer.Data));
             return AdminExitCode.Done;
@@ -43,7 +42,7 @@ internal sealed class ReqCommand(MessagingConsole console)
         }
         catch (NatsNoReplyException)
         {
-            return await console.FailAsync($"No answer within {parse.GetValue(_timeout)} seconds.", AdminExitCode.Unavailable);
+            return await console.FailAsync($"No answer within {nats.Opts.RequestTimeout.TotalSeconds} seconds.", AdminExitCode.Unavailable);
         }
     }
 }

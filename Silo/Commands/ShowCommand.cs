@@ -1,9 +1,6 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using Bayou.Client;
-using Bayou.Grains.Interfaces;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Commands;
@@ -12,7 +9,7 @@ namespace Bayou.Silo.Commands;
 internal sealed class ShowCommand
 {
     /// <summary>
-    /// Silence after which a channel is taken for empty. A server sends stored messages at once, and the protocol has no way to say that there are none.
+    /// Silence after which a channel is taken for empty. A server sends stored messages at once, and only Bayou can say that there are none.
     /// </summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(10);
 
@@ -20,11 +17,11 @@ internal sealed class ShowCommand
     private readonly Argument<string> _channel = new("channel") { Description = "Name of the channel" };
     private readonly Option<ulong> _last = new("--last") { Description = "Number of newest messages", DefaultValueFactory = static _ => 10 };
     private readonly Option<ulong?> _from = new("--from") { Description = "Sequence of the first message", HelpName = "sequence" };
-    private readonly Option<TimeSpan?> _since = new("--since")
+    private readonly Option<DateTimeOffset?> _since = new("--since")
     {
         Description = "Time of the first message, such as 2026-01-31T14:00Z, or a duration such as 90m",
         HelpName = "time",
-        CustomParser = ParseAge,
+        CustomParser = OptionValues.Moment,
     };
 
     public ShowCommand(MessagingConsole console) => _console = console;
@@ -50,9 +47,15 @@ internal sealed class ShowCommand
     {
         var name = parse.GetValue(_channel)!;
         await using var channels = await _console.OpenChannelsAsync(parse, nats, clientId: null, cancellation);
+        if (await channels.IsEmptyAsync(name, cancellation))
+        {
+            await _console.Errors.WriteLineAsync($"Channel {PayloadText.Escape(name)} is empty.");
+            return AdminExitCode.Done;
+        }
+
         if (!await channels.ExistsAsync(name, cancellation))
         {
-            return await _console.FailAsync($"There is no channel {name}.", AdminExitCode.Refused);
+            return await _console.FailAsync($"There is no channel {name}. For a stream of JetStream: bayou stream messages", AdminExitCode.Refused);
         }
 
         ChannelMessage<byte[]>? newest = null;
@@ -99,9 +102,9 @@ internal sealed class ShowCommand
             return first <= newest.Sequence ? StartPosition.AtSequence(first) : null;
         }
 
-        if (parse.GetValue(_since) is { } age)
+        if (parse.GetValue(_since) is { } time)
         {
-            return DateTimeOffset.UtcNow - newest.Timestamp <= age ? StartPosition.Since(age) : null;
+            return time <= newest.Timestamp ? StartPosition.Since(DateTimeOffset.UtcNow - time) : null;
         }
 
         var last = parse.GetValue(_last);
@@ -133,22 +136,5 @@ internal sealed class ShowCommand
 
             yield return messages.Current;
         }
-    }
-
-    private static TimeSpan? ParseAge(ArgumentResult argument)
-    {
-        var text = argument.Tokens[0].Value;
-        if (GoDuration.TryParse(text, out var age))
-        {
-            return age;
-        }
-
-        if (DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out var time))
-        {
-            return DateTimeOffset.UtcNow - time;
-        }
-
-        argument.AddError($"\"{text}\" is neither a time such as 2026-01-31T14:00Z nor a duration such as 90m.");
-        return null;
     }
 }

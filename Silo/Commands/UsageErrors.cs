@@ -1,6 +1,6 @@
 using System.CommandLine;
-using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
+using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Silo.Commands;
 
@@ -17,7 +17,9 @@ internal static class UsageErrors
         if (stray is not null)
         {
             WriteHelp(parsed, errors);
-            errors.WriteLine($"There is no option '{stray.Value}'. Text that begins like one comes last, behind --");
+            var meant = Spelling.Nearest(stray.Value, OptionsOf(parsed.CommandResult.Command).Select(static option => option.Name));
+            var hint = meant is null ? ". Text that begins like one comes last, behind --" : Spelling.Hint(meant);
+            errors.WriteLine($"There is no option '{stray.Value}'{hint}");
             return true;
         }
 
@@ -34,13 +36,25 @@ internal static class UsageErrors
     public static void Write(ParseResult parsed, TextWriter errors)
     {
         WriteHelp(parsed, errors);
-        if (parsed.Action is ParseErrorAction mistakes)
+        var command = parsed.CommandResult.Command;
+        if (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [var word, ..])
         {
-            mistakes.ShowHelp = false;
+            var meant = Spelling.Nearest(word, command.Subcommands.Select(static known => known.Name));
+            errors.WriteLine($"'{command.Name}' has no command '{word}'{(meant is null ? "." : Spelling.Hint(meant))}");
+            return;
         }
 
-        parsed.Invoke(new InvocationConfiguration { Output = errors, Error = errors });
+        foreach (var error in parsed.Errors)
+        {
+            errors.WriteLine(error.SymbolResult is ArgumentResult { Tokens: [], Parent: CommandResult, Argument: var missing }
+                ? $"'{command.Name}' needs <{missing.Name}>: {missing.Description}."
+                : error.Message);
+        }
     }
+
+    /// <summary>A command's options, with those that it has from the commands above it.</summary>
+    public static IEnumerable<Option> OptionsOf(Command command) =>
+        command.Options.Concat(command.Parents.OfType<Command>().SelectMany(OptionsOf).Where(static option => option.Recursive));
 
     private static void WriteHelp(ParseResult parsed, TextWriter errors)
     {

@@ -37,6 +37,7 @@ public sealed class OperatorTests(NodePrograms programs) : IDisposable
         var credentials = _directory.File("user.creds");
         await File.WriteAllTextAsync(credentials, _operator.CreateCredentials());
         await programs.RunAsync("users.mjs", "logs_in_with_credentials", gateway.Port, ("BAYOU_CREDENTIALS", credentials));
+        await Programs.RunAsync([ServerProgram.Path, "pub", "a", "b", "--creds", credentials, "-s", $"127.0.0.1:{gateway.Port}"]);
     }
 
     [Fact]

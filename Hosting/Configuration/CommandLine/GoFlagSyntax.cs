@@ -1,3 +1,5 @@
+using Bayou.Hosting.Configuration.Language;
+
 namespace Bayou.Hosting.Configuration.CommandLine;
 
 /// <summary>
@@ -30,7 +32,8 @@ internal static class GoFlagSyntax
             var (spelling, value) = Split(argument);
             if (FlagTable.Find(spelling.TrimStart('-')) is not { } flag || spelling.StartsWith("---", StringComparison.Ordinal))
             {
-                errors.Add($"unknown flag {spelling}");
+                var meant = Spelling.Nearest(spelling.TrimStart('-'), FlagTable.All.SelectMany(static known => known.Names));
+                errors.Add($"unknown flag {spelling}{Spelling.Hint(meant is null ? null : HelpText.Dashed(meant))}");
             }
             else if (flag.IsSwitch)
             {

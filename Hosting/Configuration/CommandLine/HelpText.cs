@@ -9,6 +9,29 @@ internal static class HelpText
 
     private const int LineWidth = 100;
 
+    private const int CommandColumn = 33;
+
+    public static IReadOnlyList<(string Name, string Arguments, string Help)> Commands { get; } =
+    [
+        ("pub", "<subject> [message]", "publish a message, with --channel to a durable channel"),
+        ("sub", "<subject>", "print messages, with --channel those of a channel"),
+        ("req", "<subject> [message]", "send a request and print the answer"),
+        ("stream", "<command>", "show or change streams and their messages"),
+        ("consumer", "<command>", "show or change consumers"),
+        ("kv", "<command>", "show or change key-value buckets"),
+        ("object", "<command>", "show or change object stores"),
+        ("channel", "<command>", "show or change channels and durables"),
+        ("client", "<command>", "show or close clients"),
+        ("cluster", "<command>", "show or change the servers of a cluster"),
+        ("mirror", "<command>", "show or finish the copy of another server's channels"),
+        ("backup", "<file>", "save the messages and durables of all channels"),
+        ("restore", "--from <file> [options]", "create a store from a backup"),
+        ("recover", "[options]", "make a server a cluster of its own after its peers were lost"),
+        ("import", "--from <dir> [options]", "create a store from that of a nats-streaming-server"),
+        ("completion", "<shell>", "print the script with which a shell completes these commands"),
+        ("help", "[command]", "describe a command, or print this text"),
+    ];
+
     public static string Usage { get; } = Write();
 
     /// <summary>Text of <c>--help_tls</c>.</summary>
@@ -31,24 +54,12 @@ internal static class HelpText
 
     private static string Write()
     {
-        var text = new StringBuilder("""
+        var text = new StringBuilder("\nUsage: bayou [options]\n");
+        foreach (var (name, arguments, help) in Commands)
+        {
+            text.Append("       bayou ").Append($"{name} {arguments}".PadRight(CommandColumn)).Append(help).Append('\n');
+        }
 
-            Usage: bayou [options]
-                   bayou pub <subject> [message]          publish a message, with --channel to a durable channel
-                   bayou sub <subject>                    print messages, with --channel those of a channel
-                   bayou req <subject> [message]          send a request and print the answer
-                   bayou kv <command>                     show or change key-value buckets
-                   bayou object <command>                 show or change object stores
-                   bayou cluster <command>                show or change the servers of a cluster
-                   bayou channel <command>                show or change channels and durables
-                   bayou mirror <command>                 show or finish the copy of another server's channels
-                   bayou backup <file>                    save the messages and durables of all channels
-                   bayou restore --from <file> [options]  create a store from a backup
-                   bayou recover [options]                make a server a cluster of its own after its peers were lost
-                   bayou import --from <dir> [options]    create a store from that of a nats-streaming-server
-                   bayou help [command]                   describe a command, or print this text
-
-            """);
         foreach (var group in FlagTable.All.GroupBy(flag => flag.Group))
         {
             text.Append('\n').Append(Heading(group.Key)).Append('\n');
@@ -103,5 +114,5 @@ internal static class HelpText
         text.Append(line).Append('\n');
     }
 
-    private static string Dashed(string name) => name.Length > 3 ? "--" + name : "-" + name;
+    public static string Dashed(string name) => name.Length > 3 ? "--" + name : "-" + name;
 }

@@ -175,7 +175,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
     {
         if (schema.Find(entry.Key) is not { } option)
         {
-            ReportUnknown(entry);
+            ReportUnknown(schema, entry);
             return target;
         }
 
@@ -217,29 +217,33 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
         return false;
     }
 
-    private void ReportUnknown(ConfigEntry entry)
+    private void ReportUnknown<T>(OptionSchema<T> schema, ConfigEntry entry)
     {
         if (entry.IsUsedAsVariable)
         {
             return;
         }
 
-        var hint = entry.MayBeSecret ? "; if it is a part of the secret before it, put the secret in quotes" : HintAtPlace(entry.Key);
+        // A key that is nearly a setting of this block is misspelt, and not the rest of a secret.
+        var meant = Spelling.Nearest(entry.Key, schema.Names.SelectMany(static option => option.Aliases.Prepend(option.Name)));
+        var (key, hint) = entry.MayBeSecret && meant is null
+            ? (entry.ShownKey, "; if it is a part of the secret before it, put the secret in quotes")
+            : (entry.Key, Spelling.Hint(FindElsewhere(entry.Key) ?? meant));
         if (IgnoresUnknown)
         {
-            Report.AddWarning(entry.Origin, $"unknown field \"{entry.ShownKey}\" is ignored{hint}");
+            Report.AddWarning(entry.Origin, $"unknown field \"{key}\" is ignored{hint}");
         }
         else
         {
-            Report.AddError(entry.Origin, $"unknown field \"{entry.ShownKey}\"{hint}");
+            Report.AddError(entry.Origin, $"unknown field \"{key}\"{hint}");
         }
     }
 
     /// <summary>Names the setting that was meant, where one other block alone has a key of this name.</summary>
-    private string HintAtPlace(string key) =>
+    private string? FindElsewhere(string key) =>
         FindKeys(RootSchema.Root, "", key).Take(2).ToList() is [var path] && (_path.Length > 0 || path.Contains('.', StringComparison.Ordinal))
-            ? $"; did you mean {path}?"
-            : "";
+            ? path
+            : null;
 
     private static IEnumerable<string> FindKeys(IOptionNames block, string path, string key)
     {

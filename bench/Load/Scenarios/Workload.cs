@@ -14,7 +14,7 @@ namespace Bayou.Load.Scenarios;
 /// <param name="Patience">Longest silence before a run counts as failed.</param>
 public sealed record Workload(long Messages, TimeSpan? Duration, int SizeBytes, int Publishers, int Subscribers, int BatchBytes, TimeSpan Patience)
 {
-    /// <summary>What the payloads for channels, streams and buckets hold.</summary>
+    /// <summary>The content of payloads for channels, streams and buckets.</summary>
     public PayloadKind Content { get; init; }
 
     public Payload CreatePayload() => new(SizeBytes, Content);

@@ -1,30 +1,12 @@
-// Clicks through the dashboard in a real browser: dashboard.mjs <browser> <address> <folder for screenshots> <address for clients>
+// Clicks through channels, buckets and servers on the dashboard; browser.mjs has the arguments.
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { Kvm } from "@nats-io/kv";
 import { Objm } from "@nats-io/obj";
 import { connect } from "@nats-io/transport-node";
-import { chromium } from "playwright-core";
+import { address, browser, dialogButton, errors, look, page, row, servers } from "./browser.mjs";
 
-const [executablePath, address, folder, servers] = process.argv.slice(2);
-const quiet = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync"];
-const browser = await chromium.launch({ executablePath, args: process.getuid?.() === 0 ? ["--no-sandbox", ...quiet] : quiet });
-const page = await browser.newPage();
-const errors = [];
-page.on("pageerror", error => errors.push(error.message));
-page.on("console", message => message.type() === "error" && errors.push(message.text()));
-
-const row = text => page.locator("tbody tr", { hasText: text });
-const answer = async button => { await page.locator("dialog[open]").getByRole("button", { name: button }).click(); };
-
-/** On a telephone nothing is wider than the screen. */
-async function narrow(name) {
-  const size = page.viewportSize();
-  await page.setViewportSize({ width: 390, height: 844 });
-  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
-  await page.screenshot({ path: `${folder}/${name}.png`, fullPage: true });
-  await page.setViewportSize(size);
-}
+const answer = name => dialogButton(name).click();
 
 await page.goto(address);
 await page.getByText("all well").waitFor();
@@ -41,7 +23,7 @@ await page.getByRole("combobox", { name: "Shown as" }).selectOption("bytes");
 await page.getByText("0000  33").waitFor();
 const markup = '<img src="nowhere" onerror="throw 1"> \u202e{"a": [1, 12345678901234567890]}';
 await page.getByRole("button", { name: "Publish…" }).click();
-await page.getByRole("textbox", { name: "Message" }).fill(markup);
+await page.getByRole("textbox", { name: "Message", exact: true }).fill(markup);
 await answer("Publish");
 await page.getByRole("combobox", { name: "Shown as" }).selectOption("text");
 await page.getByText(markup.replace("\u202e", "\\u202e")).waitFor();
@@ -56,29 +38,29 @@ await row("durable keeper").locator("td").nth(4).getByText("1", { exact: true })
 await page.getByRole("link", { name: "Channels" }).click();
 
 await page.getByRole("button", { name: "New channel…" }).click();
-await page.getByLabel("Name").fill("made.here");
+await page.getByLabel("Name", { exact: true }).fill("made.here");
 await answer("Next");
 await answer("Create");
 await row("made.here").waitFor();
 
 await row("orders").getByRole("button", { name: "Purge…" }).click();
 await page.getByText("4 messages of channel orders go").waitFor();
-await page.screenshot({ path: `${folder}/purge.png` });
+await look("purge");
 await answer("Cancel");
 assert.equal(await row("orders").locator("td").nth(1).textContent(), "4");
 await row("orders").getByRole("button", { name: "Purge…" }).click();
 await answer("Purge");
 await row("orders").locator("td").nth(1).getByText("0", { exact: true }).waitFor();
 
-await page.getByLabel("Channels").fill("made.*");
+await page.getByLabel("Filter").fill("made.*");
 await row("orders").waitFor({ state: "detached" });
-await page.getByLabel("Channels").fill("");
+await page.getByLabel("Filter").fill("");
 
 await page.getByRole("link", { name: "Subscriptions" }).click();
 await row("durable keeper").getByText("offline").waitFor();
 await row("durable keeper").getByRole("button", { name: "Delete…" }).click();
 await answer("Delete");
-await page.getByText("Nobody has subscribed.").waitFor();
+await page.getByText("There are no subscriptions.").waitFor();
 
 const nc = await connect({ servers });
 const bucket = await new Kvm(nc).create("config", { history: 5, ttl: 3_600_000 });
@@ -118,11 +100,11 @@ await answer("Store");
 await page.getByLabel("Keys").fill("colour");
 await page.getByRole("button", { name: "Show" }).click();
 await row("k.1").first().waitFor({ state: "detached" });
-await page.screenshot({ path: `${folder}/keys.png` });
+await look("keys");
 await page.getByRole("link", { name: "colour" }).click();
 await row("blue").waitFor();
 assert.equal(await page.locator("tbody tr").count(), 5);
-await narrow("revisions");
+await look("revisions");
 
 const files = await new Objm(nc).create("files");
 const content = Buffer.alloc(300_000, "content");
@@ -132,7 +114,7 @@ await page.getByRole("link", { name: "files" }).click();
 const [download] = await Promise.all([page.waitForEvent("download"), row("a b.txt").getByRole("link", { name: "Save" }).click()]);
 assert.equal(download.suggestedFilename(), "a b.txt");
 assert.ok(content.equals(await readFile(await download.path())));
-await narrow("objects");
+await look("objects");
 await nc.close();
 
 await page.getByRole("link", { name: "Clients" }).click();
@@ -141,8 +123,8 @@ await answer("Close");
 await row("watcher").getByRole("button").waitFor({ state: "detached" });
 await page.getByRole("link", { name: "Servers" }).click();
 await page.getByRole("columnheader", { name: "Leads" }).waitFor();
-await page.screenshot({ path: `${folder}/servers.png` });
-await page.getByRole("link", { name: "Grains" }).click();
+await look("servers");
+await page.getByRole("link", { name: "Orleans" }).click();
 await page.waitForURL("**/dashboard/**");
 await browser.close();
 

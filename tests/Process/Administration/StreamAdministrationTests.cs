@@ -1,5 +1,6 @@
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
+using Bayou.TestKit.Stan;
 using Xunit;
 
 namespace Bayou.ProcessTests.Administration;
@@ -29,5 +30,29 @@ public sealed class StreamAdministrationTests
         var refusal = await Assert.ThrowsAsync<InvalidOperationException>(
             () => nats.AskJetStreamAsync("STREAM.CREATE.LARGE", """{"name":"LARGE","max_bytes":2000000}"""));
         Assert.Contains("10047", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Channels_are_listed_without_streams_and_an_empty_one_is_shown_without_a_trace()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+        await server.AdministerAsync("channel create empty");
+        var client = await StanClient.ConnectAsync(nats, "watcher");
+        await client.SubscribeAsync("last", static request => request.DurableName = "keeper");
+
+        Assert.Contains("2 of 2 channels", await server.AdministerAsync("channel list"), StringComparison.Ordinal);
+        Assert.Contains("keeper", await server.AdministerAsync("channel subscriptions --limit 1"), StringComparison.Ordinal);
+
+        // Any first read wakes the channel, and its election is an entry.
+        await server.GetPageAsync("/bayou/messages?channel=empty");
+        var before = await CommitOfAsync();
+        Assert.Equal("Channel empty is empty.\n", await Programs.RunAsync([ServerProgram.Path, "channel", "show", "empty", "-s", $"127.0.0.1:{server.Port}"]));
+        Assert.Equal(before, await CommitOfAsync());
+
+        async Task<long> CommitOfAsync() =>
+            (await server.GetPageAsync("/bayou/groups?channel=empty")).GetProperty("groups")[0].GetProperty("replicas")[0].GetProperty("commit").GetInt64();
     }
 }

@@ -8,7 +8,7 @@ namespace Bayou.ProcessTests.Messaging;
 public sealed class MessagingCommandTests(MessagingServer server) : IClassFixture<MessagingServer>
 {
     private const int Refused = 1;
-    private const int Unavailable = 3;
+    private const int Usage = 2;
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
@@ -56,7 +56,8 @@ public sealed class MessagingCommandTests(MessagingServer server) : IClassFixtur
         var channel = UniqueName.Next("ordres");
         for (var time = 0; time < 2; time++)
         {
-            Assert.Equal((Refused, $"There is no channel {channel}.\n"), await TryAsync("channel", "show", channel));
+            Assert.Equal(
+                (Refused, $"There is no channel {channel}. For a stream of JetStream: bayou stream messages\n"), await TryAsync("channel", "show", channel));
         }
     }
 
@@ -113,9 +114,47 @@ public sealed class MessagingCommandTests(MessagingServer server) : IClassFixtur
     public async Task Missing_login_is_said()
     {
         (var exitCode, var output) = await Programs.TryAsync([ServerProgram.Path, "pub", "a", "b", "-s", server.UrlWithoutLogin]);
-        Assert.Equal(Unavailable, exitCode);
+        Assert.Equal(Refused, exitCode);
         Assert.Contains("authorization violation", output, StringComparison.OrdinalIgnoreCase);
     }
+
+    [Fact]
+    public async Task Selected_context_of_nats_gives_server_and_login_but_not_to_another_server()
+    {
+        using var directory = new TemporaryDirectory();
+        Directory.CreateDirectory(directory.File("nats/context"));
+        await File.WriteAllTextAsync(directory.File("nats/context.txt"), "shop\n", Cancellation);
+        await File.WriteAllTextAsync(
+            directory.File("nats/context/shop.json"),
+            $$"""{ "url": "{{server.UrlWithoutLogin}}", "user": "ada", "password": "p@ss#w/o:rd", "token": "", "creds": "", "color_scheme": "" }""",
+            Cancellation);
+        string[] publish = ["env", $"XDG_CONFIG_HOME={directory.Path}", ServerProgram.Path, "pub", "a", "b"];
+        Assert.Equal((0, "Published 1 bytes to a\n"), await Programs.TryAsync(publish));
+        Assert.Equal(Refused, (await Programs.TryAsync([.. publish, "-s", server.UrlWithoutLogin])).ExitCode);
+        Assert.StartsWith("There is no context other", (await Programs.TryAsync([.. publish, "--context", "other"])).Output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("pub", "'pub' needs <subject>")]
+    [InlineData("stream lsit", "did you mean list?")]
+    [InlineData("consumer list --srot lag", "did you mean --sort?")]
+    public async Task Slip_on_the_command_line_is_named(string line, string expected)
+    {
+        var (exitCode, output) = await Programs.TryAsync([ServerProgram.Path, .. line.Split(' ')]);
+        Assert.Equal(Usage, exitCode);
+        Assert.Contains(expected, output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("bayou str", "stream")]
+    [InlineData("bayou consumer p", "pause")]
+    [InlineData("bayou stream list --sort m", "max_lag messages")]
+    [InlineData("bayou pub --cr", "--creds")]
+    public async Task Bash_completes(string line, string expected) => Assert.Equal(expected + "\n", await Programs.RunAsync(
+    [
+        "bash", "-c", """bayou() { "$0" "$@"; }; eval "$(bayou completion bash)"; COMP_LINE=$1 COMP_POINT=${#1} _bayou; echo "${COMPREPLY[*]}" """,
+        ServerProgram.Path, line,
+    ]));
 
     private static string[] Payloads(string lines) =>
         [.. lines.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line.Split("] ", 2)[1])];

@@ -37,21 +37,22 @@ public sealed class DashboardTests : IDisposable
     [Fact]
     public async Task Page_shows_and_changes_what_there_is_in_a_real_browser()
     {
-        var browser = Programs.Find("chromium");
-        if (browser is null)
-        {
-            Assert.Skip("chromium is not installed; the dashboard is not tried in a browser.");
-        }
-
-        await NodePackages.EnsureAsync();
+        var browser = await FindBrowserAsync();
         await using var server = await StartAsync("jetstream: true");
         await using var connection = await NatsConnection.ConnectAsync(server.Port);
         var client = await StanClient.ConnectAsync(connection, "watcher");
         var durable = await client.SubscribeAsync("orders", static request => request.DurableName = "keeper");
         Assert.Equal("", await client.EndSubscriptionAsync(client.Subjects.SubCloseRequests, "orders", durable.AckInbox));
         await client.PublishAsync("orders", 1, 3);
-        await Programs.RunAsync(
-            ["node", Path.Combine(NodePackages.Folder, "dashboard.mjs"), browser, $"http://127.0.0.1:{_port}", _directory.Path, $"127.0.0.1:{server.Port}"]);
+        await BrowseAsync("dashboard.mjs", browser, server);
+    }
+
+    [Fact]
+    public async Task Keyboard_alone_finds_why_orders_are_late_among_5000_streams_and_sends_the_message_again()
+    {
+        var browser = await FindBrowserAsync();
+        await using var server = await StartAsync("jetstream: true");
+        await BrowseAsync("late-orders.mjs", browser, server);
     }
 
     [Fact]
@@ -106,6 +107,17 @@ public sealed class DashboardTests : IDisposable
     }
 
     public void Dispose() => _directory.Dispose();
+
+    private static async Task<string> FindBrowserAsync()
+    {
+        var browser = Programs.Find("chromium");
+        Assert.SkipWhen(browser is null, "chromium is not installed; the dashboard is not tried in a browser.");
+        await NodePackages.EnsureAsync();
+        return browser;
+    }
+
+    private Task<string> BrowseAsync(string script, string browser, ServerProcess server) => Programs.RunAsync(
+        ["node", Path.Combine(NodePackages.Folder, script), browser, $"http://127.0.0.1:{_port}", $"127.0.0.1:{server.Port}"], patience: 3 * Patience.Long);
 
     private static async Task<HttpStatusCode> CreateAsync(HttpClient http, string origin)
     {

@@ -138,7 +138,7 @@ public sealed class AdminCommandTests
             orders   work     -            offline  4          6    2        ann
             orders   -        workers      active   10         0    0        ann bob
 
-            1 of 3 channels. Lag: messages not sent yet; pending: sent and not acknowledged
+            1 of 3 channels with subscriptions. Lag: messages not sent yet; pending: sent and not acknowledged
 
             """,
             ChannelTables.Subscriptions(page));

@@ -131,7 +131,7 @@ public sealed partial class PrintedMetricsTests : IAsyncDisposable
         _ = new GatewayMetrics(meters, new ConnectionRegistry(0), new AccountTable(new SubjectRouter()), mesh: null,
             new ServerIdentity("a", default), TimeProvider.System);
         _ = new StanMetrics(meters, new StreamingTraffic(), new PublishBacklog(TimeProvider.System, NullLogger.Instance));
-        _ = new GrainMetrics(meters, _host, new SessionCount(), new ConsumerBacklogs(_host, deliveries: null!, TimeProvider.System));
+        _ = new GrainMetrics(meters, _host, new SessionCount(), new ChannelCensus(_host, deliveries: null!, TimeProvider.System));
         _ = new StorageMetrics(meters, _store);
         return found;
     }

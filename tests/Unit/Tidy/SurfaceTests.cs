@@ -25,6 +25,7 @@ public sealed class SurfaceTests
         "BatchLimits", "ClientGate", "ClusterOptions", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment", "ServerIdentity",
 
         // Pages.
+        "ClientList",
         "DashboardConnection", "HealthProblem", "HealthQuestion", "IJetStreamReports", "MonitoringQuery", "MonitoringQueryException", "PrometheusText",
 
         // Subjects and texts as nats-server has them.

@@ -83,6 +83,7 @@ internal sealed class AdministrationPort
             .AddSingleton<IMirrorAdministration>(Mirror)
             .AddSingleton<IBackupAdministration>(Backups)
             .AddSingleton(new ServerIdentity("test", default))
+            .AddSingleton(new StreamingOptions())
             .AddSingleton(TimeProvider.System)
             .AddSingleton(new CurrentSettings(new GatewayOptions()));
         return (Partition is null ? services : services.AddSingleton(Partition)).BuildServiceProvider();

@@ -9,6 +9,8 @@ internal sealed class FakeChannelAdministration : IChannelAdministration
 {
     public IReadOnlyList<ChannelFigures> Channels { get; init; } = [];
 
+    public IReadOnlyList<CountedChannel> Counted { get; init; } = [];
+
     public AdminResult Result { get; init; } =
         new() { Outcome = AdminOutcome.Done, Message = "It is done.", Effect = new ChannelEffect { Channel = "orders" } };
 
@@ -19,6 +21,8 @@ internal sealed class FakeChannelAdministration : IChannelAdministration
         var found = Channels.Where(channel => ChannelPattern.Matches(pattern, channel.Name)).ToList();
         return Task.FromResult(new FigurePage<ChannelFigures>(found.Count, [.. found.Skip(offset).Take(limit)]) { Unanswered = ["b"] });
     }
+
+    public Task<Census> CountAsync() => Task.FromResult(new Census(Counted, []));
 
     public Task<AdminResult> CreateAsync(string channel, bool dryRun) => Note($"create {channel}", dryRun);
 

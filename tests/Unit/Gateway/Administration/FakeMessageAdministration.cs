@@ -12,6 +12,8 @@ internal sealed class FakeMessageAdministration : IMessageAdministration
 
     public MessageSelection? Asked { get; private set; }
 
+    public Task<string?> FindChannelAsync(string stream) => Task.FromResult(stream == Channel ? Channel : null);
+
     public Task<MessagePage?> ReadAsync(string channel, MessageSelection selection)
     {
         Asked = selection;

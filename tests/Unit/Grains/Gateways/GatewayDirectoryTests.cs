@@ -1,6 +1,7 @@
 using System.Reflection;
 using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -129,5 +130,10 @@ public sealed class GatewayDirectoryTests
         public Task<DeliveryOutcome> DeliverAsync(Delivery delivery) => throw new NotSupportedException();
 
         public Task<RequestOutcome> RequestAsync(string inbox, TimeSpan timeout) => throw new NotSupportedException();
+
+        public Task<ConnectedClient[]> ListClientsAsync(Dictionary<string, string> heartbeatInboxes, ReaderQuestion? question) =>
+            throw new NotSupportedException();
+
+        public Task<ConnectedClient?> CloseClientAsync(string serverId, ulong cid, bool dryRun) => throw new NotSupportedException();
     }
 }

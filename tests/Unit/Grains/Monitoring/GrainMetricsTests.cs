@@ -26,7 +26,7 @@ public sealed class GrainMetricsTests : IAsyncDisposable
         _host = new ReplicaHost(
             _store, new StreamingOptions(), new ReplicationOptions(), ClusterSettings.Alone, ReplicaEnvironment.Of(network: null, TimeProvider.System),
             NullLogger<ReplicaHost>.Instance, static exception => Assert.Fail($"{exception}"));
-        _ = new GrainMetrics(_meters.Factory, _host, _sessions, new ConsumerBacklogs(_host, deliveries: null!, TimeProvider.System));
+        _ = new GrainMetrics(_meters.Factory, _host, _sessions, new ChannelCensus(_host, deliveries: null!, TimeProvider.System));
     }
 
     [Fact]

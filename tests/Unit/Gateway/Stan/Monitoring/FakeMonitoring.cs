@@ -41,6 +41,8 @@ internal sealed class FakeMonitoring : IMonitoringGrain
     public Task<FigurePage<ClientFigures>> GetClientsAsync(int offset, int limit, bool withSubscriptions) =>
         Answer(Page([.. Clients.Select(one => withSubscriptions ? one : one with { Subscriptions = [] })], offset, limit));
 
+    public Task<Dictionary<string, string>> GetHeartbeatInboxesAsync() => throw new NotSupportedException();
+
     public Task<ClientFigures?> GetClientAsync(ClientId client, bool withSubscriptions) => Answer(Clients
         .Where(one => one.Id == client.Value)
         .Select(one => withSubscriptions ? one : one with { Subscriptions = [] })

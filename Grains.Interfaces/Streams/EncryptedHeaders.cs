@@ -2,13 +2,13 @@ using System.Buffers;
 using System.Buffers.Text;
 using Bayou.Records.Encryption;
 
-namespace Bayou.Gateway.JetStream;
+namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
 /// Headers in an encrypted store. The lines that instruct the server stay readable, since the leader of a stream acts on them. All others become the one line
 /// <c>Bayou-Encrypted: base64</c>, so the block is still a header block to everything that passes it on.
 /// </summary>
-internal static class EncryptedHeaders
+public static class EncryptedHeaders
 {
     private static ReadOnlySpan<byte> Name => "\r\nBayou-Encrypted: "u8;
 

@@ -1,0 +1,69 @@
+// Requests to the server, and the questions that come before a change. A change is tried first, and made once the user has confirmed it.
+
+import { plain } from "./text.js";
+
+const $ = id => document.getElementById(id);
+
+/** Reads a page; throws the reason if it cannot. Parameters without a value are left out. */
+export async function read(path, parameters = {}) {
+  const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => value !== undefined && value !== ""));
+  const response = await fetch(query.size > 0 ? `${path}?${query}` : path);
+  if (!response.ok) throw new Error((await response.json().catch(() => ({}))).error ?? `${path} answers ${response.status}`);
+  return response.json();
+}
+
+export async function post(path, body) {
+  try {
+    const response = await fetch(path, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });
+    return await response.json();
+  } catch (failure) {
+    return { error: `The server did not answer, so the result is unknown: ${failure.message}` };
+  }
+}
+
+/** Shows a dialog. Gives the text of its field where it has one, true for a yes, and null for a no. */
+export function ask(question, effect, { warnings = [], confirm = "", field = "", label = "Name", value = "" } = {}) {
+  $("question").textContent = plain(question);
+  $("effect").textContent = plain(effect);
+  $("warnings").replaceChildren(...warnings.map(text => Object.assign(document.createElement("li"), { textContent: plain(text) })));
+  for (const id of ["name", "words"]) {
+    const box = $(id).parentElement;
+    box.hidden = id !== field;
+    box.firstElementChild.textContent = id === field ? label : "";
+    $(id).value = id === field ? value : "";
+  }
+  $("cancel").textContent = confirm ? "Cancel" : "Close";
+  $("confirm").textContent = confirm;
+  $("confirm").hidden = confirm === "";
+  $("dialog").returnValue = "no";
+  $("dialog").showModal();
+  return new Promise(resolve => $("dialog").addEventListener(
+    "close", () => resolve($("dialog").returnValue === "yes" ? field ? $(field).value : true : null), { once: true }));
+}
+
+/** Says what would happen, and has it happen once that is confirmed; true if it did. With canForce, something that is in use can be had by force. */
+export async function act(verb, what, path, body, canForce = false) {
+  const question = `${verb} ${what}?`;
+  let plan = await post(path, { ...body, dry_run: true });
+  if (plan.error && canForce && plan.allowed?.includes("force")) {
+    if (!await ask(question, plan.error, { confirm: `${verb} all the same…` })) return false;
+    body = { ...body, force: true };
+    plan = await post(path, { ...body, dry_run: true });
+  }
+  if (plan.error || !plan.changed) {
+    await ask(question, plan.message ?? [plan.error, ...(plan.allowed ?? [])].join(" "));
+    return false;
+  }
+  if (!await ask(question, plan.message, { warnings: plan.warnings, confirm: verb })) return false;
+  const done = await post(path, body);
+  if (done.error) await ask(question, done.error);
+  dispatchEvent(new Event("changed"));
+  return !done.error;
+}
+
+// Enter in a field would press the first button, which is Cancel.
+$("name").addEventListener("keydown", event => {
+  if (event.key !== "Enter") return;
+  event.preventDefault();
+  $("dialog").close("yes");
+});

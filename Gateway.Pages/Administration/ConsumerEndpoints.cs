@@ -1,0 +1,166 @@
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>The page of one consumer, and the actions on consumers.</summary>
+internal sealed class ConsumerEndpoints(
+    JetStreamCalls jetStream, IChannelAdministration channels, IMessageAdministration messages, IClientAdministration clients, TimeProvider time)
+{
+    private const int MaxReaders = 50;
+
+    /// <summary>Maps <c>GET /bayou/consumer</c>, and <c>POST /bayou/consumers/create</c>, <c>update</c>, <c>pause</c> and <c>delete</c>.</summary>
+    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
+    {
+        responder.MapContents(endpoints, "/bayou/consumer", ReadAsync);
+        MapAction<ConsumerConfigRequest>("create", CreateAsync);
+        MapAction<ConsumerConfigRequest>("update", UpdateAsync);
+        MapAction<PauseConsumerRequest>("pause", PauseAsync);
+        MapAction<ConsumerRequest>("delete", DeleteAsync);
+
+        void MapAction<T>(string name, Func<string, string, T, Task<AdminResult>> act)
+            where T : ConsumerRequest => responder.MapAction<T>(endpoints, $"/bayou/consumers/{name}", request =>
+                request.Stream is not { } stream ? AdministrationResponder.Missing("stream")
+                : request.Consumer is not { } consumer ? AdministrationResponder.Missing("consumer")
+                : act(stream, consumer, request));
+    }
+
+    private async Task<IResult> ReadAsync(IQueryCollection query)
+    {
+        var (stream, name) = (query.Require("stream"), query.Require("consumer"));
+        var info = await jetStream.RequestAsync("CONSUMER.INFO", stream, name);
+        var key = ChannelKey.Parse(stream);
+        var readers = await clients.ListAsync(new ReaderQuestion(key.Account, $"{key.Name}.{name}", (string?)info["config"]!["deliver_subject"]));
+        var channel = (await channels.CountAsync()).Channels.FirstOrDefault(one => one.Stream == stream);
+        var position = channel?.Readers.FirstOrDefault(reader => reader.IsConsumer && reader.Name == name);
+        var oldest = position is null ? null : await FindOldestAsync(channel!.Channel, position);
+        return new ConsumerReport
+        {
+            Stream = stream,
+            Consumer = name,
+            State = position is null ? null : ConsumerOverview.Of(channel!, position).State,
+            Findings = [.. ConsumerFindings.Of(info, readers, position?.Idle ?? default)],
+            Oldest = oldest is null ? null : MessageReport.Of(oldest),
+            Readers = [.. readers.Connections.OrderBy(static reader => reader.PulledSecondsAgo).Take(MaxReaders)],
+            Info = info,
+        };
+    }
+
+    /// <summary>The oldest message that waits for its ack or, if none does, for its delivery.</summary>
+    private async Task<ShownMessage?> FindOldestAsync(string channel, ReaderCount position)
+    {
+        var selection = new MessageSelection
+        {
+            From = position.FirstPending > 0 ? position.FirstPending : position.LastSent + 1,
+            Subjects = position.Filters,
+            Limit = 1,
+            MaxPayloadBytes = AdministrationQuery.MaxShownBytes,
+        };
+        return position.Lag + position.Pending > 0 && await messages.ReadAsync(channel, selection) is { Messages: [var message] } ? message : null;
+    }
+
+    private async Task<AdminResult> CreateAsync(string stream, string name, ConsumerConfigRequest request)
+    {
+        var config = ConfigChanges.Apply(new JsonObject { ["durable_name"] = name, ["ack_policy"] = "explicit" }, request.Config);
+        await (request.DryRun ? jetStream.RequestAsync("STREAM.INFO", stream) : PutAsync(stream, name, config, "create"));
+        return ConfigChanges.Done($"Consumer {name} of {stream} is created.");
+    }
+
+    private async Task<AdminResult> UpdateAsync(string stream, string name, ConsumerConfigRequest request) => await ConfigChanges.UpdateAsync(
+        $"Consumer {name} of {stream}", await jetStream.RequestAsync("CONSUMER.INFO", stream, name), request.Config, request.DryRun,
+        config => PutAsync(stream, name, config, "update"));
+
+    private Task<JsonObject> PutAsync(string stream, string name, JsonObject config, string action) => jetStream.RequestAsync(
+        "CONSUMER.CREATE", stream, name, new JsonObject { ["stream_name"] = ChannelKey.Parse(stream).Name, ["config"] = config, ["action"] = action });
+
+    private async Task<AdminResult> PauseAsync(string stream, string name, PauseConsumerRequest request)
+    {
+        var until = request.Until is null ? null : ReadEnd(request.Until);
+        var isPaused = (bool?)(await jetStream.RequestAsync("CONSUMER.INFO", stream, name))["paused"] == true;
+        if (until is null && !isPaused)
+        {
+            return new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Consumer {name} of {stream} is not paused." };
+        }
+
+        if (!request.DryRun)
+        {
+            await jetStream.RequestAsync("CONSUMER.PAUSE", stream, name, new JsonObject { ["pause_until"] = until });
+        }
+
+        return ConfigChanges.Done($"Consumer {name} of {stream} {(until is null ? "delivers again" : $"delivers nothing until {until}")}.");
+    }
+
+    private string ReadEnd(string text)
+    {
+        var now = time.GetUtcNow();
+        var end = GoDuration.TryParse(text, out var pause) ? now + pause : AdministrationQuery.TryReadTime(text, out var moment) ? moment : now;
+        return end.UtcTicks > now.UtcTicks
+            ? GoFormat.Time(DateTimeOffset.FromUnixTimeSeconds(end.ToUnixTimeSeconds() + (end.Millisecond > 0 ? 1 : 0)))
+            : throw new AdminRefusedException(
+                AdminOutcome.Incomplete, $"\"{text}\" is neither a duration such as 90m nor a later time such as 2036-01-31T14:00Z.");
+    }
+
+    private async Task<AdminResult> DeleteAsync(string stream, string name, ConsumerRequest request)
+    {
+        var info = await jetStream.RequestAsync("CONSUMER.INFO", stream, name);
+        if (!request.DryRun)
+        {
+            await jetStream.RequestAsync("CONSUMER.DELETE", stream, name);
+        }
+
+        var left = ConfigChanges.Count((long)info["num_pending"]! + (long)info["num_ack_pending"]!, "message");
+        return ConfigChanges.Done($"Consumer {name} of {stream} is deleted with its position, {left} before the end.");
+    }
+}
+
+/// <summary>The content of <c>/bayou/consumer</c>.</summary>
+internal sealed record ConsumerReport : Report
+{
+    public required string Stream { get; init; }
+
+    public required string Consumer { get; init; }
+
+    /// <summary>Null for a consumer whose position is in no log, such as an ordered one.</summary>
+    public ConsumerHealth? State { get; init; }
+
+    /// <summary>Sentences on why the consumer is late.</summary>
+    public required IReadOnlyList<string> Findings { get; init; }
+
+    /// <summary>The oldest message that it has not finished.</summary>
+    public MessageReport? Oldest { get; init; }
+
+    /// <summary>The connected clients that subscribe to it or have pulled from it.</summary>
+    public required IReadOnlyList<ConnectedClient> Readers { get; init; }
+
+    /// <summary>The answer of JetStream to <c>CONSUMER.INFO</c>.</summary>
+    public required JsonObject Info { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/consumers/delete</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal record ConsumerRequest : StreamRequest
+{
+    public string? Consumer { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/consumers/create</c> and <c>update</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record ConsumerConfigRequest : ConsumerRequest
+{
+    /// <inheritdoc cref="StreamConfigRequest.Config"/>
+    public JsonObject? Config { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/consumers/pause</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record PauseConsumerRequest : ConsumerRequest
+{
+    /// <summary>A time, or a duration from now; null ends a pause.</summary>
+    public string? Until { get; init; }
+}

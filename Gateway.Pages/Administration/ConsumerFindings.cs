@@ -1,0 +1,49 @@
+using System.Text.Json.Nodes;
+using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces.Administration;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>Says in words why a consumer is late. Pure.</summary>
+internal static class ConsumerFindings
+{
+    /// <param name="info">JetStream's description of the consumer.</param>
+    /// <param name="readers">The clients that read it.</param>
+    /// <param name="idle">For how long it has had work and finished no message.</param>
+    public static IEnumerable<string> Of(JsonObject info, ClientCensus readers, TimeSpan idle)
+    {
+        var (lag, pending, redelivered) = ((long)info["num_pending"]!, (long)info["num_ack_pending"]!, (long)info["num_redelivered"]!);
+        var config = info["config"]!;
+        yield return lag + pending == 0
+            ? "It has finished every message."
+            : $"It is behind by {Messages(lag + pending)}: {lag:n0} not delivered yet, {pending:n0} delivered and not acknowledged.";
+        if ((bool?)info["paused"] == true)
+        {
+            yield return $"It is paused until {config["pause_until"]}.";
+        }
+
+        if (idle >= ReaderCount.StallTime)
+        {
+            yield return $"It has finished no message for at least {GoFormat.Uptime(idle)}.";
+        }
+
+        if (redelivered > 0 && pending > 0)
+        {
+            var wait = GoFormat.Duration(TimeSpan.FromTicks(((long?)config["ack_wait"] ?? 0) / TimeSpan.NanosecondsPerTick));
+            yield return $"It has delivered {Messages(redelivered)} more than once: the client fails, or takes longer than the ack wait of {wait}.";
+        }
+
+        if (lag > 0 && (long?)config["max_ack_pending"] is > 0 and var limit && pending >= limit)
+        {
+            yield return $"It delivers nothing new until an ack comes, because max_ack_pending is {limit:n0}.";
+        }
+
+        // Clients of a nats-server that is joined by a route are not known here, but their requests and subscriptions are.
+        if (readers is { Connections.Count: 0, UnansweredCount: 0 } && (int?)info["num_waiting"] is null or 0 && (bool?)info["push_bound"] != true)
+        {
+            yield return config["deliver_subject"] is { } subject ? $"No client subscribes to {subject}." : "No connected client has asked it for messages.";
+        }
+    }
+
+    private static string Messages(long count) => ConfigChanges.Count(count, "message");
+}

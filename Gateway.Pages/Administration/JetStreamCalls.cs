@@ -1,0 +1,63 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Microsoft.AspNetCore.Http;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>Calls JetStream's API for the operator, and puts its errors into sentences.</summary>
+internal sealed class JetStreamCalls(IStreamAdministration? jetStream)
+{
+    /// <summary>JetStream's code for an account without it. Its status is that of a server that cannot answer now.</summary>
+    private const int NotEnabledForAccount = 10039;
+
+    /// <summary>Sends a request about a stream, which has its account before it, or about one of its consumers.</summary>
+    /// <exception cref="AdminRefusedException">JetStream is off, or answers with an error.</exception>
+    public Task<JsonObject> RequestAsync(string operation, string stream, string? consumer = null, JsonObject? body = null)
+    {
+        var key = ChannelKey.Parse(stream);
+        var names = consumer is null ? Check(key.Name) : $"{Check(key.Name)}.{Check(consumer)}";
+        return SendAsync(key.Account, $"{operation}.{names}", body, consumer is null ? $"Stream {stream}" : $"Consumer {consumer} of {stream}");
+    }
+
+    /// <summary>The stream that stores a subject; null if there is none.</summary>
+    public async Task<string?> FindStreamAsync(string account, string subject) =>
+        (await SendAsync(account, "STREAM.NAMES", new JsonObject { ["subject"] = subject }, $"Account {account}"))["streams"] is JsonArray { Count: > 0 } names
+            ? (string?)names[0]
+            : null;
+
+    /// <summary>Publishes a message to a stream; returns null if it was stored, else the reason.</summary>
+    public async Task<string?> PublishAsync(string account, string subject, ReadOnlyMemory<byte> headers, ReadOnlyMemory<byte> payload) =>
+        await Require().PublishAsync(account, subject, headers, payload) is { } ack
+            ? (string?)JsonNode.Parse(ack)?["error"]?["description"]
+            : "no ack came in time, so it may or may not be stored";
+
+    private async Task<JsonObject> SendAsync(string account, string subject, JsonObject? body, string about)
+    {
+        var answer = JsonNode.Parse(await Require().RequestAsync(account, subject, body is null ? [] : JsonSerializer.SerializeToUtf8Bytes(body)))!.AsObject();
+        return answer["error"] is not { } error ? answer : throw new AdminRefusedException(
+            (int?)error["code"] switch
+            {
+                StatusCodes.Status404NotFound => AdminOutcome.NotFound,
+                StatusCodes.Status503ServiceUnavailable when (int?)error["err_code"] != NotEnabledForAccount => AdminOutcome.Unavailable,
+                _ => AdminOutcome.Refused,
+            },
+            $"{about}: {error["description"]}.");
+    }
+
+    private IStreamAdministration Require() => jetStream ?? throw new AdminRefusedException(
+        AdminOutcome.Refused, "JetStream is not enabled on this server: start it with -js, or with \"jetstream: enabled\" in its configuration.");
+
+    /// <summary>A name becomes a token of a subject, so one with a dot would make another request of it.</summary>
+    private static string Check(string name) => name.Length > 0 && !name.Any(static letter => letter is '.' or '*' or '>' || char.IsWhiteSpace(letter))
+        ? name
+        : throw new AdminRefusedException(AdminOutcome.Incomplete, $"\"{name}\" is no name for a stream or consumer: it has no spaces, and none of . * > / \\");
+}
+
+/// <summary>Ends a page or action that cannot go on, with a sentence for the operator.</summary>
+internal sealed class AdminRefusedException(AdminOutcome outcome, string message) : Exception(message)
+{
+    public AdminResult Result => new() { Outcome = outcome, Message = Message };
+}

@@ -1,0 +1,152 @@
+using System.Buffers;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>Publishes stored messages again: dead letters to where they came from, others to where they are.</summary>
+internal sealed class MessageResend(IMessageAdministration messages, IChannelAdministration channels, JetStreamCalls jetStream)
+{
+    private const int MaxCount = 100;
+
+    private static readonly SearchValues<char> NotInSubjects = SearchValues.Create("*> \t\r\n");
+
+    /// <summary>Headers that were meant for the first publish, or that a server added. A message id would make the copy a duplicate.</summary>
+    private static readonly string[] Spent =
+    [
+        "Nats-Msg-Id:", "Nats-Expected-", "Nats-Batch-", "Nats-Rollup:", "Nats-Schedule", "Nats-Trace-", "Nats-Stream:", "Nats-Stream-Source:", "Nats-Subject:",
+        "Nats-Sequence:", "Nats-Last-Sequence:", "Nats-Time-Stamp:",
+    ];
+
+    private static readonly string[] Advisories =
+        ["io.nats.jetstream.advisory.v1.max_deliver", "io.nats.jetstream.advisory.v1.terminated", "io.nats.jetstream.advisory.v1.nak"];
+
+    public async Task<AdminResult> ExecuteAsync(ResendRequest request)
+    {
+        if (request.Sequences is not { Count: > 0 and <= MaxCount } sequences)
+        {
+            throw new AdminRefusedException(AdminOutcome.Incomplete, $"Name 1 to {MaxCount} sequences.");
+        }
+
+        var name = request.Stream ?? request.Channel ?? throw new AdminRefusedException(AdminOutcome.Incomplete, "The request lacks stream or channel.");
+        var source = request.Stream is null ? name : await FindChannelAsync(name);
+
+        // All are checked before the first is sent.
+        var letters = new List<Letter>();
+        foreach (var sequence in sequences.Distinct().Order())
+        {
+            letters.Add(await AddressAsync(ChannelKey.Parse(source), await ReadAsync(source, name, sequence), request.To));
+        }
+
+        for (var i = 0; i < letters.Count && !request.DryRun; i++)
+        {
+            if (await SendAsync(letters[i]) is { } reason)
+            {
+                throw new AdminRefusedException(AdminOutcome.Refused, $"Message {letters[i].Sequence} was not sent: {reason}. The {i} before it were.");
+            }
+        }
+
+        var places = letters.CountBy(static letter => letter.Place).Select(static place => $"{ConfigChanges.Count(place.Value, "message")} to {place.Key}");
+        return ConfigChanges.Done($"Publishes {string.Join(", ", places)}. What is in {name} stays there.");
+    }
+
+    private async Task<Letter> AddressAsync(ChannelKey source, ShownMessage message, string? to)
+    {
+        var sequence = message.Sequence;
+        if (message.Subject is null)
+        {
+            // A dead letter's reply field is "orders.new?sequence=42&deliveries=5&...".
+            var origin = message.ReplyTo?.Split("?sequence=") is [var escaped, _] ? Uri.UnescapeDataString(escaped) : source.Name;
+            var channel = source.Beside(to ?? origin).ToString();
+            var plan = ChannelKey.IsName(to ?? origin)
+                ? await channels.PublishAsync(channel, default, dryRun: true)
+                : new AdminResult { Outcome = AdminOutcome.Refused, Message = $"\"{to ?? origin}\" is no name for a channel." };
+            return plan.Outcome == AdminOutcome.Done
+                ? new Letter(sequence, source.Account, channel, message, $"channel {channel}")
+                : throw new AdminRefusedException(plan.Outcome, plan.Message);
+        }
+
+        if (ReadAdvisory(message.Payload!.Value) is var (stream, original) && ChannelKey.IsName(stream))
+        {
+            var name = source.Beside(stream).ToString();
+            message = await ReadAsync(await FindChannelAsync(name), name, original);
+            if (message.Subject is null)
+            {
+                return await AddressAsync(ChannelKey.Parse(await FindChannelAsync(name)), message, to) with { Sequence = sequence };
+            }
+        }
+
+        // Only to a stream: its ack shows that the message has arrived, and a header cannot steer the operator to the subjects of an API.
+        var subject = to ?? HeaderBlock.FindText(message.Headers.Span, "Nats-Subject"u8) ?? message.Subject;
+        var isSubject = ChannelPattern.IsValid(subject) && !subject.AsSpan().ContainsAny(NotInSubjects)
+            && !subject.StartsWith("$JS.API.", StringComparison.Ordinal);
+        return isSubject && await jetStream.FindStreamAsync(source.Account, subject) is { } target
+            ? new Letter(sequence, source.Account, subject, message, $"{subject} in stream {target}")
+            : throw new AdminRefusedException(AdminOutcome.Refused, $"Message {sequence} would go to {subject}, which no stream stores. Name another subject.");
+    }
+
+    private async Task<string?> SendAsync(Letter letter)
+    {
+        var message = letter.Message;
+        if (message.Subject is null)
+        {
+            var result = await channels.PublishAsync(letter.Target, message.Payload!.Value, dryRun: false);
+            return result.Outcome == AdminOutcome.Done ? null : result.Message.TrimEnd('.');
+        }
+
+        var headers = HeaderBlock.Rewrite(message.Headers.Span, added: "", Spent);
+        return await jetStream.PublishAsync(letter.Account, letter.Target, headers.AsSpan().Count("\r\n"u8) > 2 ? headers : default, message.Payload!.Value);
+    }
+
+    /// <summary>The message that one of JetStream's advisories is about; null for any other payload.</summary>
+    private static (string Stream, ulong Sequence)? ReadAdvisory(ReadOnlyMemory<byte> payload)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<Advisory>(payload.Span) is { Stream: { } stream } advisory && Advisories.Contains(advisory.Type)
+                ? (stream, advisory.Sequence)
+                : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+
+    private async Task<string> FindChannelAsync(string stream) =>
+        await messages.FindChannelAsync(stream) ?? throw new AdminRefusedException(AdminOutcome.NotFound, $"There is no stream {stream}.");
+
+    private async Task<ShownMessage> ReadAsync(string channel, string name, ulong sequence) =>
+        await messages.ReadAsync(channel, new MessageSelection { From = sequence, Before = sequence + 1, Limit = 1 })
+            is { Messages: [{ Payload: not null } one] }
+            ? one
+            : throw new AdminRefusedException(AdminOutcome.NotFound, $"{name} has no message {sequence}, or none that can be read.");
+
+    /// <param name="Sequence">The sequence that the operator named.</param>
+    /// <param name="Account">The account.</param>
+    /// <param name="Target">A subject or, for a message without one, a channel.</param>
+    /// <param name="Message">The message to send.</param>
+    /// <param name="Place">The target in words.</param>
+    private sealed record Letter(ulong Sequence, string Account, string Target, ShownMessage Message, string Place);
+
+    private sealed record Advisory(
+        [property: JsonPropertyName("type")] string? Type,
+        [property: JsonPropertyName("stream")] string? Stream,
+        [property: JsonPropertyName("stream_seq")] ulong Sequence);
+}
+
+/// <summary>The body of <c>/bayou/messages/resend</c>, which names a stream or a channel.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record ResendRequest : StreamRequest
+{
+    public string? Channel { get; init; }
+
+    public IReadOnlyList<ulong>? Sequences { get; init; }
+
+    /// <summary>Another subject or, for the messages of a channel, another channel.</summary>
+    public string? To { get; init; }
+}

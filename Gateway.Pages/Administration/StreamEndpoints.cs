@@ -1,0 +1,120 @@
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>The page of one stream, and the actions on streams.</summary>
+internal sealed class StreamEndpoints(JetStreamCalls jetStream, IMessageAdministration messages, StreamHistory? history = null)
+{
+    /// <summary>Maps <c>GET /bayou/stream</c>, and <c>POST /bayou/streams/create</c>, <c>update</c>, <c>purge</c> and <c>delete</c>.</summary>
+    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
+    {
+        AdministrationResponder.MapPage(endpoints, "/bayou/stream", ReadAsync);
+        MapAction<StreamConfigRequest>("create", CreateAsync);
+        MapAction<StreamConfigRequest>("update", UpdateAsync);
+        MapAction<PurgeStreamRequest>("purge", PurgeAsync);
+        MapAction<StreamRequest>("delete", DeleteAsync);
+
+        void MapAction<T>(string name, Func<string, T, Task<AdminResult>> act)
+            where T : StreamRequest => responder.MapAction<T>(endpoints, $"/bayou/streams/{name}", request =>
+                request.Stream is { } stream ? act(stream, request) : AdministrationResponder.Missing("stream"));
+    }
+
+    private async Task<StreamReport> ReadAsync(IQueryCollection query)
+    {
+        var name = query.Require("stream");
+        var info = await jetStream.RequestAsync("STREAM.INFO", name);
+        var samples = history is not null && await messages.FindChannelAsync(name) is { } channel ? history.Of(channel) : ([], []);
+        return new StreamReport { Stream = name, Info = info, Rates = samples.Rates, Lags = samples.Lags };
+    }
+
+    private async Task<AdminResult> CreateAsync(string name, StreamConfigRequest request)
+    {
+        var config = ConfigChanges.Apply(new JsonObject { ["name"] = ChannelKey.Parse(name).Name }, request.Config);
+        if (!request.DryRun)
+        {
+            config = (await jetStream.RequestAsync("STREAM.CREATE", name, body: config))["config"]!.AsObject();
+        }
+
+        var subjects = config["subjects"] is JsonArray { Count: > 0 } list ? $", and stores {string.Join(", ", list)}" : "";
+        return ConfigChanges.Done($"Stream {name} is created{subjects}.");
+    }
+
+    private async Task<AdminResult> UpdateAsync(string name, StreamConfigRequest request) => await ConfigChanges.UpdateAsync(
+        $"Stream {name}", await jetStream.RequestAsync("STREAM.INFO", name), request.Config, request.DryRun,
+        config => jetStream.RequestAsync("STREAM.UPDATE", name, body: config));
+
+    private async Task<AdminResult> PurgeAsync(string name, PurgeStreamRequest request)
+    {
+        // JetStream reads a bound of 0 as none, and would remove everything.
+        var held = request.Before is 0 or 1 ? 0 : (long)(await jetStream.RequestAsync("STREAM.INFO", name))["state"]!["messages"]!;
+        var body = new JsonObject { ["filter"] = request.Subject, ["seq"] = request.Before, ["keep"] = request.Keep };
+        var count = request.DryRun || held == 0 ? held : (long)(await jetStream.RequestAsync("STREAM.PURGE", name, body: body))["purged"]!;
+        var isBound = request.DryRun && request is not { Subject: null, Before: null, Keep: null };
+        return count == 0
+            ? new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Stream {name} holds no such messages." }
+            : ConfigChanges.Done($"Stream {name} loses {(isBound ? "up to " : "")}{ConfigChanges.Count(count, "message")}. Its consumers stay.");
+    }
+
+    private async Task<AdminResult> DeleteAsync(string name, StreamRequest request)
+    {
+        var state = (await jetStream.RequestAsync("STREAM.INFO", name))["state"]!;
+        if (!request.DryRun)
+        {
+            await jetStream.RequestAsync("STREAM.DELETE", name);
+        }
+
+        var (held, consumers) = (ConfigChanges.Count((long)state["messages"]!, "message"), ConfigChanges.Count((long)state["consumer_count"]!, "consumer"));
+        return ConfigChanges.Done($"Stream {name} is deleted, with {held} and {consumers}.");
+    }
+}
+
+/// <summary>The content of <c>/bayou/stream</c>.</summary>
+internal sealed record StreamReport : Report
+{
+    public required string Stream { get; init; }
+
+    /// <summary>The answer of JetStream to <c>STREAM.INFO</c>.</summary>
+    public required JsonObject Info { get; init; }
+
+    /// <summary>Messages stored per second, every five seconds and oldest first; empty where the server has no dashboard.</summary>
+    public required IReadOnlyList<double> Rates { get; init; }
+
+    /// <summary>The lag of the consumer that was farthest behind, at the same times.</summary>
+    public required IReadOnlyList<ulong> Lags { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/streams/delete</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal record StreamRequest : IActionRequest
+{
+    public string? Stream { get; init; }
+
+    public bool DryRun { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/streams/create</c> and <c>update</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record StreamConfigRequest : StreamRequest
+{
+    /// <summary>The fields of JetStream's configuration to set; the others keep their values.</summary>
+    public JsonObject? Config { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/streams/purge</c>; without a bound all messages are removed.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record PurgeStreamRequest : StreamRequest
+{
+    public string? Subject { get; init; }
+
+    /// <summary>Messages below this sequence are removed.</summary>
+    public ulong? Before { get; init; }
+
+    /// <summary>Number of the newest messages to keep.</summary>
+    public ulong? Keep { get; init; }
+}

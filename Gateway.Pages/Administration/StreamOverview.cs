@@ -1,0 +1,203 @@
+using Bayou.Grains.Interfaces.Administration;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>A stream or channel as <c>/bayou/streams</c> shows it. The figures are missing while no server with a replica answers.</summary>
+internal sealed record StreamOverview
+{
+    private const int MaxSubjects = 4;
+
+    public static ListOrder<StreamOverview> Order { get; } = new(
+        static row => row.Subjects.Prepend(row.Name),
+        ("name", static row => row.Name),
+        ("subjects", static row => row.Subjects is [var first, ..] ? first : null),
+        ("messages", static row => row.Messages),
+        ("bytes", static row => row.Bytes),
+        ("rate", static row => row.Rate),
+        ("replicas", static row => row.Replicas),
+        ("leader", static row => row.Leader),
+        ("consumers", static row => row.Consumers),
+        ("stalled", static row => row.Stalled),
+        ("max_lag", static row => row.MaxLag),
+        ("pending", static row => row.Pending));
+
+    public required string Name { get; init; }
+
+    /// <summary>The first few of its subjects.</summary>
+    public required IReadOnlyList<string> Subjects { get; init; }
+
+    public long? Messages { get; init; }
+
+    public long? Bytes { get; init; }
+
+    public ulong? FirstSeq { get; init; }
+
+    public ulong? LastSeq { get; init; }
+
+    /// <summary>Messages stored per second; known where the server has a dashboard.</summary>
+    public double? Rate { get; init; }
+
+    public required int Replicas { get; init; }
+
+    public string? Leader { get; init; }
+
+    public required bool Quorum { get; init; }
+
+    /// <summary>Number of consumers and subscriptions.</summary>
+    public required int Consumers { get; init; }
+
+    /// <summary>How many of them are stalled.</summary>
+    public required int Stalled { get; init; }
+
+    public required ulong MaxLag { get; init; }
+
+    public required long Pending { get; init; }
+
+    public static StreamOverview Of(CountedChannel channel, StreamHistory? history) => new()
+    {
+        Name = channel.Name,
+        Subjects = channel.Subjects.Count > MaxSubjects ? [.. channel.Subjects.Take(MaxSubjects)] : channel.Subjects,
+        Messages = channel.Count?.Messages,
+        Bytes = channel.Count?.Bytes,
+        FirstSeq = channel.Count?.FirstSequence,
+        LastSeq = channel.Count?.LastSequence,
+        Rate = history?.RateOf(channel.Channel),
+        Replicas = channel.Replicas,
+        Leader = channel.Count?.Leader,
+        Quorum = channel.Count is { HasQuorum: true },
+        Consumers = channel.Readers.Count,
+        Stalled = channel.Readers.Count(static reader => reader.IsStalled),
+        MaxLag = channel.Readers.Max(static reader => (ulong?)reader.Lag) ?? 0,
+        Pending = channel.Readers.Sum(static reader => (long)reader.Pending),
+    };
+}
+
+/// <summary>A consumer or subscription as <c>/bayou/consumers</c> shows it.</summary>
+internal sealed record ConsumerOverview
+{
+    public static ListOrder<ConsumerOverview> Order { get; } = new(
+        static row => [row.Stream, row.Name, row.QueueGroup, row.ClientId, .. row.Filters],
+        ("stream", static row => $"{row.Stream} {row.Name}"),
+        ("name", static row => row.Name),
+        ("filters", static row => row.Filters is [var first, ..] ? first : null),
+        ("members", static row => row.Members),
+        ("state", static row => (row.State, row.Lag + row.Pending)),
+        ("last_sent", static row => row.LastSent),
+        ("lag", static row => row.Lag),
+        ("pending", static row => row.Pending));
+
+    /// <summary>The stream or channel.</summary>
+    public required string Stream { get; init; }
+
+    /// <summary>The name of the consumer or durable; null for another subscription.</summary>
+    public string? Name { get; init; }
+
+    public string? QueueGroup { get; init; }
+
+    /// <summary>The client of a subscription that is no queue group.</summary>
+    public string? ClientId { get; init; }
+
+    /// <summary>Number of a subscription's clients; null for a consumer.</summary>
+    public int? Members { get; init; }
+
+    public required IReadOnlyList<string> Filters { get; init; }
+
+    public required ConsumerHealth State { get; init; }
+
+    public required ulong LastSent { get; init; }
+
+    public required ulong Lag { get; init; }
+
+    public required ulong Pending { get; init; }
+
+    /// <summary>For how long it has had work and finished no message.</summary>
+    public required long IdleSeconds { get; init; }
+
+    public static ConsumerOverview Of(CountedChannel channel, ReaderCount reader) => new()
+    {
+        Stream = reader.IsConsumer ? channel.Stream : channel.Channel,
+        Name = reader.Name.Length > 0 ? reader.Name : null,
+        QueueGroup = reader.QueueGroup.Length > 0 ? reader.QueueGroup : null,
+        ClientId = reader.IsConsumer || reader.QueueGroup.Length > 0 ? null : reader.Client,
+        Members = reader.IsConsumer ? null : reader.Members,
+        Filters = reader.Filters,
+        State = reader switch
+        {
+            { IsPaused: true } => ConsumerHealth.Paused,
+            { IsStalled: true } => ConsumerHealth.Stalled,
+            { IsConsumer: false, Members: 0 } => ConsumerHealth.Offline,
+            { Lag: 0, Pending: 0 } => ConsumerHealth.Current,
+            _ => ConsumerHealth.Behind,
+        },
+        LastSent = reader.LastSent,
+        Lag = reader.Lag,
+        Pending = reader.Pending,
+        IdleSeconds = (long)reader.Idle.TotalSeconds,
+    };
+}
+
+/// <summary>The states of a consumer or subscription, the worst last.</summary>
+internal enum ConsumerHealth
+{
+    /// <summary>Every message is finished.</summary>
+    Current,
+    Paused,
+
+    /// <summary>A durable subscription without a client.</summary>
+    Offline,
+
+    /// <summary>Messages wait for it.</summary>
+    Behind,
+
+    /// <summary>Messages have waited for a minute, and it has finished none.</summary>
+    Stalled,
+}
+
+/// <summary>The content of <c>/bayou/streams</c>.</summary>
+internal sealed record StreamsReport : PagedReport
+{
+    public required IReadOnlyList<StreamOverview> Streams { get; init; }
+
+    /// <summary>Nodes that did not answer in time.</summary>
+    public required IReadOnlyList<string> Unanswered { get; init; }
+}
+
+/// <summary>The content of <c>/bayou/consumers</c>.</summary>
+internal sealed record ConsumersReport : PagedReport
+{
+    public required IReadOnlyList<ConsumerOverview> Consumers { get; init; }
+
+    /// <summary>Nodes that did not answer in time; the consumers of their streams are missing.</summary>
+    public required IReadOnlyList<string> Unanswered { get; init; }
+}
+
+/// <summary>The content of <c>/bayou/summary</c>.</summary>
+internal sealed record SummaryReport : Report
+{
+    public required string ClusterId { get; init; }
+
+    /// <summary>Whether JetStream is enabled.</summary>
+    public required bool Jetstream { get; init; }
+
+    public required int Streams { get; init; }
+
+    public required int Channels { get; init; }
+
+    public required long Messages { get; init; }
+
+    public required long Bytes { get; init; }
+
+    public required int Consumers { get; init; }
+
+    public required int Subscriptions { get; init; }
+
+    public required int StalledConsumers { get; init; }
+
+    public required int StalledSubscriptions { get; init; }
+
+    /// <summary>Streams and channels without figures or without a majority.</summary>
+    public required int Unavailable { get; init; }
+
+    /// <summary>A sentence about the servers that are down; null if all are up.</summary>
+    public string? Absent { get; init; }
+}

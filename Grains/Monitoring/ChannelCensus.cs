@@ -1,0 +1,175 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Leaders;
+using Bayou.Grains.Metadata;
+using Bayou.Grains.Replicas;
+using Bayou.Records;
+using Bayou.Replication;
+
+namespace Bayou.Grains.Monitoring;
+
+/// <summary>
+/// Counts the channels that this silo answers for, with their subscriptions and consumers. Reads the logs, wakes no channel whose figures are as before, and
+/// runs only when metrics or lists ask for it. Any thread.
+/// </summary>
+public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, TimeProvider time)
+{
+    /// <summary>A reading is used again for this many times as long as it took, so that collectors cannot keep a server with many consumers busy.</summary>
+    private const int RestFactor = 20;
+
+    /// <summary>The rest ends after this long, since a first reading, or one on a busy machine, takes far longer than it works.</summary>
+    private static readonly TimeSpan LongestRest = TimeSpan.FromSeconds(1);
+
+    /// <summary>Channels that a worker counts in one turn, during which its publishes wait.</summary>
+    private const int ChannelsPerTurn = 256;
+
+    private readonly Lock _gate = new();
+    private Task<ChannelCount[]>? _reading;
+    private Task? _placementsChanged;
+    private long _restsUntil;
+    private volatile ChannelCount[] _last = [];
+
+    /// <summary>The last sighting of each reader that was behind. Only the one reading that is under way uses it.</summary>
+    private Dictionary<(GroupId Group, ulong Number), Sighting> _sightings = [];
+
+    /// <summary>The backlogs of the last reading, for instruments, which cannot wait. Begins the next one.</summary>
+    public IEnumerable<Backlog> LastBacklogs
+    {
+        get
+        {
+            _ = ReadAsync();
+            return BacklogsIn(_last);
+        }
+    }
+
+    /// <summary>The subscriptions and consumers that have work left.</summary>
+    public async Task<IReadOnlyList<Backlog>> ReadBacklogsAsync() => [.. BacklogsIn(await ReadAsync())];
+
+    public Task<ChannelCount[]> ReadAsync()
+    {
+        lock (_gate)
+        {
+            if (_reading is null || (_reading.IsCompleted && (_placementsChanged!.IsCompleted || time.GetTimestamp() >= Volatile.Read(ref _restsUntil))))
+            {
+                _placementsChanged = host.Registry.Changed;
+                _reading = ReadAllAsync();
+            }
+
+            return _reading;
+        }
+    }
+
+    private static IEnumerable<Backlog> BacklogsIn(ChannelCount[] channels) =>
+        from channel in channels
+        from reader in channel.Readers
+        where reader.Lag + reader.Pending > 0
+        let key = ChannelKey.Parse(StreamChannels.IsStream(channel.Channel) ? StreamChannels.StreamOf(channel.Channel) : channel.Channel)
+        let owner = reader.QueueGroup.Length > 0 ? reader.QueueGroup : ChannelKey.Parse(reader.Client).Name
+        let name = reader.IsConsumer ? reader.Name : reader.Name.Length > 0 ? $"{owner}/{reader.Name}" : $"{owner}#{reader.Number}"
+        select new Backlog(key.Account, key.Name, name, reader.Lag, reader.Pending, reader.Idle);
+
+    private async Task<ChannelCount[]> ReadAllAsync()
+    {
+        var (begun, now) = (time.GetTimestamp(), UnixTime.ToNanoseconds(time.GetUtcNow()));
+        var (counts, sightings) = (new List<ChannelCount>(), new Dictionary<(GroupId, ulong), Sighting>());
+        foreach (var turn in host.Answered.GroupBy(static channel => channel.Replica.Worker).SelectMany(static channels => channels.Chunk(ChannelsPerTurn)))
+        {
+            var counted = await turn[0].Replica.Worker.RunAsync(() => Array.ConvertAll(turn, channel => Count(channel, now)));
+            counts.AddRange(counted);
+            foreach (var (channel, count) in turn.Zip(counted))
+            {
+                for (var i = 0; i < count.Readers.Length; i++)
+                {
+                    if (count.Readers[i] is var reader && reader.Lag + reader.Pending > 0)
+                    {
+                        var sighting = sightings[(channel.Group, reader.Number)] = await SightAsync(channel, count, reader, begun);
+                        count.Readers[i] = reader with { Lag = sighting.Lag ?? 0, Idle = time.GetElapsedTime(sighting.Since, begun) };
+                    }
+                }
+            }
+        }
+
+        var end = time.GetTimestamp();
+        Volatile.Write(ref _restsUntil, end + Math.Min(RestFactor * (end - begun), (long)(LongestRest.TotalSeconds * time.TimestampFrequency)));
+        _sightings = sightings;
+        return _last = [.. counts];
+    }
+
+    /// <summary>On the channel's worker. The lag includes messages that a consumer's filter leaves out.</summary>
+    private static ChannelCount Count(ChannelReplica channel, long now)
+    {
+        var machine = channel.Foresee();
+        var lasting = machine.Subscriptions.Concat(machine.Consumers).Where(static reader => reader.Consumer is not { IsVolatile: true });
+        ReaderCount[] readers =
+        [
+            .. lasting.Select(reader => new ReaderCount
+            {
+                Number = reader.Number,
+                Name = reader.DurableName,
+                IsConsumer = reader.Consumer is not null,
+                QueueGroup = reader.QueueGroup,
+                Client = reader.Client.Value,
+                Members = reader.Members.Count,
+                Filters = reader.Consumer is { Filters: [_, ..] filters } ? [.. filters] : [],
+                LastSent = reader.LastSent,
+                Lag = channel.CountBetween(Math.Max(reader.LastSent, machine.FirstSequence - 1), machine.LastSequence),
+                Pending = reader.Pending.Count,
+                FirstPending = reader.Pending.IsEmpty ? 0 : reader.FirstUnacknowledged,
+                IsPaused = reader.Consumer?.PausedUntil > now,
+            }),
+        ];
+        return new ChannelCount(channel.Name.Value, machine.MessageCount, (long)machine.Bytes, machine.FirstSequence, machine.LastSequence, readers)
+        {
+            Leader = channel.LeaderName,
+            HasQuorum = channel.Replica.ReachesMajority,
+        };
+    }
+
+    private async Task<Sighting> SightAsync(ChannelReplica channel, ChannelCount count, ReaderCount reader, long now)
+    {
+        var before = _sightings.GetValueOrDefault((channel.Group, reader.Number));
+        var (finished, range) = (reader.LastSent - reader.Pending, (reader.LastSent, count.LastSequence, reader.Lag));
+        var lag = reader.Filters.Length == 0 || reader.Lag == 0 ? reader.Lag
+            : before is { Lag: { } known } && before.Range == range && before.Filters.AsSpan().SequenceEqual(reader.Filters) ? known
+            : await CountMatchesAsync(channel, reader.Name);
+        var hasWork = (lag ?? 0) + reader.Pending > 0 && !reader.IsPaused;
+        var since = hasWork && before is { HasWork: true } && before.Finished == finished ? before.Since : now;
+        return new Sighting(range, reader.Filters, lag, finished, hasWork, since);
+    }
+
+    /// <summary>Only a leader knows which messages match a filter; null without one.</summary>
+    private async Task<ulong?> CountMatchesAsync(ChannelReplica channel, string consumer)
+    {
+        try
+        {
+            return channel.IsLeading && deliveries.ConsumersOf(channel.Group) is { } consumers && await consumers.InspectAsync(consumer) is [var figures]
+                ? figures.PendingCount
+                : null;
+        }
+        catch (ReplicaUnavailableException)
+        {
+            return null;
+        }
+    }
+
+    /// <param name="Range">The messages that were counted against the filters.</param>
+    /// <param name="Filters">The consumer's filters.</param>
+    /// <param name="Lag">The messages that match; null if that is not known.</param>
+    /// <param name="Finished">Messages that were sent and are no longer pending.</param>
+    /// <param name="HasWork">Whether messages wait for the reader, and it is not paused.</param>
+    /// <param name="Since">The timestamp since which it has had work and finished none.</param>
+    private sealed record Sighting((ulong After, ulong Last, ulong Count) Range, string[] Filters, ulong? Lag, ulong Finished, bool HasWork, long Since);
+}
+
+/// <summary>The work that a subscription or consumer has left.</summary>
+/// <param name="Account">The account.</param>
+/// <param name="Stream">The stream or channel.</param>
+/// <param name="Consumer">The consumer; for a subscription its client or queue group, with the durable's name or the subscription's number.</param>
+/// <param name="Lag">Messages that it has not been sent yet.</param>
+/// <param name="Pending">Messages that wait for its ack.</param>
+/// <param name="Idle">For how long it has finished no message.</param>
+public sealed record Backlog(string Account, string Stream, string Consumer, ulong Lag, ulong Pending, TimeSpan Idle)
+{
+    public bool IsStalled => Idle >= ReaderCount.StallTime;
+}

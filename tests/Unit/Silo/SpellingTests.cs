@@ -1,0 +1,24 @@
+using Xunit;
+using static Bayou.Unit.Silo.Loading;
+
+namespace Bayou.Unit.Silo;
+
+/// <summary>Suggestions for misspelt commands, flags and settings.</summary>
+public sealed class SpellingTests
+{
+    [Theory]
+    [InlineData("pbu orders hello", "unknown command \"pbu\"; did you mean pub?\n")]
+    [InlineData("--versoin", "unknown flag --versoin; did you mean --version?\n")]
+    public void CommandOrFlag_GetsOneLine(string arguments, string expected) => Assert.Equal(expected, LoadArguments(arguments.Split(' ')).ErrorOutput);
+
+    [Theory]
+    [InlineData("prot: 4222", "\"prot\"; did you mean port?")]
+    [InlineData("bayou { dashbord: 8321 }", "\"dashbord\"; did you mean dashboard?")]
+    [InlineData("authorization { users: [ { user: a, password: b, permissions: { publsh: x } } ] }", "\"publsh\"; did you mean publish?")]
+    public void Setting_IsNamedWithWhatWasMeant(string text, string expected) =>
+        Assert.EndsWith(expected, Assert.Single(Errors(LoadText(text))), StringComparison.Ordinal);
+
+    [Fact]
+    public void RestOfASecret_StaysHidden() =>
+        Assert.DoesNotContain("horse", LoadText("authorization { user: a, password: correct,horse:battery }").ErrorOutput, StringComparison.Ordinal);
+}
