@@ -17,6 +17,8 @@ readonly CLIENTS=tests/Conformance/Clients # Has the lock file of the clients fr
 readonly SUITE_TIMEOUT=900                 # Seconds; what hangs has failed like anything else.
 readonly COMPILE_BETTER_AFTER=0x2710       # Milliseconds, as the runtime wants them: ten seconds.
 readonly PATIENT="Simulation Mutants"      # Suites that mind no other load.
+readonly TOOLS="$PWD/artifacts/tools"      # Programs that are installed for the tests alone.
+export PATH="$PATH:$TOOLS/bin"
 readonly STAGE="${1:-quick}"
 WORK=$(mktemp -d)
 readonly WORK
@@ -117,8 +119,12 @@ install_programs() {
   [[ -e /usr/include/fuse3/fuse.h ]] || missing+=(fuse3 libfuse3-dev)
   compgen -G '/usr/lib/postgresql/*/bin/postgres' >/dev/null || missing+=(postgresql)
   install "${missing[@]}"
+  install_helm || printf 'helm cannot be had; the tests of the chart are skipped.\n'
   install_node_packages || printf 'npm cannot install the clients in JavaScript; their tests are skipped.\n'
 }
+
+# Debian has no package of it.
+install_helm() { has helm || { has micromamba && micromamba create -q -y -p "$TOOLS" -c conda-forge kubernetes-helm >/dev/null; }; }
 
 # An emulator of another processor, and the libraries there that .NET needs.
 install_emulator() {

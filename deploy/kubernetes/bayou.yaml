@@ -13,6 +13,8 @@ data:
       listen: "0.0.0.0:6222"
       routes: [ "nats://bayou-0.bayou-servers:6222", "nats://bayou-1.bayou-servers:6222", "nats://bayou-2.bayou-servers:6222" ]
     }
+    # kubectl port-forward bayou-0 8321
+    bayou { dashboard: 8321 }
     streaming {
       cluster_id: test-cluster
       dir: /var/lib/bayou/data
@@ -60,10 +62,12 @@ spec:
   podManagementPolicy: Parallel
   selector: { matchLabels: { app: bayou } }
   template:
-    metadata: { labels: { app: bayou } }
+    metadata:
+      labels: { app: bayou }
+      annotations: { prometheus.io/scrape: "true", prometheus.io/port: "8222" }
     spec:
       terminationGracePeriodSeconds: 15
-      securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654 }
+      securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -71,8 +75,11 @@ spec:
               podAffinityTerm: { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: bayou } } }
       containers:
         - name: bayou
-          image: bayou
+          image: bayou:0.1.0
           args: [ "-c", "/etc/bayou/silo.conf" ]
+          # No limit of CPU: a throttled server answers late, and loses its leaderships.
+          resources: { requests: { cpu: "1", memory: 1Gi }, limits: { memory: 1Gi } }
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ ALL ] } }
           env:
             - { name: NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
           ports:
@@ -106,14 +113,18 @@ spec:
   replicas: 2
   selector: { matchLabels: { app: bayou-gateway } }
   template:
-    metadata: { labels: { app: bayou-gateway } }
+    metadata:
+      labels: { app: bayou-gateway }
+      annotations: { prometheus.io/scrape: "true", prometheus.io/port: "8222" }
     spec:
       terminationGracePeriodSeconds: 15
-      securityContext: { runAsNonRoot: true, runAsUser: 1654 }
+      securityContext: { runAsNonRoot: true, runAsUser: 1654, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: bayou
-          image: bayou
+          image: bayou:0.1.0
           args: [ "-c", "/etc/bayou/gateway.conf" ]
+          resources: { requests: { cpu: 500m, memory: 512Mi }, limits: { memory: 512Mi } }
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ ALL ] } }
           env:
             - { name: NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
           ports:
@@ -126,3 +137,10 @@ spec:
             - { name: config, mountPath: /etc/bayou }
       volumes:
         - { name: config, configMap: { name: bayou } }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: bayou-gateway }
+spec:
+  maxUnavailable: 1
+  selector: { matchLabels: { app: bayou-gateway } }

@@ -1,0 +1,24 @@
+{{- if .Values.prometheus.enabled }}
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata: { name: {{ .Release.Name | quote }}, labels: {{ toJson .Values.prometheus.labels }} }
+spec:
+  {{- .Files.Get "alerts.yml" | nindent 2 }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata: { name: {{ .Release.Name }}-servers, labels: {{ toJson .Values.prometheus.labels }} }
+spec:
+  selector: { matchLabels: {{ include "bayou.servers" . }} }
+  podMetricsEndpoints:
+    - { port: monitor, path: /metrics, relabelings: [ { targetLabel: job, replacement: bayou } ] }
+    - { port: monitor, path: /metrics/consumers, relabelings: [ { targetLabel: job, replacement: bayou-consumers } ] }
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata: { name: {{ .Release.Name }}-gateways, labels: {{ toJson .Values.prometheus.labels }} }
+spec:
+  selector: { matchLabels: {{ include "bayou.gateways" . }} }
+  podMetricsEndpoints:
+    - { port: monitor, path: /metrics, relabelings: [ { targetLabel: job, replacement: bayou } ] }
+{{- end }}
