@@ -12,7 +12,7 @@ namespace Bayou.PackageTests;
 /// </summary>
 public sealed class PackageFolder : IAsyncLifetime
 {
-    private static readonly string[] Projects = ["Aspire", "Client", "Dashboard", "Hosting", "Silo", "Testing"];
+    private static readonly string[] Projects = ["Aspire", "Client", "Dashboard", "Hosting", "Postgres", "Silo", "Telemetry", "Testing"];
     private readonly TemporaryDirectory _directory = new();
 
     /// <summary>Collection of the tests that build the sources, one after the other.</summary>

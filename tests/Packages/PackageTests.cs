@@ -73,6 +73,33 @@ public sealed class PackageTests(PackageFolder packages) : IClassFixture<Package
         Assert.Equal(message, await StartAndReadAsync(program));
     }
 
+    /// <summary>Each sample becomes a method in a file of its own, where it has its own usings and those of a new console project.</summary>
+    [Fact]
+    public async Task Samples_compile_as_they_are_written()
+    {
+        string[] projects = ["Aspire", "Client", "Dashboard", "Hosting", "Postgres", "Telemetry", "Testing"];
+        string[] files = [.. projects.Select(static name => $"{name}/README.md"), "samples/Aspire/apphost.cs", "samples/Aspire/worker.cs"];
+        var folder = packages.Create("Samples");
+        foreach (var (number, file) in files.Index())
+        {
+            var text = await File.ReadAllTextAsync(Path.Combine(PackageFolder.Repository, file), TestContext.Current.CancellationToken);
+            var code = file.EndsWith(".md", StringComparison.Ordinal) ? Assert.Single(text.Split("```csharp")[1..]).Split("```")[0] : text;
+            var lines = code.Split('\n').Where(static line => !line.StartsWith("#:", StringComparison.Ordinal))
+                .ToLookup(static line => line.StartsWith("using ", StringComparison.Ordinal) && !line.Contains('=', StringComparison.Ordinal));
+
+            // The SDK of an Aspire application adds this using, and the sample turns this warning off.
+            var aspire = code.Contains("DistributedApplication", StringComparison.Ordinal)
+                ? "#pragma warning disable ASPIRECSHARPAPPS001\nusing Aspire.Hosting;"
+                : "";
+            await File.WriteAllLinesAsync(
+                Path.Combine(folder, $"Sample{number}.cs"),
+                [aspire, .. lines[true], $"static class Sample{number} {{ static async Task RunAsync(string[] args) {{", .. lines[false], "} }"],
+                TestContext.Current.CancellationToken);
+        }
+
+        Assert.True(File.Exists(await packages.CreateProjectAsync("Samples", "return;", [.. projects.Select(static name => $"Bayou.{name}")])));
+    }
+
     /// <summary>Starts the program, waits until it prints the first stored message, and kills it.</summary>
     private static async Task<string> StartAndReadAsync(string program)
     {
