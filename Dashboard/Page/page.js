@@ -1,4 +1,5 @@
 // Finds the view that the address names, and refreshes it while the page is visible. A view's load() reads, and gives a function that shows what it read.
+// The page is plain modules without a framework, so that building the server needs nothing but the .NET SDK.
 
 import * as buckets from "./buckets.js";
 import { channels, subscriptions } from "./channels.js";

@@ -18,33 +18,20 @@ public sealed partial class ChannelAdministration(
     ReplicaHost host, IGrainFactory grains, OperatorPublisher publisher, StreamingOptions options, TimeProvider time, ILogger<ChannelAdministration> logger,
     ChannelCensus census, SiloCalls silos) : IChannelAdministration
 {
+    private volatile Counting? _counting;
+
     public Task<FigurePage<ChannelFigures>> ListAsync(string pattern, int offset, int limit) =>
         grains.GetGrain<IMonitoringGrain>(0).FindChannelsAsync(pattern, offset, limit);
 
-    public async Task<Census> CountAsync()
+    /// <summary>The requests of one refresh of a page come together, and share a census unless channels have come or gone.</summary>
+    public Task<Census> CountAsync()
     {
-        var unanswered = new List<string>();
-        var alive = host.Services.Peers.Current.Silos.Values.Select(static silo => silo.Name).Except(host.AbsentPeers);
-        var answers = await silos.AskAsync(alive, unanswered, _ => census.ReadAsync(), static (_, silo) => silo.CountChannelsAsync());
-        var counts = new Dictionary<string, ChannelCount>(host.Registry.PlacementCount, StringComparer.Ordinal);
-        foreach (var (silo, count) in answers.SelectMany(static answer => answer.Value.Select(count => (answer.Key, count))))
+        if (_counting is not { Census.IsCompleted: false, PlacementsChanged.IsCompleted: false } counting)
         {
-            // While a leadership moves, two silos may answer for one channel.
-            if (!counts.TryAdd(count.Channel, count) && count.Leader == silo)
-            {
-                counts[count.Channel] = count;
-            }
+            _counting = counting = new Counting(host.Registry.Changed, CountAllAsync());
         }
 
-        return new Census([.. host.Registry.Placements.Select(placement => Describe(placement.Key.Value, placement.Value))], unanswered);
-
-        CountedChannel Describe(string channel, ChannelPlacement placement) => new(
-            channel,
-            placement.Stream?.Name ?? StreamChannels.Of(channel),
-            StreamChannels.IsStream(channel),
-            placement.Stream?.Subjects ?? [],
-            placement.Replicas.Count,
-            counts.GetValueOrDefault(channel));
+        return counting.Census;
     }
 
     public Task<AdminResult> CreateAsync(string channel, bool dryRun) => DecideAsync(channel, async () =>
@@ -274,4 +261,32 @@ public sealed partial class ChannelAdministration(
 
     [LoggerMessage(2210, LogLevel.Information, "Durable {Durable} of channel \"{Channel}\" deleted by an operator")]
     private partial void LogDurableDeleted(DurableKey durable, string channel);
+
+    private async Task<Census> CountAllAsync()
+    {
+        var unanswered = new List<string>();
+        var alive = host.Services.Peers.Current.Silos.Values.Select(static silo => silo.Name).Except(host.AbsentPeers);
+        var answers = await silos.AskAsync(alive, unanswered, _ => census.ReadAsync(), static (_, silo) => silo.CountChannelsAsync());
+        var counts = new Dictionary<string, ChannelCount>(host.Registry.PlacementCount, StringComparer.Ordinal);
+        foreach (var (silo, count) in answers.SelectMany(static answer => answer.Value.Select(count => (answer.Key, count))))
+        {
+            // While a leadership moves, two silos may answer for one channel.
+            if (!counts.TryAdd(count.Channel, count) && count.Leader == silo)
+            {
+                counts[count.Channel] = count;
+            }
+        }
+
+        return new Census([.. host.Registry.Placements.Select(placement => Describe(placement.Key.Value, placement.Value))], unanswered);
+
+        CountedChannel Describe(string channel, ChannelPlacement placement) => new(
+            channel,
+            placement.Stream?.Name ?? StreamChannels.Of(channel),
+            StreamChannels.IsStream(channel),
+            placement.Stream?.Subjects ?? [],
+            placement.Replicas.Count,
+            counts.GetValueOrDefault(channel));
+    }
+
+    private sealed record Counting(Task PlacementsChanged, Task<Census> Census);
 }

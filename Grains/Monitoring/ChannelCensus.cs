@@ -100,31 +100,32 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
     private static ChannelCount Count(ChannelReplica channel, long now)
     {
         var machine = channel.Foresee();
-        var lasting = machine.Subscriptions.Concat(machine.Consumers).Where(static reader => reader.Consumer is not { IsVolatile: true });
-        ReaderCount[] readers =
-        [
-            .. lasting.Select(reader => new ReaderCount
-            {
-                Number = reader.Number,
-                Name = reader.DurableName,
-                IsConsumer = reader.Consumer is not null,
-                QueueGroup = reader.QueueGroup,
-                Client = reader.Client.Value,
-                Members = reader.Members.Count,
-                Filters = reader.Consumer is { Filters: [_, ..] filters } ? [.. filters] : [],
-                LastSent = reader.LastSent,
-                Lag = channel.CountBetween(Math.Max(reader.LastSent, machine.FirstSequence - 1), machine.LastSequence),
-                Pending = reader.Pending.Count,
-                FirstPending = reader.Pending.IsEmpty ? 0 : reader.FirstUnacknowledged,
-                IsPaused = reader.Consumer?.PausedUntil > now,
-            }),
-        ];
+        var readers = machine.Subscriptions.Count + machine.Consumers.Count == 0 ? [] : CountReaders(channel, machine, now);
         return new ChannelCount(channel.Name.Value, machine.MessageCount, (long)machine.Bytes, machine.FirstSequence, machine.LastSequence, readers)
         {
             Leader = channel.LeaderName,
             HasQuorum = channel.Replica.ReachesMajority,
         };
     }
+
+    private static ReaderCount[] CountReaders(ChannelReplica channel, ChannelStateMachine machine, long now) =>
+    [
+        .. machine.Subscriptions.Concat(machine.Consumers).Where(static reader => reader.Consumer is not { IsVolatile: true }).Select(reader => new ReaderCount
+        {
+            Number = reader.Number,
+            Name = reader.DurableName,
+            IsConsumer = reader.Consumer is not null,
+            QueueGroup = reader.QueueGroup,
+            Client = reader.Client.Value,
+            Members = reader.Members.Count,
+            Filters = reader.Consumer is { Filters: [_, ..] filters } ? [.. filters] : [],
+            LastSent = reader.LastSent,
+            Lag = channel.CountBetween(Math.Max(reader.LastSent, machine.FirstSequence - 1), machine.LastSequence),
+            Pending = reader.Pending.Count,
+            FirstPending = reader.Pending.IsEmpty ? 0 : reader.FirstUnacknowledged,
+            IsPaused = reader.Consumer?.PausedUntil > now,
+        }),
+    ];
 
     private async Task<Sighting> SightAsync(ChannelReplica channel, ChannelCount count, ReaderCount reader, long now)
     {

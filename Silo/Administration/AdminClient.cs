@@ -67,9 +67,9 @@ internal sealed class AdminClient : IDisposable
             var text = await response.Content.ReadAsStringAsync(cancellation);
             return new AdminAnswer(response.StatusCode, text, JsonElement.Parse(text));
         }
-        catch (JsonException exception)
+        catch (JsonException)
         {
-            throw new HttpRequestException("The server at this address is not a Bayou server.", exception);
+            throw new HttpRequestException("This address has no such page. It may be a gateway, an older version, or another program than Bayou.");
         }
         catch (TaskCanceledException exception) when (!cancellation.IsCancellationRequested)
         {
