@@ -67,9 +67,9 @@ internal sealed class AdminClient : IDisposable
             var text = await response.Content.ReadAsStringAsync(cancellation);
             return new AdminAnswer(response.StatusCode, text, JsonElement.Parse(text));
         }
-        catch (JsonException)
+        catch (JsonException exception)
         {
-            throw new HttpRequestException("This address has no such page. It may be a gateway, an older version, or another program than Bayou.");
+            throw new HttpRequestException("This address has no such page. It may be a gateway, an older version, or another program than Bayou.", exception);
         }
         catch (TaskCanceledException exception) when (!cancellation.IsCancellationRequested)
         {

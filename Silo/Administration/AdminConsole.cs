@@ -144,7 +144,8 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
     /// <summary>Reports an unreachable server, with hints: a server has a monitoring port only if it was started with one.</summary>
     private async Task<int> ReportUnavailableAsync(ParseResult parse, HttpRequestException exception)
     {
-        await errors.WriteLineAsync($"{parse.GetValue(_server)}: {exception.GetBaseException().Message}");
+        var cause = exception.InnerException is JsonException ? exception : exception.GetBaseException();
+        await errors.WriteLineAsync($"{parse.GetValue(_server)}: {cause.Message}");
         if (exception.HttpRequestError == HttpRequestError.SecureConnectionError)
         {
             await errors.WriteLineAsync("If the certificate comes from an authority of your own, install that, or on Linux name its file in SSL_CERT_FILE.");
