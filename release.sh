@@ -44,7 +44,7 @@ build() {
     packages) dotnet pack -c Release -p:RunAnalyzers=false -o "$OUT" -v quiet ;;
     chart) helm package deploy/helm/bayou --version "$VERSION" --app-version "$VERSION" --destination "$OUT" ;;
     image) docker buildx build --platform linux/amd64,linux/arm64 --tag "bayou:$VERSION" --output "type=oci,dest=$OUT/bayou-$VERSION-image.tar" . ;;
-    sbom) dotnet tool exec "$SBOM_TOOL" --yes -- Silo/Silo.csproj --recursive --exclude-dev --set-name Bayou --set-version "$VERSION" \
+    sbom) dotnet tool exec "$SBOM_TOOL" --yes -- Silo/Silo.csproj --exclude-dev --set-name Bayou --set-version "$VERSION" \
       --output-format Json --output "$OUT" --filename "bayou-$VERSION.cdx.json" >"$WORK/sbom.log" || fail "$(<"$WORK/sbom.log")" ;;
     *) archive "$1" ;;
   esac
