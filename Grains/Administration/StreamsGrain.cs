@@ -91,27 +91,15 @@ public sealed class StreamsGrain(
         while (true)
         {
             var changed = host.Registry.Changed;
-
-            // Read before the streams: they change one by one, and not in the order of their versions.
-            var (known, streams) = (Math.Max(version, host.Registry.StreamVersion), host.Registry.Streams);
-            var (news, total) = (new List<StreamSettings>(), 0);
-            foreach (var (_, stream) in streams)
+            var (news, total, known) = host.Registry.Streams.Since(version);
+            if (isRaised || news.Length > 0 || total != count || time.GetElapsedTime(begun) >= WatchTime || stopping.Task.IsCompleted)
             {
-                total++;
-                if (stream.Version > version)
-                {
-                    news.Add(stream);
-                }
-            }
-
-            if (isRaised || news.Count > 0 || total != count || time.GetElapsedTime(begun) >= WatchTime || stopping.Task.IsCompleted)
-            {
-                var all = news.Count == 0 && total != count ? streams.Values.ToArray() : null;
+                var all = news.Length == 0 && total != count ? host.Registry.Streams.All.ToArray() : null;
 
                 // Completes the pending WhenAny. Else the task for the next change, which may never come, would keep it in memory.
                 stopping.TrySetResult();
                 return new StreamNews(
-                    known, all ?? [.. news], IsComplete: all is not null, all?.Length ?? total, host.Services.Peers.Current.Silos.Count, host.Level);
+                    known, all ?? news, IsComplete: all is not null, all?.Length ?? total, host.Services.Peers.Current.Silos.Count, host.Level);
             }
 
             await Task.WhenAny(changed, stopping.Task).EndsWithinAsync(WatchTime, time);
@@ -226,18 +214,14 @@ public sealed class StreamsGrain(
 
     private StreamSettings? Find(string name) =>
         host.Registry.PlacementOf(new ChannelName(StreamChannels.ChannelOf(name)))?.Stream
-        ?? host.Registry.Streams.GetValueOrDefault(name)
+        ?? host.Registry.Streams.Find(name)
         ?? OfChannels(channel => channel.Length == name.Length && StreamChannels.Of(channel) == name).FirstOrDefault();
 
-    private IEnumerable<StreamSettings> All() => host.Registry.Placements
-        .Select(static placement => placement.Value.Stream)
-        .OfType<StreamSettings>()
-        .Concat(OfChannels(static _ => true))
-        .DistinctBy(static stream => stream.Name);
+    private IEnumerable<StreamSettings> All() => host.Registry.Streams.All.Concat(OfChannels(static _ => true)).DistinctBy(static stream => stream.Name);
 
     /// <summary>NATS Streaming channels as streams. If two channels map to the same stream name, the older one gets it.</summary>
-    private IEnumerable<StreamSettings> OfChannels(Func<string, bool> isWanted) => host.Registry.Placements
-        .Where(placement => placement.Value.Stream is null && isWanted(placement.Key.Value))
+    private IEnumerable<StreamSettings> OfChannels(Func<string, bool> isWanted) => host.Registry.WithoutStream
+        .Where(placement => isWanted(placement.Key.Value))
         .OrderBy(static placement => placement.Value.Group)
         .Select(placement => StreamChannels.Of(
             placement.Key.Value, ChannelLimitsResolver.Resolve(options, placement.Key.Value), placement.Value.Replicas.Count, version: 0));

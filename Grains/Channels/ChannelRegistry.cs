@@ -26,10 +26,9 @@ internal sealed class ChannelRegistry(
     private readonly ConcurrentDictionary<ChannelName, ChannelPlacement> _placements = new();
     private readonly ConcurrentDictionary<GroupId, ChannelPlacement> _placementsByGroup = new();
     private readonly ConcurrentDictionary<GroupId, Replica> _letGo = new();
-    private readonly ConcurrentDictionary<string, StreamSettings> _streams = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<ChannelName, ChannelPlacement> _withoutStream = new();
     private readonly StreamCopiers _copiers = new();
     private readonly Lock _gate = new();
-    private ulong _streamVersion;
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public IReadOnlyCollection<ChannelReplica> All => (IReadOnlyCollection<ChannelReplica>)_byGroup.Values;
@@ -58,11 +57,11 @@ internal sealed class ChannelRegistry(
         }
     }
 
-    /// <summary>The channels that have settings of JetStream, by the names of their streams. Any thread.</summary>
-    public IReadOnlyDictionary<string, StreamSettings> Streams => _streams;
+    /// <summary>The settings of the channels that are streams.</summary>
+    public StreamTable Streams { get; } = new();
 
-    /// <summary><see cref="Streams"/> has every change up to this version, and perhaps some later ones. Any thread.</summary>
-    public ulong StreamVersion => Volatile.Read(ref _streamVersion);
+    /// <summary>The channels that have no settings of JetStream.</summary>
+    public IEnumerable<KeyValuePair<ChannelName, ChannelPlacement>> WithoutStream => _withoutStream;
 
     /// <summary>How many channels there are, here or elsewhere.</summary>
     public int PlacementCount => _placements.Count;
@@ -165,12 +164,13 @@ internal sealed class ChannelRegistry(
             {
                 _placements.TryRemove(channel, out _);
                 _placementsByGroup.TryRemove(placement.Group, out _);
-                ForgetStream(placement.Stream);
+                _withoutStream.TryRemove(channel, out _);
+                Streams.Remove(placement.Stream);
                 workerOf(placement.Group).Post(new WorkerAction(worker => End(worker, channel, placement.Group)));
             }
         }
 
-        var (own, version) = (services.Peers.Current.Own, StreamVersion);
+        var own = services.Peers.Current.Own;
         foreach (var name in changes.Where(metadata.Channels.ContainsKey))
         {
             var (channel, placement) = (new ChannelName(name), metadata.Channels[name]);
@@ -179,13 +179,17 @@ internal sealed class ChannelRegistry(
             _placementsByGroup[placement.Group] = placement;
             if (known?.Stream?.Name != placement.Stream?.Name)
             {
-                ForgetStream(known?.Stream);
+                Streams.Remove(known?.Stream);
             }
 
             if (placement.Stream is { } stream)
             {
-                _streams[stream.Name] = stream;
-                version = Math.Max(version, stream.Version);
+                Streams.Put(stream);
+                _withoutStream.TryRemove(channel, out _);
+            }
+            else
+            {
+                _withoutStream[channel] = placement;
             }
 
             if (isNews && known?.On(own) != placement.On(own))
@@ -199,7 +203,7 @@ internal sealed class ChannelRegistry(
             }
         }
 
-        Volatile.Write(ref _streamVersion, version);
+        Streams.Complete();
         if (concernsCopiers && _copiers.Follow(metadata.Channels.Values))
         {
             foreach (var channel in _byGroup.Values)
@@ -251,14 +255,6 @@ internal sealed class ChannelRegistry(
         }
 
         Open(worker, name, placement, id, recovered);
-    }
-
-    private void ForgetStream(StreamSettings? stream)
-    {
-        if (stream is not null)
-        {
-            _streams.TryRemove(KeyValuePair.Create(stream.Name, stream));
-        }
     }
 
     /// <summary>On the group's worker: releases the replica of a deleted channel.</summary>

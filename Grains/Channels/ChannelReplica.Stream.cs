@@ -130,6 +130,11 @@ public sealed partial class ChannelReplica
         return true;
     }
 
+    /// <summary>On the channel's worker: reads a stream without waking it; null unless this silo is sure to lead it and has nothing to finish first.</summary>
+    internal T? ReadSettled<T>(Func<ChannelStateMachine, StreamTail, T> read)
+        where T : class =>
+        HoldsLease && !IsEnded && !IsStillMirror && _removal.IsCompletedSuccessfully && (_tail?.Stream ?? _known) is { } stream ? read(_machine, stream) : null;
+
     /// <summary>Whether this silo leads a stream that it has not read yet.</summary>
     private bool IsReading => _stream is not null && _tail is { Stream: null };
 

@@ -1,6 +1,8 @@
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Streams;
 using Bayou.Records;
@@ -58,16 +60,14 @@ public sealed partial class StreamFeeds(
             _running.Remove(group);
         }
 
-        foreach (var channel in host.Channels)
+        foreach (var channel in host.Registry.Streams.WithFeeds.Select(stream => host.FindChannel(new ChannelName(StreamChannels.ChannelOf(stream)))))
         {
-            if (channel is { IsLeading: true, IsEnded: false, Stream: { } stream } && HasWork(stream) && !_running.ContainsKey(channel.Group))
+            if (channel is { IsLeading: true, IsEnded: false, Stream: { } stream } && StreamTable.HasFeeds(stream) && !_running.ContainsKey(channel.Group))
             {
                 _running.Add(channel.Group, Begin(channel, stream));
             }
         }
     }
-
-    private static bool HasWork(StreamSettings stream) => stream.Republish is not null || stream.Mirror is not null || stream.Sources.Length > 0;
 
     private Running Begin(ChannelReplica channel, StreamSettings stream)
     {

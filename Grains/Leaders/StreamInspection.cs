@@ -19,7 +19,35 @@ internal static class StreamInspection
     {
         await channel.WhenRemovedAsync();
         await channel.FinishPromotionAsync();
-        var figures = await channel.QueryAsync(machine => new StreamFigures
+        var figures = WithFirstTime(await channel.QueryAsync(machine => Read(host, deliveries, channel, machine, question)), channel);
+        if (question.ConsumerLimit > 0)
+        {
+            var (count, page) = await deliveries.ConsumersOf(channel.Group)!.InspectAsync(question.ConsumerOffset, question.ConsumerLimit);
+            figures = figures with
+            {
+                ConsumerCount = count,
+                Consumers = [.. page.Select(consumer => WithGroup(consumer, figures.Group!))],
+            };
+        }
+
+        return channel.Stream is null ? WithSubject(figures, channel.Subjects.Default, question)
+            : await channel.QueryStreamAsync(stream => WithSubjects(figures, stream, question));
+    }
+
+    /// <summary>For lists: reads streams of one worker in a single turn, and wakes none. Null for each stream that needs <see cref="ReadAsync"/>.</summary>
+    public static async Task<StreamFigures?[]> ReadSettledAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica[] channels)
+    {
+        var question = new StreamQuestion();
+        var found = await channels[0].Replica.Worker.RunAsync(() => Array.ConvertAll(channels, channel =>
+            channel.ReadSettled((machine, stream) => WithSubjects(Read(host, deliveries, channel, machine, question), stream, question))));
+        return [.. found.Zip(channels, static (figures, channel) => figures is null ? null : WithFirstTime(figures, channel))];
+    }
+
+    /// <summary>On the channel's worker.</summary>
+    private static StreamFigures Read(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, ChannelStateMachine machine, StreamQuestion question)
+    {
+        var group = host.Describe(channel);
+        return new StreamFigures
         {
             Messages = machine.MessageCount,
             Bytes = machine.Bytes,
@@ -32,29 +60,16 @@ internal static class StreamInspection
             Removed = question.ListsRemoved
                 ? [.. machine.Removed.Ranges().Take(MaxListed).Select(static range => new SequenceRange(range.First, range.Last))]
                 : [],
-        });
-        var group = await host.DescribeAsync(channel);
-        figures = figures with
-        {
-            FirstTimestamp = MessageLookup.Read(channel, figures.FirstSequence)?.Timestamp ?? 0,
             Leader = group.Leader ?? string.Empty,
             Followers = FollowersOf(group),
             Group = group,
             Origins = [.. channel.Feeds],
         };
-        if (question.ConsumerLimit > 0)
-        {
-            var (count, page) = await deliveries.ConsumersOf(channel.Group)!.InspectAsync(question.ConsumerOffset, question.ConsumerLimit);
-            figures = figures with
-            {
-                ConsumerCount = count,
-                Consumers = [.. page.Select(consumer => WithGroup(consumer, group))],
-            };
-        }
-
-        return channel.Stream is null ? WithSubject(figures, channel.Subjects.Default, question)
-            : await channel.QueryStreamAsync(stream => WithSubjects(figures, stream, question));
     }
+
+    /// <summary>May read from the disk, so not on the worker.</summary>
+    private static StreamFigures WithFirstTime(StreamFigures figures, ChannelReplica channel) =>
+        figures with { FirstTimestamp = MessageLookup.Read(channel, figures.FirstSequence)?.Timestamp ?? 0 };
 
     /// <summary>All messages of a channel of NATS Streaming have the same subject.</summary>
     private static StreamFigures WithSubject(StreamFigures figures, ReadOnlySpan<byte> subject, StreamQuestion question)

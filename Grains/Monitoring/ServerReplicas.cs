@@ -47,7 +47,22 @@ internal sealed class ServerReplicas : IServerReplicas
     {
         var barrier = _host.Metadata.PassBarrierAsync();
         await barrier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return barrier.IsCompletedSuccessfully ? await Task.WhenAll(streams.Select(InspectAsync)) : new StreamFigures?[streams.Count];
+        var figures = new StreamFigures?[streams.Count];
+        if (barrier.IsCompletedSuccessfully)
+        {
+            var led = streams.Select((stream, place) => (Channel: _host.FindChannel(new ChannelName(stream.Channel))!, Place: place))
+                .Where(static stream => stream.Channel is { IsLeading: true });
+            await Task.WhenAll(led.GroupBy(static stream => stream.Channel.Replica.Worker).Select(async turn =>
+            {
+                var found = await InspectAsync([.. turn.Select(static stream => stream.Channel)]);
+                foreach (var (stream, one) in turn.Zip(found))
+                {
+                    figures[stream.Place] = one;
+                }
+            }));
+        }
+
+        return figures;
     }
 
     public IReadOnlyList<(StreamSettings Stream, ReplicaTrouble Trouble)> FindTroubles() =>
@@ -67,13 +82,15 @@ internal sealed class ServerReplicas : IServerReplicas
         ? await found.QueryFiguresAsync(static machine => machine.Consumers.Select(static consumer => consumer.DurableName).ToList())
         : [];
 
-    private async Task<StreamFigures?> InspectAsync(StreamSettings stream)
+    /// <summary>Streams of one worker.</summary>
+    private async Task<StreamFigures?[]> InspectAsync(ChannelReplica[] channels)
     {
-        if (_host.FindChannel(new ChannelName(stream.Channel)) is not { IsLeading: true } channel)
-        {
-            return null;
-        }
+        var settled = await StreamInspection.ReadSettledAsync(_host, _deliveries(), channels);
+        return await Task.WhenAll(settled.Zip(channels, async (figures, channel) => figures ?? await InspectAsync(channel)));
+    }
 
+    private async Task<StreamFigures?> InspectAsync(ChannelReplica channel)
+    {
         try
         {
             await channel.RequireLeadingAsync(underLease: true);

@@ -83,8 +83,10 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
         : $"{absent.Count} of {_services.Peers.Current.Silos.Count} servers {(absent.Count == 1 ? "is" : "are")} down: {string.Join(", ", absent)}";
 
     /// <summary>Describes the group of a channel, with the replicas that it is to have.</summary>
-    internal Task<GroupFigures> DescribeAsync(ChannelReplica channel) =>
-        channel.Replica.QueryAsync(() => Describe(channel.Replica, _channels.PlacementOf(channel.Group)?.Replicas ?? [], learners: []));
+    internal Task<GroupFigures> DescribeAsync(ChannelReplica channel) => channel.Replica.QueryAsync(() => Describe(channel));
+
+    /// <summary>On the channel's worker.</summary>
+    internal GroupFigures Describe(ChannelReplica channel) => Describe(channel.Replica, _channels.PlacementOf(channel.Group)?.Replicas ?? [], learners: []);
 
     internal Task<GroupFigures> DescribeMetadataAsync() => Metadata.QueryAsync(machine => Describe(Metadata.Replica, machine.Voters, [.. machine.Learners]));
 

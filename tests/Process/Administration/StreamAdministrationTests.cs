@@ -55,4 +55,21 @@ public sealed class StreamAdministrationTests
         async Task<long> CommitOfAsync() =>
             (await server.GetPageAsync("/bayou/groups?channel=empty")).GetProperty("groups")[0].GetProperty("replicas")[0].GetProperty("commit").GetInt64();
     }
+
+    [Fact]
+    public async Task List_has_the_same_state_as_the_info()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S","subjects":["s.*"],"max_msgs_per_subject":1}""");
+        foreach (var subject in (string[])["s.a", "s.b", "s.c", "s.b"])
+        {
+            await nats.RequestAsync(subject, "x"u8);
+        }
+
+        var state = (await nats.AskJetStreamAsync("STREAM.INFO.S")).GetProperty("state").GetRawText();
+        Assert.Contains("\"num_subjects\":3", state, StringComparison.Ordinal);
+        Assert.Equal(state, (await nats.AskJetStreamAsync("STREAM.LIST")).GetProperty("streams")[0].GetProperty("state").GetRawText());
+    }
 }

@@ -28,11 +28,11 @@ internal sealed class ConsumerFixture : IAsyncDisposable
     private ChannelReplica? _channel;
     private ChannelConsumers? _consumers;
 
-    private ConsumerFixture()
+    private ConsumerFixture(ReplicationOptions options)
     {
         _store = SiloStore.Open(_disk, new StorageOptions(), static exception => Assert.Fail($"{exception}"));
         _host = new ReplicaHost(
-            _store, new StreamingOptions(), new ReplicationOptions(), ClusterSettings.Alone,
+            _store, new StreamingOptions(), options, ClusterSettings.Alone,
             ReplicaEnvironment.Of(network: null, TimeProvider.System) with { Observer = _log },
             NullLogger<ReplicaHost>.Instance, static exception => Assert.Fail($"{exception}"));
     }
@@ -52,9 +52,9 @@ internal sealed class ConsumerFixture : IAsyncDisposable
     public SubscriptionLink Links => _host.Subscriptions;
 
     /// <summary>Creates a stream of everything below <c>s.</c>.</summary>
-    public static async Task<ConsumerFixture> StartAsync(StreamRetention retention = StreamRetention.Limits)
+    public static async Task<ConsumerFixture> StartAsync(StreamRetention retention = StreamRetention.Limits, ReplicationOptions? options = null)
     {
-        var fixture = new ConsumerFixture();
+        var fixture = new ConsumerFixture(options ?? new ReplicationOptions());
         fixture._host.Start();
         await fixture._host.ReadyAsync(Cancellation);
         Assert.Null(await fixture._host.RequireLevelAsync(FormatLevels.Streams));
@@ -125,6 +125,14 @@ internal sealed class ConsumerFixture : IAsyncDisposable
         }
     }
 
+    public async Task SleepsAsync()
+    {
+        for (var next = _log.Next; await Channel.Replica.Worker.RunAsync(() => Channel.Replica.Asleep is null); next = _log.Next)
+        {
+            await next.WaitAsync(TimeSpan.FromMinutes(1), Cancellation);
+        }
+    }
+
     /// <summary>Waits until the stream holds these messages and no others.</summary>
     public async Task AssertMessagesAsync(params ulong[] sequences)
     {
@@ -155,10 +163,13 @@ internal sealed class ConsumerFixture : IAsyncDisposable
     {
         private TaskCompletionSource _next = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        /// <summary>Ends with the next entry that a log has.</summary>
+        /// <summary>Ends with the next entry that a log has, or when a group goes to sleep.</summary>
         public Task Next => Volatile.Read(ref _next).Task;
 
-        public void OnApplied(GroupId group, in Entry entry) =>
-            Interlocked.Exchange(ref _next, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+        public void OnApplied(GroupId group, in Entry entry) => Tell();
+
+        public void OnHibernated(GroupId group) => Tell();
+
+        private void Tell() => Interlocked.Exchange(ref _next, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }
 }

@@ -1,0 +1,85 @@
+using System.Collections.Concurrent;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Grains.Streams;
+
+/// <summary>The streams of the cluster, by name and in the order of their changes. The metadata's worker writes; any thread reads.</summary>
+internal sealed class StreamTable
+{
+    private readonly ConcurrentDictionary<string, StreamSettings> _byName = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, StreamSettings> _withFeeds = new(StringComparer.Ordinal);
+
+    /// <summary>Gateways ask for the changes after each change, so finding them must not take a walk over all streams.</summary>
+    private readonly SortedSet<(ulong Version, string Name)> _byVersion = new(Comparer<(ulong Version, string Name)>.Create(
+        static (one, other) => one.Version != other.Version ? one.Version.CompareTo(other.Version) : string.CompareOrdinal(one.Name, other.Name)));
+
+    private readonly Lock _gate = new();
+    private ulong _newest;
+    private ulong _complete;
+
+    public IEnumerable<StreamSettings> All => _byName.Select(static entry => entry.Value);
+
+    /// <summary>The streams that mirror, source or republish.</summary>
+    public IEnumerable<StreamSettings> WithFeeds => _withFeeds.Select(static entry => entry.Value);
+
+    public static bool HasFeeds(StreamSettings stream) => stream.Republish is not null || StreamCopiers.Copies(stream);
+
+    public StreamSettings? Find(string name) => _byName.GetValueOrDefault(name);
+
+    public void Put(StreamSettings stream)
+    {
+        lock (_gate)
+        {
+            if (Find(stream.Name) is { } former)
+            {
+                _byVersion.Remove((former.Version, former.Name));
+            }
+
+            _byName[stream.Name] = stream;
+            _byVersion.Add((stream.Version, stream.Name));
+            _newest = Math.Max(_newest, stream.Version);
+            if (HasFeeds(stream))
+            {
+                _withFeeds[stream.Name] = stream;
+            }
+            else
+            {
+                _withFeeds.TryRemove(stream.Name, out _);
+            }
+        }
+    }
+
+    /// <summary>Removes a stream, unless another one has taken its name.</summary>
+    public void Remove(StreamSettings? stream)
+    {
+        lock (_gate)
+        {
+            if (stream is not null && _byName.TryRemove(KeyValuePair.Create(stream.Name, stream)))
+            {
+                _byVersion.Remove((stream.Version, stream.Name));
+                _withFeeds.TryRemove(stream.Name, out _);
+            }
+        }
+    }
+
+    /// <summary>Ends a round of changes. Within a round the streams are not put in the order of their versions.</summary>
+    public void Complete()
+    {
+        lock (_gate)
+        {
+            _complete = _newest;
+        }
+    }
+
+    /// <summary>The streams that are newer than a version, the number of all streams, and the version up to which no change is missing.</summary>
+    public (StreamSettings[] Changed, int Count, ulong Version) Since(ulong version)
+    {
+        lock (_gate)
+        {
+            StreamSettings[] changed = _byVersion.Count == 0 || _byVersion.Max.Version <= version
+                ? []
+                : [.. _byVersion.GetViewBetween((version + 1, ""), _byVersion.Max).Select(entry => _byName[entry.Name])];
+            return (changed, _byVersion.Count, Math.Max(version, _complete));
+        }
+    }
+}
