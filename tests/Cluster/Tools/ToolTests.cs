@@ -49,7 +49,7 @@ public sealed class ToolTests
         await using var system = await NatsConnection.ConnectAsync(cluster["a"].Endpoint.Port, user: "sys");
 
         await CompareFieldsAsync(cluster["a"].Process);
-        await PlaceAndMoveAsync(cluster, app);
+        await PlaceAndMoveAsync(cluster, app, system);
         await TellConsumersApartAsync(cluster["c"].Process, app);
         await RemoveServerAsync(cluster, app, system);
         await LoseMajorityAsync(cluster);
@@ -69,7 +69,7 @@ public sealed class ToolTests
             [.. text.Split('\n').Select(static line => line.Split(' ')).SelectMany(static words => words.Skip(1).Select(field => $"{words[0]} {field}"))];
     }
 
-    private static async Task PlaceAndMoveAsync(ServerCluster cluster, NatsConnection app)
+    private static async Task PlaceAndMoveAsync(ServerCluster cluster, NatsConnection app, NatsConnection system)
     {
         Assert.Equal(10005, await ErrorOfAsync(app, "STREAM.CREATE.S", Placed(replicas: 3, "ssd")));
         await app.AskJetStreamAsync("STREAM.CREATE.S", Placed(replicas: 1, "ssd"));
@@ -78,6 +78,10 @@ public sealed class ToolTests
         var second = first == "a" ? "b" : "a";
         Assert.Equal(10040, await ErrorOfAsync(app, "STREAM.PEER.REMOVE.S", """{"peer":"c"}"""));
         await app.AskJetStreamAsync("STREAM.PEER.REMOVE.S", $$"""{"peer":"{{first}}"}""");
+        await SettleAsync(app, leader => leader == second);
+        await system.AskJetStreamAsync("ACCOUNT.STREAM.MOVE.APP.S", $$"""{"server":"{{second}}"}""");
+        await SettleAsync(app, leader => leader == first);
+        await system.AskJetStreamAsync("SERVER.EVACUATE", $$"""{"peer":"{{first}}"}""");
         await SettleAsync(app, leader => leader == second);
 
         await app.AskJetStreamAsync("STREAM.UPDATE.S", Placed(replicas: 1, "!ssd"));
