@@ -10,7 +10,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
 {
     private const string DefaultServer = "http://127.0.0.1:8222";
 
-    private readonly Option<Uri> _server = new("--server")
+    private readonly Option<Uri> _server = new("--server", "-s")
     {
         Description = "Monitoring address of a server: http://host:8222, http://user:password@host:8222 or http://token@host:8222",
         DefaultValueFactory = static _ => new Uri(DefaultServer),

@@ -1,4 +1,7 @@
 using System.CommandLine;
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
 using Bayou.Client;
 using NATS.Client.Core;
 using NATS.Client.JetStream;
@@ -180,6 +183,24 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
 
     private static string? Variable(string name) => NatsContext.Given(Environment.GetEnvironmentVariable(name));
 
+    /// <summary>With a file of authorities the client library judges certificates itself, and gives no reason for a refusal. Its verdict stays.</summary>
+    private static ValueTask ExplainRefusals(SslClientAuthenticationOptions handshake, string authorities)
+    {
+        if (handshake.RemoteCertificateValidationCallback is { } accepts)
+        {
+            handshake.RemoteCertificateValidationCallback = (sender, certificate, chain, errors) => accepts(sender, certificate, chain, errors)
+                ? true
+                : throw new AuthenticationException(
+                    certificate is not X509Certificate2 given ? "the server sent no certificate"
+                    : errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch) ? $"the certificate \"{given.Subject}\" is not for {handshake.TargetHost}"
+                    : chain?.ChainStatus.Any(static one => one.Status.HasFlag(X509ChainStatusFlags.NotTimeValid)) == true
+                        ? $"the certificate \"{given.Subject}\" or its authority has expired, or is not valid yet"
+                    : $"the certificate \"{given.Subject}\" is signed by \"{given.Issuer}\", and no authority in {authorities} vouches for it");
+        }
+
+        return ValueTask.CompletedTask;
+    }
+
     private NatsOpts ReadOptions(ParseResult parse)
     {
         // The login of the selected context is not sent to another server that the user has named.
@@ -188,6 +209,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
         var context = named is null || contextName is not null ? NatsContext.Read(NatsContext.Folder, contextName) : new NatsContext();
         var url = named ?? NatsContext.Given(context.Url) ?? DefaultUrl;
         var servers = ServerUrls.Parse(url) ?? throw new FormatException($"\"{url}\" is no address such as {DefaultUrl}.");
+        var authorities = NatsContext.Find(parse.GetValue(_authorities) ?? context.Ca);
         return new NatsOpts
         {
             Url = servers.Addresses,
@@ -199,7 +221,8 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
             {
                 CertFile = NatsContext.Find(parse.GetValue(_certificate) ?? context.Cert),
                 KeyFile = NatsContext.Find(parse.GetValue(_key) ?? context.Key),
-                CaFile = NatsContext.Find(parse.GetValue(_authorities) ?? context.Ca),
+                CaFile = authorities,
+                ConfigureClientAuthentication = authorities is null ? null : handshake => ExplainRefusals(handshake, authorities),
                 Mode = context.TlsFirst ? TlsMode.Implicit : TlsMode.Auto,
             },
             InboxPrefix = NatsContext.Given(context.InboxPrefix) ?? NatsOpts.Default.InboxPrefix,
