@@ -80,7 +80,7 @@ public sealed partial class ChannelLog
                 var segment = _segments[i];
                 dead += Math.Clamp(Gain(segment), 0, segment.Length);
                 length += segment.Length;
-                if ((segment.DeadBytes > 0 || segment.Key.Generation == 0) && !maySpare(segment.Key.First, segment.Last)
+                if ((segment.DeadBytes > 0 || segment.Key.Generation == 0) && !Stays(segment)
                     && (best < 0 || Gain(segment) / segment.Length > Gain(_segments[best]) / _segments[best].Length))
                 {
                     best = i;
@@ -88,11 +88,13 @@ public sealed partial class ChannelLog
             }
 
             return best >= 0 && dead * 100 >= length * (double)_services.Options.CompactionPercent
-                ? Extend(best, segment => segment.Length - Gain(segment), maySpare)
+                ? Extend(best, segment => segment.Length - Gain(segment), Stays)
                 : null;
 
             // A compacted segment is not compressed, since replicas could compress differently. So it may be larger than before.
             double Gain(ChannelSegment segment) => (segment.DeadBytes * factor) - segment.SavedBytes;
+
+            bool Stays(ChannelSegment segment) => (segment.SavedBytes > 0 && Gain(segment) <= 0) || maySpare(segment.Key.First, segment.Last);
         }
     }
 
@@ -103,7 +105,7 @@ public sealed partial class ChannelLog
         {
             return IsBusy ? null
                 : sequence > _last || _segments.Count == 0 || _segments[0].Key.First > sequence ? (sequence, sequence)
-                : Extend(SegmentOf(sequence), static segment => segment.PlainLength, static (_, _) => false);
+                : Extend(SegmentOf(sequence), static segment => segment.PlainLength, static _ => false);
         }
     }
 
@@ -220,7 +222,7 @@ public sealed partial class ChannelLog
     }
 
     /// <summary>Extends a segment by its neighbours as long as all fit into one segment, and returns their sequence range.</summary>
-    private (ulong First, ulong Last) Extend(int at, Func<ChannelSegment, double> measure, Func<ulong, ulong, bool> maySpare)
+    private (ulong First, ulong Last) Extend(int at, Func<ChannelSegment, double> measure, Func<ChannelSegment, bool> stays)
     {
         var (from, to, left) = (at, at, _services.Options.SegmentBytes - measure(_segments[at]));
         while (to + 1 < _segments.Count && Fits(to + 1))
@@ -238,7 +240,7 @@ public sealed partial class ChannelLog
         bool Fits(int next)
         {
             var segment = _segments[next];
-            if (!segment.IsSealed || maySpare(segment.Key.First, segment.Last) || measure(segment) > left)
+            if (!segment.IsSealed || stays(segment) || measure(segment) > left)
             {
                 return false;
             }

@@ -120,6 +120,18 @@ public sealed class CompressedSegmentTests : IDisposable
         }
     }
 
+    [Fact]
+    public void Compaction_LeavesLiveSegmentsCompressed()
+    {
+        const double MessageBytes = 330;
+        const ulong Live = Batches * PerBatch / 4;
+        const ulong Last = Batches * PerBatch;
+        Fill(_log, 0, Batches);
+        _log.CountDeleted(Live + 1, Last, MessageBytes * (Last - Live));
+        Assert.Null(_log.PlanCompaction((ulong)(MessageBytes * Live), static (_, last) => last > Live));
+        Assert.NotNull(_log.PlanCompaction((ulong)(MessageBytes * Live), static (_, _) => false));
+    }
+
     private static RecordBatch BatchOf(int number) => TextBatch((ulong)(number * PerBatch) + 1, PerBatch);
 
     /// <summary>Every tenth batch is not compressed, like one that was too small.</summary>
