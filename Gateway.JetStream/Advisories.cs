@@ -138,6 +138,9 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
 /// <param name="DescribeClient">Describes the client that asked; null for a client of another server.</param>
 internal sealed record ApiCall(string Subject, byte[] Body, Func<RequestInfo?> DescribeClient)
 {
+    /// <summary>Whether the request is counted and gets an audit event.</summary>
+    public bool IsAudited { get; init; } = true;
+
     /// <summary>Whether the request requires an API level that this server lacks.</summary>
     public bool NeedsHigherLevel { get; init; }
 }

@@ -127,8 +127,12 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>Handles a request of the operator, of a kind that is answered in JSON.</summary>
-    public async Task<byte[]> RequestAsync(string subject, byte[] body) =>
-        (await HandleAsync(new ApiCall(ApiSubject.Prefix + subject, body, static () => null), replyTo: ""))!.Value.Body;
+    public async Task<byte[]> RequestAsync(string subject, byte[] body)
+    {
+        // Pages are refreshed every few seconds, and may be open to all. Their reads must not fill the account's audit trail.
+        var isRead = subject.Split('.') is [_, "INFO" or "NAMES", ..];
+        return (await HandleAsync(new ApiCall(ApiSubject.Prefix + subject, body, static () => null) { IsAudited = !isRead }, replyTo: ""))!.Value.Body;
+    }
 
     private ApiCall CallOf(in PublishedMessage message, int prefixLength)
     {
@@ -236,8 +240,12 @@ internal sealed partial class JetStreamApi
     /// <summary>Counts and audits a request. A deletion of streams is logged too, since its audit event may have had no subscriber.</summary>
     private ApiReply Conclude(ApiCall call, byte[] answer)
     {
-        Counts.Count(answer);
-        Advisories.Audit(call, answer, _serverName);
+        if (call.IsAudited)
+        {
+            Counts.Count(answer);
+            Advisories.Audit(call, answer, _serverName);
+        }
+
         if (!ApiAnswer.IsRefusal(answer) && Array.Exists(Deletions, prefix => call.Subject.StartsWith(prefix, StringComparison.Ordinal)))
         {
             LogDeleted(call.Subject, _account, call.DescribeClient() is { } client

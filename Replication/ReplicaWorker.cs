@@ -94,6 +94,24 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         return result.Task;
     }
 
+    /// <summary>The same for a function that changes nothing. Its exception goes to the caller, and does not end the process. Any thread.</summary>
+    public Task<T> ReadAsync<T>(Func<T> read)
+    {
+        var result = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Post(new WorkerAction(_ =>
+        {
+            try
+            {
+                result.SetResult(read());
+            }
+            catch (Exception exception)
+            {
+                result.SetException(exception);
+            }
+        }));
+        return result.Task;
+    }
+
     /// <summary>The replicas of this worker, in order of their groups. This and the following members are for use on the worker only.</summary>
     public IReadOnlyCollection<Replica> Replicas => _replicas.Values;
 

@@ -64,7 +64,7 @@ const views = {
     read: after => `/bayou/object_stores/objects?${query({ store: place.name, after })}`,
     show: page => [["Object", "Stored", "#Size", ""], page.objects.map(one => [
       one.name, moment(one.time), one.link ? `link to ${one.link}` : { measure: size(one.size) },
-      one.deleted ? "deleted" : { text: "Save", about: one.name, href: fileOf(one.name) },
+      one.deleted ? "deleted" : { text: "Download", about: one.name, href: fileOf(one.name) },
     ]), "The object store is empty."],
   },
 };

@@ -22,7 +22,7 @@ export const clientColumns = [
   ["Server", "server", serverOf],
   ["Address", "address", row => row.cid === 0 ? "no connection to Bayou" : row.address],
   ["#Connected", "uptime_seconds", row => row.cid === 0 ? "" : { measure: age(row.uptime_seconds) }],
-  ["#Pending", "pending_bytes", row => ({ measure: size(row.pending_bytes) })],
+  ["#Pending bytes", "pending_bytes", row => ({ measure: size(row.pending_bytes) })],
   ["#Subscriptions", "subscriptions", row => row.subscriptions],
   ["#Sent", "in_msgs", row => row.in_msgs],
   ["#Received", "out_msgs", row => row.out_msgs],

@@ -14,6 +14,7 @@ let source = null;
 let page = null;
 let problem = "";
 let searches = 0;
+let shownBounds = {};
 
 // The newest stand first, unless the user reads on from a place.
 let isBackward = true;
@@ -22,10 +23,10 @@ const nameOf = ({ stream, channel }) => stream ?? channel;
 
 async function resend(from, sequences, to) {
   const what = sequences.length === 1 ? `message ${sequences[0]}` : `${sequences.length} messages`;
-  if (await act("Send", `${what} of ${nameOf(from)} again`, "/bayou/messages/resend", { ...from, sequences, to })) {
-    await ask("Sent", `The server has stored ${what} again.`);
-    chosen.clear();
-    if (!$("look").hidden) render();
+  const done = await act("Send", `${what} of ${nameOf(from)} again`, "/bayou/messages/resend", { ...from, sequences, to });
+  if (done) {
+    await ask("Sent", done.message);
+    if (!$("look").hidden) look(shownBounds);
   }
 }
 
@@ -67,14 +68,20 @@ async function look(bounds = {}) {
   const search = ++searches;
   const filter = { ...source, subject: source.stream && $("subject").value.trim(), text: $("text").value };
   let found = [];
-  [problem, isBackward] = ["", !bounds.from && !bounds.since];
   chosen.clear();
+
+  // Rows of another stream must not be selected while this one is searched.
+  if (page?.source !== source) {
+    [page, problem] = [null, "Reading…"];
+    render();
+  }
+  [problem, isBackward, shownBounds] = ["", !bounds.from && !bounds.since, bounds];
   try {
     do {
       const part = await read("/bayou/messages", { ...filter, ...bounds, limit: shown - found.length });
       if (search !== searches) return;
       found = isBackward ? [...part.messages, ...found] : [...found, ...part.messages];
-      page = { ...part, messages: found };
+      page = { ...part, source, messages: found };
       bounds = { ...bounds, [isBackward ? "before" : "from"]: part.next };
       if (part.next) showBelow(`Searching, at message ${number(part.next)}…`);
     } while (page.next);

@@ -78,7 +78,7 @@ function showTotals() {
   const known = (value, text = number) => value === undefined ? "?" : text(value);
   showFacts($("totals"), [
     ["Streams", known(summary?.streams)], ["Consumers", known(summary?.consumers)], ["Channels", known(summary?.channels)],
-    ["Subscriptions", known(summary?.subscriptions)], ["Messages", known(summary?.messages)], ["Stored", known(summary?.bytes, size)],
+    ["Subscriptions to channels", known(summary?.subscriptions)], ["Messages", known(summary?.messages)], ["Stored", known(summary?.bytes, size)],
   ]);
 }
 

@@ -30,7 +30,7 @@ function fileOf(source, message) {
   const link = document.createElement("a");
   link.href = `/bayou/messages/payload?${new URLSearchParams({ ...source, sequence: message.sequence })}`;
   link.download = "";
-  link.textContent = message.cut ? `This is the beginning. Save all ${size(message.size)}` : "Save";
+  link.textContent = message.cut ? `This is the beginning. Download all ${size(message.size)}` : "Download";
   link.setAttribute("aria-label", `${link.textContent}, message ${message.sequence}`);
   return link;
 }

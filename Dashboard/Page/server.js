@@ -41,7 +41,7 @@ export function ask(question, effect, { warnings = [], confirm = "", field = "",
     "close", () => resolve($("dialog").returnValue === "yes" ? field ? $(field).value : true : null), { once: true }));
 }
 
-/** Says what would happen, and has it happen once that is confirmed; true if it did. With canForce, something that is in use can be had by force. */
+/** Says what would happen, and has it happen once that is confirmed; gives the answer if it did. With canForce, something in use can be had by force. */
 export async function act(verb, what, path, body, canForce = false) {
   const question = `${verb} ${what}?`;
   let plan = await post(path, { ...body, dry_run: true });
@@ -58,7 +58,7 @@ export async function act(verb, what, path, body, canForce = false) {
   const done = await post(path, body);
   if (done.error) await ask(question, done.error);
   dispatchEvent(new Event("changed"));
-  return !done.error;
+  return !done.error && done;
 }
 
 // Enter in a field would press the first button, which is Cancel.

@@ -56,6 +56,7 @@ function showDetail(trail, actions, facts) {
     $("title").replaceChildren(...trail.slice(0, -1).flatMap(step => [control(step), " / "]), name);
     $("actions").replaceChildren(...actions.map(control));
   }
+  actions.forEach(([, target], i) => typeof target === "string" && $("actions").children[i].setAttribute("href", target));
   showFacts($("facts"), facts.filter(([, value]) => value));
 }
 
@@ -172,6 +173,9 @@ export const stream = name => ({
   },
 });
 
+// The last message that was seen to fail. It stays on the page after a mended client has dropped it, so that it can be sent again.
+let failure = null;
+
 export const consumer = (stream, name) => ({
   async load() {
     const body = { stream, consumer: name };
@@ -180,7 +184,7 @@ export const consumer = (stream, name) => ({
     const [config, what] = [info.config, `${name} of ${stream}`];
     return () => {
       showDetail([["Streams", "#streams"], [stream, path("streams", stream)], name], [
-        ["Messages from its position", path("messages", "stream", stream, oldest?.sequence ?? info.ack_floor.stream_seq + 1)],
+        ["Messages from its position", path("messages", "stream", stream, oldest?.sequence ?? Math.max(1, info.ack_floor.stream_seq))],
         ["Settings…", () => edit(what, "/bayou/consumers/update", body, config)],
         info.paused ? ["Resume…", () => act("Resume", what, "/bayou/consumers/pause", body)] : ["Pause…", () => pause(what, body)],
         ["Delete…", async () => await act("Delete", what, "/bayou/consumers/delete", body) && location.assign(path("streams", stream))],
@@ -201,6 +205,10 @@ export const consumer = (stream, name) => ({
       $("diagnosis").hidden = false;
       $("findings").className = page.state === "stalled" ? "trouble" : "";
       $("findings").replaceChildren(...page.findings.map(text => Object.assign(document.createElement("li"), { textContent: plain(text) })));
+      if (oldest && info.num_redelivered > 0) failure = { what, message: oldest };
+      const failed = failure?.what === what && failure.message.sequence !== oldest?.sequence && failure.message;
+      $("finished").hidden = !failed;
+      show($("failed"), messageHeads(true), failed ? [messageLine({ stream }, failed)] : [], "");
       $("stuck").hidden = !oldest;
       show($("oldest"), messageHeads(true), oldest ? [messageLine({ stream }, oldest)] : [], "");
       $("caption").textContent = "Clients that read it";

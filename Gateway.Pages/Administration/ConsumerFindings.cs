@@ -16,7 +16,7 @@ internal static class ConsumerFindings
         var config = info["config"]!;
         yield return lag + pending == 0
             ? "It has finished every message."
-            : $"It is behind by {Messages(lag + pending)}: {lag:n0} not delivered yet, {pending:n0} delivered and not acknowledged.";
+            : $"It has {Messages(lag + pending)} to finish: {lag:n0} not delivered yet, {pending:n0} delivered and not acknowledged.";
         if ((bool?)info["paused"] == true)
         {
             yield return $"It is paused until {config["pause_until"]}.";

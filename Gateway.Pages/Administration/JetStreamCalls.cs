@@ -28,11 +28,12 @@ internal sealed class JetStreamCalls(IStreamAdministration? jetStream)
             ? (string?)names[0]
             : null;
 
-    /// <summary>Publishes a message to a stream; returns null if it was stored, else the reason.</summary>
-    public async Task<string?> PublishAsync(string account, string subject, ReadOnlyMemory<byte> headers, ReadOnlyMemory<byte> payload) =>
-        await Require().PublishAsync(account, subject, headers, payload) is { } ack
-            ? (string?)JsonNode.Parse(ack)?["error"]?["description"]
-            : "no ack came in time, so it may or may not be stored";
+    /// <summary>Publishes a message to a stream; returns its sequence if it was stored, else the reason.</summary>
+    public async Task<(ulong? Sequence, string? Refusal)> PublishAsync(
+        string account, string subject, ReadOnlyMemory<byte> headers, ReadOnlyMemory<byte> payload) =>
+        await Require().PublishAsync(account, subject, headers, payload) is { } answer && JsonNode.Parse(answer) is { } ack
+            ? ((ulong?)ack["seq"], (string?)ack["error"]?["description"])
+            : (null, "no ack came in time, so it may or may not be stored");
 
     private async Task<JsonObject> SendAsync(string account, string subject, JsonObject? body, string about)
     {

@@ -42,16 +42,24 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
             letters.Add(await AddressAsync(ChannelKey.Parse(source), await ReadAsync(source, name, sequence), request.To));
         }
 
-        for (var i = 0; i < letters.Count && !request.DryRun; i++)
+        var places = string.Join(
+            ", ", letters.CountBy(static letter => letter.Place).Select(static place => $"{ConfigChanges.Count(place.Value, "message")} to {place.Key}"));
+        if (request.DryRun)
         {
-            if (await SendAsync(letters[i]) is { } reason)
-            {
-                throw new AdminRefusedException(AdminOutcome.Refused, $"Message {letters[i].Sequence} was not sent: {reason}. The {i} before it were.");
-            }
+            return ConfigChanges.Done($"Publishes {places}. Every consumer there gets the copy. What is in {name} stays there.");
         }
 
-        var places = letters.CountBy(static letter => letter.Place).Select(static place => $"{ConfigChanges.Count(place.Value, "message")} to {place.Key}");
-        return ConfigChanges.Done($"Publishes {string.Join(", ", places)}. What is in {name} stays there.");
+        var stored = new List<ulong?>();
+        foreach (var letter in letters)
+        {
+            var (sequence, refusal) = await SendAsync(letter);
+            stored.Add(refusal is null
+                ? sequence
+                : throw new AdminRefusedException(
+                    AdminOutcome.Refused, $"Message {letter.Sequence} was not sent: {refusal}. The {stored.Count} before it were."));
+        }
+
+        return ConfigChanges.Done($"Sent {places}{(stored.Contains(null) ? "" : $", stored as {string.Join(", ", stored)}")}.");
     }
 
     private async Task<Letter> AddressAsync(ChannelKey source, ShownMessage message, string? to)
@@ -70,7 +78,9 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
                 : throw new AdminRefusedException(plan.Outcome, plan.Message);
         }
 
-        if (ReadAdvisory(message.Payload!.Value) is var (stream, original) && ChannelKey.IsName(stream))
+        // The publisher of a message chooses its payload and headers, and must not choose by them what the operator publishes, or where.
+        if (message.Subject.StartsWith("$JS.EVENT.ADVISORY.", StringComparison.Ordinal)
+            && ReadAdvisory(message.Payload!.Value) is var (stream, original) && ChannelKey.IsName(stream))
         {
             var name = source.Beside(stream).ToString();
             message = await ReadAsync(await FindChannelAsync(name), name, original);
@@ -80,22 +90,40 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
             }
         }
 
-        // Only to a stream: its ack shows that the message has arrived, and a header cannot steer the operator to the subjects of an API.
-        var subject = to ?? HeaderBlock.FindText(message.Headers.Span, "Nats-Subject"u8) ?? message.Subject;
-        var isSubject = ChannelPattern.IsValid(subject) && !subject.AsSpan().ContainsAny(NotInSubjects)
-            && !subject.StartsWith("$JS.API.", StringComparison.Ordinal);
-        return isSubject && await jetStream.FindStreamAsync(source.Account, subject) is { } target
+        var subject = to ?? await FindOriginAsync(source, message) ?? message.Subject;
+        return await FindTargetAsync(source, subject) is { } target
             ? new Letter(sequence, source.Account, subject, message, $"{subject} in stream {target}")
             : throw new AdminRefusedException(AdminOutcome.Refused, $"Message {sequence} would go to {subject}, which no stream stores. Name another subject.");
     }
 
-    private async Task<string?> SendAsync(Letter letter)
+    /// <summary>Messages go to streams only, whose acks show that they have arrived, and never to the subjects of an API.</summary>
+    private async Task<string?> FindTargetAsync(ChannelKey source, string subject) =>
+        ChannelPattern.IsValid(subject) && !subject.AsSpan().ContainsAny(NotInSubjects) && !subject.StartsWith("$JS.API.", StringComparison.Ordinal)
+            ? await jetStream.FindStreamAsync(source.Account, subject)
+            : null;
+
+    /// <summary>The first subject of a republished message; null unless the stream of that subject does republish to where the message is.</summary>
+    private async Task<string?> FindOriginAsync(ChannelKey source, ShownMessage message)
+    {
+        if (HeaderBlock.FindText(message.Headers.Span, "Nats-Subject"u8) is not { } subject || await FindTargetAsync(source, subject) is not { } stream
+            || (await jetStream.RequestAsync("STREAM.INFO", source.Beside(stream).ToString()))["config"]!["republish"] is not { } republish)
+        {
+            return null;
+        }
+
+        var constant = ((string?)republish["dest"] ?? "").Split('.').TakeWhile(static token => !IsVariable(token)).ToArray();
+        return constant.Length > 0 && message.Subject!.Split('.').AsSpan().StartsWith(constant) && (bool?)republish["headers_only"] != true ? subject : null;
+
+        static bool IsVariable(string token) => token is "*" or ">" or ['$', >= '0' and <= '9', ..] || token.Contains("{{", StringComparison.Ordinal);
+    }
+
+    private async Task<(ulong? Sequence, string? Refusal)> SendAsync(Letter letter)
     {
         var message = letter.Message;
         if (message.Subject is null)
         {
             var result = await channels.PublishAsync(letter.Target, message.Payload!.Value, dryRun: false);
-            return result.Outcome == AdminOutcome.Done ? null : result.Message.TrimEnd('.');
+            return (null, result.Outcome == AdminOutcome.Done ? null : result.Message.TrimEnd('.'));
         }
 
         var headers = HeaderBlock.Rewrite(message.Headers.Span, added: "", Spent);

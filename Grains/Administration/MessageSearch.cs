@@ -35,7 +35,9 @@ internal sealed class MessageSearch(MessageSelection selection, Func<ulong, ulon
     public async Task<(List<ShownMessage> Found, ulong? Next)> FindLastAsync(ulong first, ulong end)
     {
         var found = new List<ShownMessage>();
-        for (var span = (ulong)selection.Limit; first < end && found.Count < selection.Limit && _cost < MaxCost;)
+
+        // Windows that are given up cost too. At least one is finished, or the next request would be the same as this one.
+        for (var (span, given) = ((ulong)selection.Limit, end); first < end && found.Count < selection.Limit && (_cost < MaxCost || end == given);)
         {
             var (begin, before, window) = (end - Math.Min(span, end - first), _cost, new List<ShownMessage>());
             var next = begin;

@@ -9,6 +9,7 @@ using Bayou.Grains.Monitoring;
 using Bayou.Grains.Replicas;
 using Bayou.Replication;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 
 namespace Bayou.Grains.Administration;
@@ -16,9 +17,9 @@ namespace Bayou.Grains.Administration;
 /// <summary>Lists and changes streams, using this silo's replica of the metadata.</summary>
 [Reentrant]
 [StatelessWorker(1)]
-public sealed class StreamsGrain(
+public sealed partial class StreamsGrain(
     ReplicaHost host, IGrainFactory grains, StreamingOptions options, TimeProvider time, IHostApplicationLifetime application,
-    IClusterAdministration cluster, SiloCalls silos) : Grain, IStreamsGrain
+    IClusterAdministration cluster, SiloCalls silos, ILogger<StreamsGrain> logger) : Grain, IStreamsGrain
 {
     /// <summary>How long a watcher waits for news. It then asks again, so that a lost connection is noticed.</summary>
     private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
@@ -171,8 +172,9 @@ public sealed class StreamsGrain(
             }
 
             // Earlier versions took such a stream too, so during an upgrade it is stored without compression instead of being refused.
-            if (stream.IsCompressed && await host.RequireLevelAsync(FormatLevels.Compression) is not null)
+            if (stream.IsCompressed && await host.RequireLevelAsync(FormatLevels.Compression) is { } reason)
             {
+                LogNotCompressed(stream.Name, reason);
                 stream = stream with { IsCompressed = false };
             }
 
@@ -217,7 +219,12 @@ public sealed class StreamsGrain(
         ?? host.Registry.Streams.Find(name)
         ?? OfChannels(channel => channel.Length == name.Length && StreamChannels.Of(channel) == name).FirstOrDefault();
 
-    private IEnumerable<StreamSettings> All() => host.Registry.Streams.All.Concat(OfChannels(static _ => true)).DistinctBy(static stream => stream.Name);
+    private IEnumerable<StreamSettings> All()
+    {
+        // Read first, or a channel that just becomes a stream would be in neither list.
+        var channels = OfChannels(static _ => true).ToList();
+        return host.Registry.Streams.All.Concat(channels).DistinctBy(static stream => stream.Name);
+    }
 
     /// <summary>NATS Streaming channels as streams. If two channels map to the same stream name, the older one gets it.</summary>
     private IEnumerable<StreamSettings> OfChannels(Func<string, bool> isWanted) => host.Registry.WithoutStream
@@ -225,4 +232,7 @@ public sealed class StreamsGrain(
         .OrderBy(static placement => placement.Value.Group)
         .Select(placement => StreamChannels.Of(
             placement.Key.Value, ChannelLimitsResolver.Resolve(options, placement.Key.Value), placement.Value.Replicas.Count, version: 0));
+
+    [LoggerMessage(2014, LogLevel.Warning, "Stream {Stream} is not compressed until its configuration is next updated: {Reason}")]
+    private partial void LogNotCompressed(string stream, string reason);
 }

@@ -38,7 +38,7 @@ internal static class StreamInspection
     public static async Task<StreamFigures?[]> ReadSettledAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica[] channels)
     {
         var question = new StreamQuestion();
-        var found = await channels[0].Replica.Worker.RunAsync(() => Array.ConvertAll(channels, channel =>
+        var found = await channels[0].Replica.Worker.ReadAsync(() => Array.ConvertAll(channels, channel =>
             channel.ReadSettled((machine, stream) => WithSubjects(Read(host, deliveries, channel, machine, question), stream, question))));
         return [.. found.Zip(channels, static (figures, channel) => figures is null ? null : WithFirstTime(figures, channel))];
     }

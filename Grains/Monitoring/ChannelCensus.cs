@@ -75,7 +75,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
         var (counts, sightings) = (new List<ChannelCount>(), new Dictionary<(GroupId, ulong), Sighting>());
         foreach (var turn in host.Answered.GroupBy(static channel => channel.Replica.Worker).SelectMany(static channels => channels.Chunk(ChannelsPerTurn)))
         {
-            var counted = await turn[0].Replica.Worker.RunAsync(() => Array.ConvertAll(turn, channel => Count(channel, now)));
+            var counted = await turn[0].Replica.Worker.ReadAsync(() => Array.ConvertAll(turn, channel => Count(channel, now)));
             counts.AddRange(counted);
             foreach (var (channel, count) in turn.Zip(counted))
             {

@@ -10,7 +10,7 @@ public sealed class ReplicaReader(ReplicaHost host)
 {
     public async Task<IReadOnlyList<ReplicaFigures>> ReadAsync()
     {
-        var perWorker = await Task.WhenAll(host.Workers.Select(worker => worker.RunAsync(() => worker.Replicas.Select(Describe).ToList())));
+        var perWorker = await Task.WhenAll(host.Workers.Select(worker => worker.ReadAsync(() => worker.Replicas.Select(Describe).ToList())));
         return [.. perWorker.SelectMany(replicas => replicas).OrderBy(replica => replica.Group)];
     }
 

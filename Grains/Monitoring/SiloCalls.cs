@@ -1,10 +1,11 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Replicas;
+using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Monitoring;
 
 /// <summary>Calls several silos with a time limit. Silos that do not answer are noted, and the other answers are still returned.</summary>
-public sealed class SiloCalls(ReplicaHost host, IGrainFactory grains, TimeProvider time)
+public sealed partial class SiloCalls(ReplicaHost host, IGrainFactory grains, TimeProvider time, ILogger<SiloCalls> logger)
 {
     /// <summary>Longer than a silo under load needs, and short enough for an operator who waits for the answer.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
@@ -34,9 +35,14 @@ public sealed class SiloCalls(ReplicaHost host, IGrainFactory grains, TimeProvid
             // A grain call may wait for Orleans to find out that a silo is gone.
             return (silo, true, await ask(silo, grains.GetGrain<ISiloGrain>(silo)).WaitAsync(Patience, time));
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        catch (Exception exception)
         {
+            // A silo of an earlier version does not know the question, and Orleans may have no exception of its own for that.
+            LogNotAnswered(exception, silo);
             return (silo, false, default!);
         }
     }
+
+    [LoggerMessage(2015, LogLevel.Debug, "Server {Silo} did not answer a question")]
+    private partial void LogNotAnswered(Exception exception, string silo);
 }

@@ -167,7 +167,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
             return server;
         }
 
-        argument.AddError($"\"{text}\" is no address of a monitoring port, such as {DefaultServer}.");
+        argument.AddError($"\"{text}\" is no HTTP address. This command needs the monitoring port of a server, such as {DefaultServer}.");
         return null;
     }
 }

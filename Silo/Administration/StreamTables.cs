@@ -63,8 +63,8 @@ internal static class StreamTables
         table.Add("State", Text(page, "state"));
         table.Add("Delivered up to", Text(info.GetProperty("delivered"), "stream_seq"));
         table.Add("Acknowledged up to", Text(info.GetProperty("ack_floor"), "stream_seq"));
-        table.Add("Lag", Text(info, "num_pending"));
-        table.Add("Pending", Text(info, "num_ack_pending"));
+        table.Add("Not delivered yet", Text(info, "num_pending"));
+        table.Add("Unacknowledged", Text(info, "num_ack_pending"));
         table.Add("Redelivered", Text(info, "num_redelivered"));
         table.Add("Waiting requests", Text(info, "num_waiting"));
         var text = new StringBuilder($"{table}\n").AppendJoin('\n', page.GetProperty("findings").EnumerateArray().Select(TextOf)).Append("\n\n");
@@ -75,7 +75,8 @@ internal static class StreamTables
 
         if (page.TryGetProperty("oldest", out var oldest))
         {
-            text.Append("The oldest message that it has not finished:\n").Append(Message(oldest)).Append('\n');
+            text.Append("The oldest message that it has not finished:\n").Append(Message(oldest))
+                .Append("To send it again: bayou stream resend ").AppendJoin(' ', Text(page, "stream"), Text(oldest, "sequence")).Append("\n\n");
         }
 
         return text.Append(Settings(info)).ToString();
@@ -101,9 +102,14 @@ internal static class StreamTables
         foreach (var client in clients.EnumerateArray())
         {
             var session = client.GetProperty("sessions").EnumerateArray().Select(TextOf).FirstOrDefault();
+
+            // A server without a name goes by its id of 56 letters.
+            var server = Text(client, "server") is var name && name == Text(client, "server_id") && name.Length > 8 ? name[..8] : name;
             table.Add([
                 session ?? Text(client, "name"),
-                .. Texts(client, "user", "account", "lang", "version", "address", "server", "subscriptions", "pending_bytes"),
+                .. Texts(client, "user", "account", "lang", "version", "address"),
+                server,
+                .. Texts(client, "subscriptions", "pending_bytes"),
                 session ?? $"{Text(client, "server_id")}:{Text(client, "cid")}"]);
         }
 

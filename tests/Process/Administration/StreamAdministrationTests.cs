@@ -72,4 +72,38 @@ public sealed class StreamAdministrationTests
         Assert.Contains("\"num_subjects\":3", state, StringComparison.Ordinal);
         Assert.Equal(state, (await nats.AskJetStreamAsync("STREAM.LIST")).GetProperty("streams")[0].GetProperty("state").GetRawText());
     }
+
+    [Fact]
+    public async Task Resend_follows_a_republished_message_and_no_forged_one()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S","subjects":["s.>"],"republish":{"src":"s.>","dest":"copy.>"}}""");
+        await nats.AskJetStreamAsync("STREAM.CREATE.C", """{"name":"C","subjects":["copy.>","public"]}""");
+        await nats.RequestAsync("public", """{"type":"io.nats.jetstream.advisory.v1.max_deliver","stream":"S","stream_seq":1}"""u8);
+        nats.Send(Operations.PublishWithHeaders("public", "NATS/1.0\r\nNats-Stream: S\r\nNats-Subject: s.secret\r\n\r\n", "x"u8));
+        await server.WaitForPageAsync("/bayou/messages?stream=C", static page => page.GetProperty("count").GetInt32() == 2);
+        await nats.RequestAsync("s.a", "x"u8);
+        await server.WaitForPageAsync("/bayou/messages?stream=C", static page => page.GetProperty("count").GetInt32() == 3);
+
+        Assert.Equal("Sent 2 messages to public in stream C, stored as 4, 5.\n", await server.AdministerAsync("stream resend C 1 2"));
+        Assert.Equal("Sent 1 message to s.a in stream S, stored as 2.\n", await server.AdministerAsync("stream resend C 3"));
+    }
+
+    [Fact]
+    public async Task Empty_subject_purges_nothing_and_reading_is_not_audited()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+        await nats.RequestAsync("S", "x"u8);
+
+        var (_, output) = await Programs.TryAsync([ServerProgram.Path, "stream", "purge", "S", "--subject", "", "-s", server.Monitoring.ToString()]);
+        Assert.Contains("The subject is empty", output, StringComparison.Ordinal);
+        var page = await server.GetPageAsync("/bayou/stream?stream=S");
+        Assert.Equal(1, page.GetProperty("info").GetProperty("state").GetProperty("messages").GetInt32());
+        Assert.Equal(1, (await nats.AskJetStreamAsync("INFO")).GetProperty("api").GetProperty("total").GetInt32());
+    }
 }

@@ -57,9 +57,17 @@ public sealed class MessageSearchTests
     [Fact]
     public async Task Text_is_found_in_any_case() => Assert.Equal("17", Sequences((await Search("ORDER 17.").FindLastAsync(11, 200)).Found));
 
+    [Fact]
+    public async Task Search_among_huge_messages_gets_on()
+    {
+        var (found, next) = await Search(size: 6 << 20, limit: 100).FindLastAsync(31, 1000);
+        Assert.Equal(999ul, found[^1].Sequence);
+        Assert.Equal(found[0].Sequence, next);
+    }
+
     private static string Sequences(IEnumerable<ShownMessage> messages) => string.Join(' ', messages.Select(static message => message.Sequence));
 
-    private MessageSearch Search(string? text = null, int size = 10) => new(new MessageSelection { Limit = 5, Text = text }, (first, end) =>
+    private MessageSearch Search(string? text = null, int size = 10, int limit = 5) => new(new MessageSelection { Limit = limit, Text = text }, (first, end) =>
     {
         var (next, messages) = (Math.Min(first + 7, end), new List<ShownMessage>());
         for (var sequence = first; sequence < next; sequence++)

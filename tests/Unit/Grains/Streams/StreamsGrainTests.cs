@@ -25,7 +25,8 @@ public sealed class StreamsGrainTests
         host.Start();
         await host.ReadyAsync(TestContext.Current.CancellationToken);
         var application = new ApplicationLifetime(NullLogger<ApplicationLifetime>.Instance);
-        var watching = new StreamsGrain(host, grains: null!, options, new FakeTimeProvider(), application, cluster: null!, silos: null!)
+        var watching = new StreamsGrain(
+                host, grains: null!, options, new FakeTimeProvider(), application, cluster: null!, silos: null!, NullLogger<StreamsGrain>.Instance)
             .WatchAsync(version: 0, count: 0);
         Assert.False(watching.IsCompleted);
         application.StopApplication();
