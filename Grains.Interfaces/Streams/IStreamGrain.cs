@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces.Messages;
 using Orleans.Concurrency;
+using Orleans.Metadata;
 
 namespace Bayou.Grains.Interfaces.Streams;
 
@@ -7,6 +8,8 @@ namespace Bayou.Grains.Interfaces.Streams;
 /// Requests that apply to streams only: a second interface of the <see cref="IChannelGrain"/>, under the same key. No method here creates a channel; if there
 /// is none, the answer is null.
 /// </summary>
+// Earlier versions have the class in another namespace. In a cluster with one of them, Orleans would see two candidates and choose neither.
+[DefaultGrainType("channel")]
 [Alias("Bayou.IStreamGrain")]
 public interface IStreamGrain : IGrainWithStringKey
 {

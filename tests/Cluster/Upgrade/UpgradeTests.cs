@@ -4,6 +4,7 @@ using Bayou.ClusterTests.Hosting;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
 using Bayou.TestKit;
+using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan;
 using Bayou.TestKit.Stan.Wire;
 using Xunit;
@@ -60,6 +61,37 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
             server.Program = program;
             await server.StartAsync();
             await load.ProgressAsync();
+        }
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task JetStream_answers_at_servers_of_both_builds()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var cluster = ServerCluster.PrepareThree(directory.Path, static node => node with { More = "jetstream: enabled" });
+        cluster["c"].Program = await released.GetProgramAsync(ReleasedServer.Second);
+        await cluster.RestoreAsync();
+        foreach (var creator in cluster.Nodes)
+        {
+            var stream = "of-" + creator.Name;
+            await using var first = await ServerCluster.ConnectAsync(creator);
+            await first.AskJetStreamAsync("STREAM.CREATE." + stream, $$"""{"name":"{{stream}}","num_replicas":3}""");
+            await first.RequestAsync(stream, "kept"u8);
+            foreach (var reader in cluster.Nodes)
+            {
+                await using var nats = await ServerCluster.ConnectAsync(reader);
+                Assert.Equal(1, (await nats.AskJetStreamAsync("STREAM.INFO." + stream)).GetProperty("state").GetProperty("messages").GetInt32());
+                var consumer = $"{stream}.{reader.Name}";
+                await nats.AskJetStreamAsync(
+                    "CONSUMER.CREATE." + consumer, $$"""{"stream_name":"{{stream}}","config":{"durable_name":"{{reader.Name}}","ack_policy":"explicit"} }""");
+                var inbox = nats.Subscribe(UniqueName.Inbox());
+                nats.Publish("$JS.API.CONSUMER.MSG.NEXT." + consumer, "1"u8, inbox.Subject);
+                var message = await inbox.NextAsync();
+                Assert.Equal("kept"u8.ToArray(), message.Payload);
+                await nats.RequestAsync(message.ReplyTo, "+ACK"u8);
+                Assert.Equal(0, (await nats.AskJetStreamAsync("CONSUMER.INFO." + consumer)).GetProperty("num_ack_pending").GetInt32());
+            }
         }
     }
 
