@@ -78,7 +78,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
                 : throw new AdminRefusedException(plan.Outcome, plan.Message);
         }
 
-        // The publisher of a message chooses its payload and headers, and must not choose by them what the operator publishes, or where.
+        // Any publisher can forge the payload of an advisory, so the subject has to be that of an advisory too.
         if (message.Subject.StartsWith("$JS.EVENT.ADVISORY.", StringComparison.Ordinal)
             && ReadAdvisory(message.Payload!.Value) is var (stream, original) && ChannelKey.IsName(stream))
         {
@@ -102,7 +102,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
             ? await jetStream.FindStreamAsync(source.Account, subject)
             : null;
 
-    /// <summary>The first subject of a republished message; null unless the stream of that subject does republish to where the message is.</summary>
+    /// <summary>The original subject of a republished message, or null. The header can be forged, so the origin's settings must confirm it.</summary>
     private async Task<string?> FindOriginAsync(ChannelKey source, ShownMessage message)
     {
         if (HeaderBlock.FindText(message.Headers.Span, "Nats-Subject"u8) is not { } subject || await FindTargetAsync(source, subject) is not { } stream

@@ -51,12 +51,13 @@ internal sealed class StreamEndpoints(JetStreamCalls jetStream, IMessageAdminist
 
     private async Task<AdminResult> PurgeAsync(string name, PurgeStreamRequest request)
     {
-        // JetStream reads an empty subject, or a bound of 0, as none, and would remove everything.
+        // JetStream reads an empty subject as no filter, and would remove everything.
         if (request.Subject is { } subject && string.IsNullOrWhiteSpace(subject))
         {
             throw new AdminRefusedException(AdminOutcome.Incomplete, "The subject is empty. To remove the messages of all subjects, leave it out.");
         }
 
+        // JetStream reads a bound of 0 as none, and would remove everything.
         var held = request.Before is 0 or 1 ? 0 : (long)(await jetStream.RequestAsync("STREAM.INFO", name))["state"]!["messages"]!;
         var body = new JsonObject { ["filter"] = request.Subject, ["seq"] = request.Before, ["keep"] = request.Keep };
         var count = request.DryRun || held == 0 ? held : (long)(await jetStream.RequestAsync("STREAM.PURGE", name, body: body))["purged"]!;

@@ -36,7 +36,7 @@ internal sealed class MessageSearch(MessageSelection selection, Func<ulong, ulon
     {
         var found = new List<ShownMessage>();
 
-        // Windows that are given up cost too. At least one is finished, or the next request would be the same as this one.
+        // Finish at least one window whatever it costs, or the caller would repeat the same request for ever.
         for (var (span, given) = ((ulong)selection.Limit, end); first < end && found.Count < selection.Limit && (_cost < MaxCost || end == given);)
         {
             var (begin, before, window) = (end - Math.Min(span, end - first), _cost, new List<ShownMessage>());

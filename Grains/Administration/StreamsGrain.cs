@@ -221,7 +221,7 @@ public sealed partial class StreamsGrain(
 
     private IEnumerable<StreamSettings> All()
     {
-        // Read first, or a channel that just becomes a stream would be in neither list.
+        // Channels are read before streams, or a channel that is turning into a stream could be in neither list.
         var channels = OfChannels(static _ => true).ToList();
         return host.Registry.Streams.All.Concat(channels).DistinctBy(static stream => stream.Name);
     }

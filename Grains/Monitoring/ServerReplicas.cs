@@ -54,7 +54,7 @@ internal sealed class ServerReplicas : IServerReplicas
                 .Where(static stream => stream.Channel is { IsLeading: true });
             await Task.WhenAll(led.GroupBy(static stream => stream.Channel.Replica.Worker).Select(async turn =>
             {
-                var found = await InspectAsync([.. turn.Select(static stream => stream.Channel)]);
+                var found = await InspectOnOneWorkerAsync([.. turn.Select(static stream => stream.Channel)]);
                 foreach (var (stream, one) in turn.Zip(found))
                 {
                     figures[stream.Place] = one;
@@ -82,14 +82,13 @@ internal sealed class ServerReplicas : IServerReplicas
         ? await found.QueryFiguresAsync(static machine => machine.Consumers.Select(static consumer => consumer.DurableName).ToList())
         : [];
 
-    /// <summary>Streams of one worker.</summary>
-    private async Task<StreamFigures?[]> InspectAsync(ChannelReplica[] channels)
+    private async Task<StreamFigures?[]> InspectOnOneWorkerAsync(ChannelReplica[] channels)
     {
         var settled = await StreamInspection.ReadSettledAsync(_host, _deliveries(), channels);
-        return await Task.WhenAll(settled.Zip(channels, async (figures, channel) => figures ?? await InspectAsync(channel)));
+        return await Task.WhenAll(settled.Zip(channels, async (figures, channel) => figures ?? await WakeAndInspectAsync(channel)));
     }
 
-    private async Task<StreamFigures?> InspectAsync(ChannelReplica channel)
+    private async Task<StreamFigures?> WakeAndInspectAsync(ChannelReplica channel)
     {
         try
         {
