@@ -11,7 +11,8 @@ foreach (var scenario in ScenarioCatalog.All())
 
 foreach (var command in new[]
     {
-        CompareVerb.Create(), DiskVerb.Create(), ConnectVerb.Create(), ChannelsVerb.Create(), KeysVerb.Create(), FirstGetVerb.Create(), RedeliveryVerb.Create(),
+        CompareVerb.Create(), DiskVerb.Create(), ConnectVerb.Create(), ChannelsVerb.Create(), StreamsVerb.Create(), KeysVerb.Create(),
+        FirstGetVerb.Create(), FirstRequestsVerb.Create(), RedeliveryVerb.Create(),
     })
 {
     root.Subcommands.Add(command);

@@ -90,18 +90,15 @@ public sealed class JetStreamApi
         Request($"CONSUMER.CREATE.{stream}.{name}", new JsonObject { ["stream_name"] = stream, ["config"] = config });
     }
 
+    /// <summary>Parses an answer of the API, and throws if it is an error. An empty answer is the status for "no responders".</summary>
+    public static JsonNode Parse(string operation, ReadOnlySpan<byte> answer) =>
+        answer.IsEmpty || JsonNode.Parse(answer) is not { } parsed ? throw new LoadException("This server has no JetStream.")
+        : parsed["error"] is { } error ? throw new LoadException($"{operation}: {error["description"]}")
+        : parsed;
+
     private void Request(string operation, JsonObject body)
     {
         _connection.Publish("$JS.API." + operation, _inbox, Encoding.UTF8.GetBytes(body.ToJsonString()));
-        var reply = _connection.Receive();
-        if (reply.IsNoResponders)
-        {
-            throw new LoadException("This server has no JetStream.");
-        }
-
-        if (JsonNode.Parse(reply.Payload)?["error"] is { } error)
-        {
-            throw new LoadException($"{operation}: {error["description"]}");
-        }
+        Parse(operation, _connection.Receive().Payload);
     }
 }

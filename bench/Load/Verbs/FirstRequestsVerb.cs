@@ -1,0 +1,108 @@
+using System.CommandLine;
+using System.Diagnostics;
+using System.Text;
+using Bayou.Load.JetStream;
+using Bayou.Load.Nats;
+using Bayou.Load.Protocol;
+using Bayou.Load.Reporting;
+using Bayou.Load.Stan;
+
+namespace Bayou.Load.Verbs;
+
+/// <summary>Sends each kind of request ten times to a server that has just started, and compares the first with the tenth.</summary>
+public sealed class FirstRequestsVerb
+{
+    private const int Rounds = 10;
+    private const string Payload = "first";
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    private readonly Option<string> _server = new("--server") { Description = "Server that is ready", DefaultValueFactory = _ => "nats://127.0.0.1:4222" };
+    private readonly Option<string?> _cluster = new("--cluster-id") { Description = "Also time NATS Streaming's requests, with this cluster id" };
+    private readonly Table _table = new(["request", "first, ms", "tenth, ms", "ratio"]);
+    private readonly string _inbox = UniqueName.Inbox();
+    private readonly string _prefix = "load-" + UniqueName.Token();
+
+    public static Command Create()
+    {
+        var verb = new FirstRequestsVerb();
+        var command = new Command("first-requests", "Time the first and the tenth request of each kind on a server that has just started")
+        {
+            verb._server, verb._cluster,
+        };
+        command.SetAction(verb.Execute);
+        return command;
+    }
+
+    private int Execute(ParseResult parse)
+    {
+        var server = ServerUrl.Parse(parse.GetRequiredValue(_server));
+        using var connection = NatsConnection.Open(server, "load-first-requests", Patience);
+        connection.Subscribe(_inbox);
+
+        // A message to itself compiles this tool's own code, which would otherwise count for the first request.
+        Time(connection, _inbox, Encoding.UTF8.GetBytes(Payload), out _);
+        TimeJetStream(connection);
+        if (parse.GetValue(_cluster) is { } cluster)
+        {
+            TimeStan(connection, server, cluster);
+        }
+
+        _table.Print(Console.Out);
+        return 0;
+    }
+
+    private void TimeJetStream(NatsConnection connection)
+    {
+        Ask("account info", "$JS.API.INFO", "");
+        Ask("stream create", "$JS.API.STREAM.CREATE.@", """{"name":"@","allow_direct":true}""");
+        Ask("publish", "@", Payload);
+        Ask("stream info", "$JS.API.STREAM.INFO.@", "");
+        Ask("direct get", "$JS.API.DIRECT.GET.@.@", "", isMessage: true);
+        Ask("consumer create", "$JS.API.CONSUMER.CREATE.@.c", """{"stream_name":"@","config":{"durable_name":"c","ack_policy":"explicit"}}""");
+        Ask("pull", "$JS.API.CONSUMER.MSG.NEXT.@.c", "1", isMessage: true);
+        Ask("stream delete", "$JS.API.STREAM.DELETE.@", "");
+
+        // "@" stands for the stream of a round.
+        void Ask(string kind, string subject, string body, bool isMessage = false) => Measure(connection, kind,
+            name => (subject.Replace("@", name, StringComparison.Ordinal), Encoding.UTF8.GetBytes(body.Replace("@", name, StringComparison.Ordinal))),
+            answer => _ = !isMessage ? JetStreamApi.Parse(kind, answer)
+                : Encoding.UTF8.GetString(answer) == Payload ? null : throw new LoadException($"The {kind} did not bring the message."));
+    }
+
+    private void TimeStan(NatsConnection connection, ServerUrl server, string cluster)
+    {
+        Measure(connection, "STAN connect",
+            name => ($"_STAN.discover.{cluster}", new ProtobufWriter().Field(1, name).Field(2, UniqueName.Inbox()).ToArray()),
+            static answer => StanSubjects.Parse(answer));
+        using var other = NatsConnection.Open(server, "load-first-requests", Patience);
+        var session = StanSession.Open(other, cluster, "first");
+        Measure(connection, "STAN publish to a new channel",
+            name => (session.PublishSubject(name), new StanPublish(session, name, Encoding.UTF8.GetBytes(name), Encoding.UTF8.GetBytes(Payload)).Bytes),
+            static answer => StanPublish.ReadAck(answer));
+        session.Close();
+    }
+
+    private void Measure(NatsConnection connection, string kind, Func<string, (string Subject, byte[] Body)> makeRequest, Action<byte[]> check)
+    {
+        var times = new double[Rounds];
+        for (var round = 0; round < Rounds; round++)
+        {
+            var (subject, body) = makeRequest($"{_prefix}-{round}");
+            times[round] = Time(connection, subject, body, out var answer).TotalMilliseconds;
+            check(answer);
+        }
+
+        _table.Add([kind, $"{times[0]:F1}", $"{times[^1]:F1}", $"{times[0] / times[^1]:F1}"]);
+    }
+
+    private TimeSpan Time(NatsConnection connection, string subject, byte[] body, out byte[] answer)
+    {
+        var start = Stopwatch.GetTimestamp();
+        connection.Publish(subject, _inbox, body);
+        var reply = connection.Receive();
+        var time = Stopwatch.GetElapsedTime(start);
+        answer = reply.IsNoResponders ? throw new LoadException($"No server answers on {subject}.") : reply.Payload.ToArray();
+        return time;
+    }
+}
