@@ -15,6 +15,8 @@ internal sealed class StreamRequests(
     /// <summary>How long the answer to a change waits for this gateway's catalog to show the change.</summary>
     private static readonly TimeSpan CatalogPatience = TimeSpan.FromMilliseconds(500);
 
+    private static readonly StreamFigures NoMessages = new() { Messages = 0, Bytes = 0, FirstSequence = 0, LastSequence = 0 };
+
     public AccountStreams Account => account;
 
     /// <summary>The current limits for the configurations that clients request.</summary>
@@ -103,7 +105,10 @@ internal sealed class StreamRequests(
         }
 
         advisories.Tell(AdvisoryAction.Create, name);
-        return await DescribeAsync(change.Stream!) with { DidCreate = true };
+
+        // A cluster names the leader, and a copy tells about its origin. Any other new stream is just empty, and gets its leader when it is first used.
+        var isEmpty = account.ServerCount == 1 && config is { Mirror: null, Sources: null } && !ChannelWishes.HasChannel(change.Stream!);
+        return (isEmpty ? Describe(change.Stream!, NoMessages) : await DescribeAsync(change.Stream!)) with { DidCreate = true };
     }
 
     /// <summary>Applies defaults to a new stream's configuration, and returns it with its first error, if any.</summary>
@@ -254,10 +259,18 @@ internal sealed class StreamRequests(
         StreamOutcome.SubjectsTaken => ApiErrors.StreamSubjectOverlap,
         StreamOutcome.NotFound => ApiErrors.StreamNotFound,
         StreamOutcome.TooMany => ApiErrors.MaximumStreamsLimit,
-        StreamOutcome.NoServers => ApiErrors.ClusterNoPeers with { Description = $"{ApiErrors.ClusterNoPeers.Description}, tags not matched" },
+        StreamOutcome.NoServers => ApiErrors.ClusterNoPeers with { Description = ApiErrors.ClusterNoPeers.Description + Explain(change.UnmetTags) },
         StreamOutcome.NoReplicaThere => ApiErrors.ClusterPeerNotMember,
         _ => ApiErrors.ClusterNotAvail with { Description = change.Reason.Length > 0 ? change.Reason : ApiErrors.ClusterNotAvail.Description },
     };
+
+    private static string Explain(string[]? unmetTags)
+    {
+        var byExclusion = (unmetTags ?? []).ToLookup(static tag => tag.StartsWith('!'), static tag => $"'{tag.TrimStart('!')}'");
+        return Name("not matched", byExclusion[false]) + Name("excluded", byExclusion[true]);
+
+        static string Name(string kind, IEnumerable<string> tags) => tags.Any() ? $", tags {kind} [{string.Join(", ", tags)}]" : "";
+    }
 
     private async Task<object> ListNamesAsync(ReadOnlyMemory<byte> body)
     {

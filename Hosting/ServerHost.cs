@@ -79,7 +79,12 @@ internal static class ServerHost
     /// <summary>Adds the store, the replicas on it, and the check of its files.</summary>
     private static IServiceCollection AddReplication(this IServiceCollection services, ServerOptions options, ISiloStore store, Action<Exception> fail)
     {
-        var replication = new ReplicationOptions { Replicas = options.Replicas, CompactionRate = options.CompactionRate };
+        var replication = new ReplicationOptions
+        {
+            Replicas = options.Replicas,
+            CompactionRate = options.CompactionRate,
+            CompressesStreams = options.CompressesStreams,
+        };
         services.AddReplicas(
             options.Streaming,
             replication,

@@ -54,6 +54,9 @@ public sealed record ReplicationOptions
     /// <summary>Bytes a second that compaction and indexing may read and write. Default 64 MiB.</summary>
     public long CompactionRate { get; init; } = 64 << 20;
 
+    /// <summary>Whether streams that did not ask for compression get it where it pays. Default true.</summary>
+    public bool CompressesStreams { get; init; } = true;
+
     /// <summary>Sleeping groups that one worker wakes in one tick when the silo that led them is lost. Default 50.</summary>
     public int WakesPerTick { get; init; } = 50;
 

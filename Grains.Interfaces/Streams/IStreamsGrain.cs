@@ -65,7 +65,11 @@ public interface IStreamsGrain : IGrainWithIntegerKey
 /// <param name="Reason">More about a refusal, for the client's log.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamChange")]
 public sealed record StreamChange(
-    [property: Id(0)] StreamOutcome Outcome, [property: Id(1)] StreamSettings? Stream = null, [property: Id(2)] string Reason = "");
+    [property: Id(0)] StreamOutcome Outcome, [property: Id(1)] StreamSettings? Stream = null, [property: Id(2)] string Reason = "")
+{
+    /// <summary>The tags of a placement that left too few servers.</summary>
+    [Id(3)] public string[]? UnmetTags { get; init; }
+}
 
 /// <summary>Whether a stream was changed.</summary>
 public enum StreamOutcome

@@ -132,17 +132,17 @@ public sealed partial class StreamsGrain(
         await cluster.RemoveAsync(server, dryRun: false) is { Outcome: not (AdminOutcome.Done or AdminOutcome.Unchanged) } refused ? refused.Message : null;
 
     /// <summary>The refusal of a stream for whose replicas too few silos have its tags; null if there are enough.</summary>
-    private async Task<MetadataResult?> CheckTagsAsync(StreamSettings stream)
+    private async Task<StreamChange?> CheckTagsAsync(StreamSettings stream)
     {
         if (await host.RequireLevelAsync(FormatLevels.Placement) is { } obstacle)
         {
-            return MetadataResult.Refused(obstacle);
+            return new StreamChange(StreamOutcome.Unavailable, Reason: obstacle);
         }
 
         await silos.AskAsync((await ListServersAsync()).Except(host.AbsentPeers), [], TellOwnAsync, static (_, silo) => silo.TellTagsAsync());
         await host.Metadata.PassBarrierAsync();
-        var count = await host.Metadata.QueryAsync(machine => machine.Silos.Active.Count(silo => machine.Silos.Suits(silo, stream.Tags)));
-        return count < stream.Replicas ? MetadataResult.Refused(StreamOutcome.NoServers, stream.Name) : null;
+        var unmet = await host.Metadata.QueryAsync(machine => machine.Silos.FindUnmetTags(stream.Tags!, stream.Replicas));
+        return unmet is null ? null : new StreamChange(StreamOutcome.NoServers) { UnmetTags = unmet };
 
         async Task<bool> TellOwnAsync(string _)
         {
@@ -166,7 +166,7 @@ public sealed partial class StreamsGrain(
     {
         try
         {
-            if (await host.RequireLevelAsync(FormatLevels.Streams) is { } obstacle)
+            if (await host.RequireStreamsAsync() is { } obstacle)
             {
                 return new StreamChange(StreamOutcome.Unavailable, Reason: obstacle);
             }
@@ -180,7 +180,12 @@ public sealed partial class StreamsGrain(
 
             // A single server keeps a placement in the configuration and ignores it, as nats-server does.
             stream = host.Services.Peers.Current.Silos.Count > 1 ? stream : stream with { Tags = null };
-            var result = (stream.Tags is null ? null : await CheckTagsAsync(stream)) ?? await change(stream);
+            if (stream.Tags is not null && await CheckTagsAsync(stream) is { } refusal)
+            {
+                return refusal;
+            }
+
+            var result = await change(stream);
             if (result.Error is { } error)
             {
                 return new StreamChange(StreamOutcome.Unavailable, Reason: error);

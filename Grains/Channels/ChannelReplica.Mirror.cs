@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Records;
 using Bayou.Replication;
@@ -100,9 +101,11 @@ public sealed partial class ChannelReplica
     private void Prepare(Memory<byte> bytes, ulong term, long time, List<ReadOnlyMemory<byte>> commands, bool isOwn = false)
     {
         var stamped = _tail!.Stamp(bytes, term, time, isOwn);
+        var isDefault = _services.Options.CompressesStreams && _services.Level.InForce >= FormatLevels.Compression;
 
         // A database reads the batches in its rows, and compresses large values by itself.
-        commands.Add(_stream is { IsCompressed: true } && _log.Files is not null ? _tail.Compressor.Compress(stamped) : stamped);
+        var isWanted = _log.Files is not null && BatchCompressor.IsWanted(_stream, stamped.Length, isDefault);
+        commands.Add(isWanted ? _tail.Compressor.Compress(stamped) : stamped);
         if (_tail.TakeRemoved() is { } removed)
         {
             commands.Add(new Log.ChannelCommand { Remove = removed }.ToByteArray());

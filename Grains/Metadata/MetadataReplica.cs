@@ -236,6 +236,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         if (_replica.IsLeading && HasToNote)
         {
             _replica.Wake();
+            ProposeLevel();
         }
     }
 
@@ -264,11 +265,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     void IReplicatedStateMachine.OnTick()
     {
         NoteStarts();
-        if (DueLevel is not null)
-        {
-            _replica.Admit(new LevelProposal(_replica, () => DueLevel));
-        }
-
+        ProposeLevel();
         if (_ticks++ % ForgetTicks != 0)
         {
             return;
@@ -321,6 +318,14 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         let start = silo == _services.Peers.Current.Own ? _services.Peers.Current.Start : _services.Liveness.StartOf(silo)
         where start.IsNewerThan(_machine.Silos.All[silo].Start)
         select (silo, start);
+
+    private void ProposeLevel()
+    {
+        if (DueLevel is not null)
+        {
+            _replica.Admit(new LevelProposal(_replica, () => DueLevel));
+        }
+    }
 
     /// <summary>On the leader: records newly heard starts, with one proposal per silo at a time.</summary>
     private void NoteStarts()

@@ -43,6 +43,10 @@ internal sealed class SiloRegistry
     public bool Suits(SiloNumber silo, IEnumerable<string>? tags) => tags is null || tags.All(tag => _silos[silo].Tags is { } own
         && own.Contains(tag.TrimStart('!'), StringComparer.OrdinalIgnoreCase) != tag.StartsWith('!'));
 
+    /// <summary>The tags that rule out a silo, if too few silos are left for the replicas; else null.</summary>
+    public string[]? FindUnmetTags(IReadOnlyList<string> tags, int replicas) =>
+        Active.Count(silo => Suits(silo, tags)) >= replicas ? null : [.. tags.Where(tag => Active.Any(silo => !Suits(silo, [tag])))];
+
     /// <summary>The silo that currently has this name.</summary>
     public SiloNumber BearerOf(string name) => _silos.FirstOrDefault(pair => !pair.Value.IsGone && pair.Value.Identity.Name == name).Key;
 

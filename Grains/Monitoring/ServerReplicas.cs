@@ -50,8 +50,10 @@ internal sealed class ServerReplicas : IServerReplicas
         var figures = new StreamFigures?[streams.Count];
         if (barrier.IsCompletedSuccessfully)
         {
+            // A server alone leads every stream as soon as it is asked.
+            var isAlone = _host.Services.Peers.Current.Silos.Count == 1;
             var led = streams.Select((stream, place) => (Channel: _host.FindChannel(new ChannelName(stream.Channel))!, Place: place))
-                .Where(static stream => stream.Channel is { IsLeading: true });
+                .Where(stream => stream.Channel is { } channel && (isAlone || channel.IsLeading));
             await Task.WhenAll(led.GroupBy(static stream => stream.Channel.Replica.Worker).Select(async turn =>
             {
                 var found = await InspectOnOneWorkerAsync([.. turn.Select(static stream => stream.Channel)]);

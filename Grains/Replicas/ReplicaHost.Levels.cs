@@ -3,6 +3,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Microsoft.Extensions.Logging;
@@ -39,7 +40,7 @@ public sealed partial class ReplicaHost
         }
 
         var deadline = _services.Now + Patience.Ticks;
-        while (Level < level)
+        for (var changed = _channels.Changed; Level < level; changed = _channels.Changed)
         {
             if (_services.Level.Required < level)
             {
@@ -51,10 +52,29 @@ public sealed partial class ReplicaHost
                 return $"Formats of level {level} are not in force yet: not every server has said that its store is ready for them. Try again.";
             }
 
-            await Task.Delay(_services.Options.Tick, _services.Time);
+            await changed.EndsWithinAsync(_services.Options.Tick, _services.Time);
         }
 
         return null;
+    }
+
+    /// <summary>
+    /// Puts the level of streams into force. A cluster that never had a channel holds no data for an older version to go back to, so it tries the level of
+    /// compression first. The result is that of <see cref="RequireLevelAsync"/>.
+    /// </summary>
+    internal async Task<string?> RequireStreamsAsync()
+    {
+        if (Level < FormatLevels.Streams && _services.Options.CompressesStreams && _store.Files is not null)
+        {
+            await Metadata.PassBarrierAsync();
+            if (await Metadata.QueryAsync(static machine => machine.NewestGroup == GroupId.Metadata)
+                && await RequireLevelAsync(FormatLevels.Compression) is null)
+            {
+                return null;
+            }
+        }
+
+        return await RequireLevelAsync(FormatLevels.Streams);
     }
 
     private Task<MetadataResult> CreateAsync(ChannelName name, int maxChannels) => ChannelKey.Parse(name.Value).Account == ChannelKey.Global

@@ -67,6 +67,9 @@ internal sealed record ServerOptions
     /// <summary>Bytes a second that compaction and indexing may read and write (<c>bayou { compaction_rate }</c>). Default 64 MiB.</summary>
     public long CompactionRate { get; init; } = 64 << 20;
 
+    /// <summary>Whether streams that did not ask for compression get it where it pays (<c>bayou { compress_streams }</c>). Default true.</summary>
+    public bool CompressesStreams { get; init; } = true;
+
     /// <summary>Where metrics are sent.</summary>
     public TelemetryOptions Telemetry { get; init; } = new();
 

@@ -46,6 +46,11 @@ internal static class RootSchema
         Option.Integer<ServerOptions>("compaction_rate", (o, value) => o with { CompactionRate = value })
             .Within(1 << 20, long.MaxValue)
             .Means("Bytes a second that compacting and indexing segments may read and write.", "64MiB"),
+        Option.Boolean<ServerOptions>("compress_streams", (o, value) => o with { CompressesStreams = value })
+            .Means(
+                "Compress bursts of messages without `compression: s2` too, from [format level 3](OPERATIONS.md#upgrades) on. Not in streams that delete "
+                    + "single messages: work queues, interest, limits per subject, rollups, TTLs. The leader's setting counts.",
+                "true"),
         Option.Block<ServerOptions>("mirror", MirrorSchema.Keys, MirrorSchema.Read)
             .Means("[Copy the channels](MIGRATION.md#without-stopping-the-old-server) of a running streaming server."),
         Option.Block("telemetry", TelemetrySchema.Keys)

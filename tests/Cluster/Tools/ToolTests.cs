@@ -27,7 +27,8 @@ public sealed class ToolTests
     private static readonly (string Pattern, string Reason)[] Missing =
     [
         (@"\.(EXPVARZ|IPQUEUESZ|RAFTZ) ", "internals of nats-server; the request gets an error"),
-        (@"\.snapshot\b|disk_io_wait_stats|js_raft_delete_range|config_digest|stalled_clients", "internals of nats-server"),
+        (@"\.snapshot\b|disk_io_wait_stats|js_raft_delete_range|stalled_clients", "internals of nats-server"),
+        ("config_digest", "passwords could be guessed from it"),
         (@"cluster\.(system|traffic)_account|routes\[\]\.account", "replication and routes belong to no account"),
         (@"(sent|received)\.(gateways|leafs|routes)", "the traffic of accounts is that of their clients"),
         (@"APP\.INFO data\.imports|subscriptions_list\[\]\.qgroup", "nats-server lists imports and subscriptions of its own"),
@@ -71,7 +72,13 @@ public sealed class ToolTests
 
     private static async Task PlaceAndMoveAsync(ServerCluster cluster, NatsConnection app, NatsConnection system)
     {
-        Assert.Equal(10005, await ErrorOfAsync(app, "STREAM.CREATE.S", Placed(replicas: 3, "ssd")));
+        foreach (var (tag, cause) in ((string, string)[])[("ssd", "not matched ['ssd']"), ("!hdd", "excluded ['hdd']")])
+        {
+            var refusal = await RefusalOfAsync(app, "STREAM.CREATE.S", Placed(replicas: 3, tag));
+            Assert.Equal(10005, refusal.GetProperty("err_code").GetInt32());
+            Assert.Equal($"no suitable peers for placement, tags {cause}", refusal.GetProperty("description").GetString());
+        }
+
         await app.AskJetStreamAsync("STREAM.CREATE.S", Placed(replicas: 1, "ssd"));
         await app.RequestAsync("S", "kept"u8);
         var first = await SettleAsync(app, static leader => leader is "a" or "b");
@@ -137,8 +144,10 @@ public sealed class ToolTests
         $$$"""{"name":"S","num_replicas":{{{replicas}}},"placement":{"cluster":"here","tags":["{{{tag}}}"]}}""";
 
     private static async Task<int> ErrorOfAsync(NatsConnection connection, string request, string body) =>
-        JsonElement.Parse((await connection.RequestAsync("$JS.API." + request, Encoding.UTF8.GetBytes(body))).Payload)
-            .GetProperty("error").GetProperty("err_code").GetInt32();
+        (await RefusalOfAsync(connection, request, body)).GetProperty("err_code").GetInt32();
+
+    private static async Task<JsonElement> RefusalOfAsync(NatsConnection connection, string request, string body) =>
+        JsonElement.Parse((await connection.RequestAsync("$JS.API." + request, Encoding.UTF8.GetBytes(body))).Payload).GetProperty("error");
 
     /// <summary>Waits until the stream has a wanted leader and no other replica, and returns that leader.</summary>
     private static async Task<string> SettleAsync(NatsConnection app, Predicate<string> isWanted)

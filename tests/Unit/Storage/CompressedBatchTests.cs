@@ -1,4 +1,5 @@
 using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 using Bayou.Storage;
 using Xunit;
@@ -46,6 +47,24 @@ public sealed class CompressedBatchTests
                 Assert.Equal(batch.Bytes.ToArray(), other.Bytes.ToArray());
             }
         }
+    }
+
+    [Fact]
+    public void Default_TakesBurstsOfStreamsThatOnlyAppend()
+    {
+        const int Burst = 16 * 1024;
+        var plain = new StreamSettings { Name = "S" };
+        StreamSettings?[] others =
+        [
+            null, plain with { Retention = StreamRetention.WorkQueue }, plain with { MaxMessagesPerSubject = 1 }, plain with { AllowsRollup = true },
+            plain with { AllowsTtl = true },
+        ];
+
+        Assert.True(BatchCompressor.IsWanted(plain, Burst, isDefault: true));
+        Assert.False(BatchCompressor.IsWanted(plain, Burst - 1, isDefault: true));
+        Assert.False(BatchCompressor.IsWanted(plain, Burst, isDefault: false));
+        Assert.DoesNotContain(others, static stream => BatchCompressor.IsWanted(stream, Burst, isDefault: true));
+        Assert.True(BatchCompressor.IsWanted(plain with { IsCompressed = true, AllowsTtl = true }, batchBytes: 1, isDefault: false));
     }
 
     [Fact]

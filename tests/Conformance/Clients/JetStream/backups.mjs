@@ -56,6 +56,17 @@ await check({
     assert.equal((await js.publish(`${name}.a`, "new")).seq, 12);
   },
 
+  async restore_is_announced({ nc, js, jsm }) {
+    const name = await stream({ js, jsm }, 2);
+    const archive = await backup(nc, name);
+    await jsm.streams.delete(name);
+    const events = ["CREATE", "COMPLETE"].map((step) => take(nc.subscribe(`$JS.EVENT.ADVISORY.STREAM.RESTORE_${step}.${name}`), 1));
+    await restore(nc, name, archive);
+    const [begun, ended] = (await Promise.all(events)).map(([message]) => message.json());
+    assert.deepEqual([begun.type, begun.client.id], ["io.nats.jetstream.advisory.v1.restore_create", nc.info.client_id]);
+    assert.deepEqual([ended.stream, ended.bytes], [name, Buffer.concat(archive.chunks).length]);
+  },
+
   async what_is_refused({ nc, js, jsm }) {
     const name = await stream({ js, jsm }, 1);
     assert.equal((await backup(nc, name, { deliver_subject: "" })).answer.error.err_code, 10015);
