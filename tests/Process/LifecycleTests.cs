@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Cryptography;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan;
@@ -58,8 +59,9 @@ public sealed class LifecycleTests
         await using var connection = await NatsConnection.ConnectAsync(server.Port);
         await connection.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
 
-        // More than the cache holds, so that some are in the stream's own files.
-        await Task.WhenAll(Enumerable.Range(0, 48).Select(_ => connection.RequestAsync("S", new byte[1_000_000])));
+        // More than the cache holds, so that some are in the stream's own files. Zeros would be compressed to almost nothing.
+        var payload = RandomNumberGenerator.GetBytes(1_000_000);
+        await Task.WhenAll(Enumerable.Range(0, 48).Select(_ => connection.RequestAsync("S", payload)));
         await connection.AskJetStreamAsync("STREAM.DELETE.S");
         Assert.Matches(@"Freed \d+ MiB", await server.WaitForLogAsync("MiB of deleted channels"));
     }
