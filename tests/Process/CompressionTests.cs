@@ -14,10 +14,11 @@ public sealed class CompressionTests
     private static readonly byte[] Payload = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 10_000).Select(static i => $"order {i % 100:d3},")));
 
     [Theory]
-    [InlineData(true, false, true)]
-    [InlineData(false, false, false)]
-    [InlineData(true, true, false)]
-    public async Task Large_messages_are_compressed_in_a_new_store(bool isOn, bool hasChannel, bool isCompressed)
+    [InlineData(true, "nothing", 3, true)]
+    [InlineData(true, "a channel", 2, false)]
+    [InlineData(false, "nothing", 2, false)]
+    [InlineData(false, "an s2 stream", 3, false)]
+    public async Task Large_messages_are_compressed_where_setting_and_level_allow_it(bool isOn, string before, int level, bool isCompressed)
     {
         using var directory = new TemporaryDirectory();
         var file = Path.Combine(directory.Path, "bayou.conf");
@@ -25,12 +26,17 @@ public sealed class CompressionTests
         var launch = new ServerLaunch { Directory = Path.Combine(directory.Path, "data"), Flags = ["-js", "-c", file] };
         await using (var server = await ServerProcess.StartAsync(launch))
         {
-            if (hasChannel)
+            if (before == "a channel")
             {
                 await Programs.RunAsync([launch.Program, "pub", "--server", $"nats://127.0.0.1:{server.Port}", "--channel", "old", "kept"]);
             }
 
             await using var connection = await NatsConnection.ConnectAsync(server.Port);
+            if (before == "an s2 stream")
+            {
+                await connection.AskJetStreamAsync("STREAM.CREATE.OTHER", """{"name":"OTHER","compression":"s2"}""");
+            }
+
             await connection.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
             for (var sequence = 1; sequence <= Messages; sequence++)
             {
@@ -38,7 +44,7 @@ public sealed class CompressionTests
             }
 
             Assert.Equal(0, await server.StopAsync());
-            Assert.Contains($"format level {(isCompressed ? 3 : 2)};", server.Log, StringComparison.Ordinal);
+            Assert.Contains($"format level {level};", server.Log, StringComparison.Ordinal);
         }
 
         var stored = new DirectoryInfo(launch.Directory).GetFiles("*.seg", SearchOption.AllDirectories).Sum(static segment => segment.Length);

@@ -58,16 +58,23 @@ public sealed class FirstRequestsVerb
         Ask("stream create", "$JS.API.STREAM.CREATE.@", """{"name":"@","allow_direct":true}""");
         Ask("publish", "@", Payload);
         Ask("stream info", "$JS.API.STREAM.INFO.@", "");
-        Ask("direct get", "$JS.API.DIRECT.GET.@.@", "", isMessage: true);
+        Ask("direct get", "$JS.API.DIRECT.GET.@.@", "", CheckMessage);
         Ask("consumer create", "$JS.API.CONSUMER.CREATE.@.c", """{"stream_name":"@","config":{"durable_name":"c","ack_policy":"explicit"}}""");
-        Ask("pull", "$JS.API.CONSUMER.MSG.NEXT.@.c", "1", isMessage: true);
+        Ask("pull", "$JS.API.CONSUMER.MSG.NEXT.@.c", "1", CheckMessage);
         Ask("stream delete", "$JS.API.STREAM.DELETE.@", "");
 
         // "@" stands for the stream of a round.
-        void Ask(string kind, string subject, string body, bool isMessage = false) => Measure(connection, kind,
+        void Ask(string kind, string subject, string body, Action<byte[]>? check = null) => Measure(connection, kind,
             name => (subject.Replace("@", name, StringComparison.Ordinal), Encoding.UTF8.GetBytes(body.Replace("@", name, StringComparison.Ordinal))),
-            answer => _ = !isMessage ? JetStreamApi.Parse(kind, answer)
-                : Encoding.UTF8.GetString(answer) == Payload ? null : throw new LoadException($"The {kind} did not bring the message."));
+            check ?? (answer => JetStreamApi.Parse(kind, answer)));
+    }
+
+    private static void CheckMessage(byte[] answer)
+    {
+        if (Encoding.UTF8.GetString(answer) != Payload)
+        {
+            throw new LoadException("A get or a pull did not bring the published message.");
+        }
     }
 
     private void TimeStan(NatsConnection connection, ServerUrl server, string cluster)
