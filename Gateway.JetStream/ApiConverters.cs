@@ -70,7 +70,7 @@ internal sealed class Rfc3339 : JsonConverter<DateTimeOffset>
     public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => Read(ref reader);
 
     public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) =>
-        writer.WriteStringValue(GoFormat.Time(value));
+        writer.WriteStringValue(value.UtcDateTime);
 }
 
 /// <summary>A time that is answered to the nanosecond, since Go clients compare it with the time that they sent.</summary>

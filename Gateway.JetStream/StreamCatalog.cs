@@ -67,14 +67,18 @@ internal sealed partial class StreamCatalog(
     /// <summary>Keeps the catalog up to date with the cluster's streams, until the catalog is disposed of.</summary>
     public async Task FollowAsync()
     {
-        var (hasWarned, answered, known, stopping) = (false, time.GetTimestamp(), -1, _stopping.Token);
+        var (hasWarned, takesRemoved, answered, known, stopping) = (false, true, time.GetTimestamp(), -1, _stopping.Token);
         while (!stopping.IsCancellationRequested)
         {
             try
             {
-                Take(await grains.GetGrain<IStreamsGrain>(0).WatchAsync(_version, known, _wantedLevel).WaitAsync(stopping));
+                var news = await grains.GetGrain<IStreamsGrain>(0).WatchAsync(_version, known, _wantedLevel, takesRemoved).WaitAsync(stopping);
+                Take(news);
                 gate.Open();
                 known = _streams.Count;
+
+                // The last deletions may be others than those that this gateway has missed. Then only the full list helps.
+                takesRemoved = news.Removed is null || known == news.Count;
                 (hasWarned, answered) = (false, time.GetTimestamp());
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
@@ -131,11 +135,12 @@ internal sealed partial class StreamCatalog(
     private void Take(StreamNews news)
     {
         _level = Math.Max(_level, news.Level);
-        var concernsMirrors = news.IsComplete || news.Changed.Any(stream => (stream.Mirror ?? Find(stream.Name)?.Mirror) is not null);
-        foreach (var gone in news.IsComplete ? _streams.Keys.Except(news.Changed.Select(static stream => stream.Name)).ToList() : [])
-        {
-            Forget(gone);
-        }
+        List<string> gone = news.IsComplete
+            ? [.. _streams.Keys.Except(news.Changed.Select(static stream => stream.Name))]
+            : [.. (news.Removed ?? []).Where(stream => Find(stream.Name)?.Version <= stream.Version).Select(static stream => stream.Name)];
+        var concernsMirrors = gone.Exists(name => Find(name)?.Mirror is not null)
+            || news.Changed.Any(stream => (stream.Mirror ?? Find(stream.Name)?.Mirror) is not null);
+        gone.ForEach(Forget);
 
         foreach (var stream in news.Changed.Where(stream => Find(stream.Name)?.Version != stream.Version))
         {

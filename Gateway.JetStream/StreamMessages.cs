@@ -17,7 +17,10 @@ internal sealed record StreamInfo
 
     public int? Limit { get; init; }
 
-    public required StreamConfig Config { get; init; }
+    [JsonPropertyName("config")]
+    public required ShownConfig Shown { get; init; }
+
+    internal StreamConfig Config => Shown.Value;
 
     public required DateTimeOffset Created { get; init; }
 

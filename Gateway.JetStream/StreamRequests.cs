@@ -336,11 +336,12 @@ internal sealed class StreamRequests(
             figures = figures with { FirstSequence = stream.FirstSequence, LastSequence = Math.Max(1, stream.FirstSequence) - 1 };
         }
 
-        var config = SettingsCodec.ConfigOf(stream) with { Replicas = Math.Max(1, stream.Replicas), IsShown = true };
+        var shown = ShownConfig.Of(stream);
+        var config = shown.Value;
         return new StreamInfo
         {
             Total = question?.SubjectFilter is null ? null : (int?)figures?.FoundSubjectCount,
-            Config = config,
+            Shown = shown,
             Created = UnixTime.FromNanoseconds(stream.Created),
             State = figures is null ? new StreamState() : new StreamState
             {

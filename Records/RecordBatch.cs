@@ -288,6 +288,8 @@ public readonly ref struct RecordBatchHeader(ReadOnlySpan<byte> bytes)
     public ulong LastSequence => BaseSequence + BinaryPrimitives.ReadUInt32LittleEndian(Bytes[CountOffset..]) - 1;
 
     public long Timestamp => BinaryPrimitives.ReadInt64LittleEndian(Bytes[TimestampOffset..]);
+
+    public ulong Term => BinaryPrimitives.ReadUInt64LittleEndian(Bytes[TermOffset..]);
 }
 
 /// <summary>Every way in which bytes can fail to be a record batch.</summary>

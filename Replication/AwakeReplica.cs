@@ -234,10 +234,7 @@ internal sealed partial class AwakeReplica
         while (_proposals.HasWaiting && CanPropose);
     }
 
-    /// <summary>
-    /// For a checkpoint whose journal file has begun: writes everything beyond the applied state into the new file again, since the old files are about to be
-    /// reused.
-    /// </summary>
+    /// <summary>Journals everything beyond the applied state again, before a checkpoint or an import gives up the files that hold it.</summary>
     public void JournalAgain() => _journal.WriteAgain(Unapplied().Span);
 
     /// <inheritdoc cref="Replica.Unapplied"/>

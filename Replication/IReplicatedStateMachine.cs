@@ -12,6 +12,9 @@ internal interface IReplicatedStateMachine
     /// <summary>As the leader: the machine is preparing something, such as reading a stream, that it would have to start over if the group slept.</summary>
     bool IsGettingReady => false;
 
+    /// <summary>Whether applying a command may seal a segment that is not full, which moves the frames of the batches after it.</summary>
+    bool MaySeal(ReadOnlySpan<byte> command) => false;
+
     /// <summary>A run of committed entries has been applied: notify the readers that wait for changes.</summary>
     void OnApplied();
 

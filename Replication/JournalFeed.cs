@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
 using Bayou.Raft;
 using Bayou.Storage;
 
@@ -12,6 +13,7 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
 {
     private readonly Queue<JournalCompletion> _underWay = new();
     private readonly Stack<JournalCompletion> _idle = new();
+    private readonly List<JournalEntry> _unapplied = [];
 
     private JournalCompletion? _newest;
     private HardState _hardState = stored;
@@ -139,7 +141,55 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
         }
 
         Copy(entries, write.Entries);
+        if (replica.Messages is { } messages && messages.IsWorthPlanning(write) && TryListUnapplied())
+        {
+            messages.PlanFrames(CollectionsMarshal.AsSpan(_unapplied), write);
+        }
+
+        _unapplied.Clear();
         store.Append(write);
+    }
+
+    /// <summary>
+    /// Lists the commands after the applied index, durable or under way. False if the places of their frames are uncertain: entries or a snapshot are about
+    /// to replace others, or a command may seal a segment.
+    /// </summary>
+    private bool TryListUnapplied()
+    {
+        var index = replica.AppliedIndex;
+        if (!TryList(replica.Unapplied().Span, ref index))
+        {
+            return false;
+        }
+
+        foreach (var completion in _underWay)
+        {
+            if (completion.Snapshot is not null || !TryList(completion.Entries.Span, ref index))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private bool TryList(ReadOnlySpan<Entry> entries, ref ulong index)
+    {
+        foreach (ref readonly var entry in entries)
+        {
+            var isCommand = !entry.IsConfChange && !entry.Data.IsEmpty;
+            if (entry.Index != ++index || (isCommand && replica.MaySeal(entry.Data.Span)))
+            {
+                return false;
+            }
+
+            if (isCommand)
+            {
+                _unapplied.Add(ToStored(entry));
+            }
+        }
+
+        return true;
     }
 
     /// <summary>Merges a later write into an earlier one, which then has the effect of both.</summary>
@@ -163,9 +213,11 @@ internal sealed class JournalFeed(Replica replica, ISiloStore store, HardState s
     {
         foreach (ref readonly var entry in entries)
         {
-            target.Add(new JournalEntry(entry.Index, entry.Term, (byte)entry.Kind, entry.Data));
+            target.Add(ToStored(entry));
         }
     }
+
+    private static JournalEntry ToStored(in Entry entry) => new(entry.Index, entry.Term, (byte)entry.Kind, entry.Data);
 }
 
 /// <summary>One journal append of a replica, with the responses to deliver once it and all earlier appends are durable.</summary>

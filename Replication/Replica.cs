@@ -185,6 +185,9 @@ internal sealed partial class Replica
     /// <summary>The durable entries that are not applied yet.</summary>
     public ReadOnlyMemory<Entry> Unapplied() => _driver?.Unapplied() ?? _unapplied.ToArray();
 
+    /// <inheritdoc cref="IReplicatedStateMachine.MaySeal"/>
+    public bool MaySeal(ReadOnlySpan<byte> command) => _machine.MaySeal(command);
+
     /// <summary>The machine's commands that are stored here and wait for a leader, as after a start; none while the group has one.</summary>
     public List<ReadOnlyMemory<byte>> CommandsWithoutLeader() => !HasUnapplied && _driver?.Node.Leader != 0 ? []
         : [.. Unapplied().ToArray()

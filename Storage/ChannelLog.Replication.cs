@@ -84,7 +84,8 @@ public sealed partial class ChannelLog
     /// Starts importing a newer version of the channel from other replicas. Bytes that this silo already has are kept; the rest is
     /// <see cref="SegmentImport.Missing"/>. Readers and appends continue. One import or repair at a time. Blocks on the disk. Throws
     /// <see cref="InvalidDataException"/> if a local segment differs from the manifest's (the replicas have diverged), and
-    /// <see cref="InvalidOperationException"/> if the manifest is older than the channel.
+    /// <see cref="InvalidOperationException"/> if the manifest is older than the channel. An owner that uses <see cref="PlanFrames"/> must journal its
+    /// unapplied entries again before the import is prepared.
     /// </summary>
     public SegmentImport BeginImport(ChannelManifest manifest)
     {
@@ -162,6 +163,7 @@ public sealed partial class ChannelLog
         lock (_gate)
         {
             RequireCurrent(import);
+            _early = null;
             if (!import.IsRepair)
             {
                 RequireNewer(import.Manifest);
@@ -201,8 +203,15 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>Syncs the whole disk, which covers both the staged files and the kept segments that were never synced.</summary>
-    internal void SyncStaged() => _services.Disk.SyncAll();
+    /// <summary>
+    /// Syncs the whole disk, which covers both the staged files and the kept segments that were never synced. Also waits for the entries that the owner has
+    /// journaled again, since their early frames may be about to be replaced.
+    /// </summary>
+    internal void SyncStaged()
+    {
+        _services.WaitForJournal();
+        _services.Disk.SyncAll();
+    }
 
     internal void End(SegmentImport import)
     {
@@ -349,7 +358,7 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>Whether appends since the import began may have written to, and truncated, local files that the import relies on.</summary>
+    /// <summary>Whether appends since the import began may have written to local files that the import relies on.</summary>
     internal bool HasOutgrown(SegmentImport import)
     {
         lock (_gate)

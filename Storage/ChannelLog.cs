@@ -110,16 +110,23 @@ public sealed partial class ChannelLog : IChannelLog, ITail
             }
 
             var segment = ActiveFor(SegmentLayout.FrameHeaderBytes + batch.Bytes.Length, batch.BaseSequence, batch.Timestamp);
+            var early = TakeEarly(segment, logIndex, batch.Term);
+            if (early is { } frame)
+            {
+                WriteTail();
+                _writer.Pass(segment, frame, stored.Span);
+            }
+
             segment.Index ??= new SparseIndex(segment.Length);
             segment.Index.Add(batch.BaseSequence, batch.Timestamp, segment.Length);
-            added = new TailBatch(batch, logIndex, segment.Length) { Stored = stored };
+            added = new TailBatch(batch, logIndex, segment.Length) { Stored = early is null ? stored : default };
             segment.Length += SegmentLayout.FrameHeaderBytes + stored.Length;
             segment.SavedBytes += batch.Bytes.Length - stored.Length;
             segment.Last = _last = batch.LastSequence;
             segment.LastTimestamp = batch.Timestamp;
             segment.LastLogIndex = _lastLogIndex = logIndex;
             _tail.Add(added);
-            _unwrittenCount++;
+            _unwrittenCount += early is null ? 1 : 0;
             if (segment.Length - segment.Written >= _services.Options.SegmentWriteBytes)
             {
                 WriteTail();
@@ -309,11 +316,14 @@ public sealed partial class ChannelLog : IChannelLog, ITail
     /// <summary>Sequence of the oldest stored message, trimmed or not.</summary>
     private ulong OldestStored => _segments.Count > 0 ? Math.Min(_first, _segments[0].Key.First) : _first;
 
+    /// <summary>Whether a segment of this plain length takes one more frame. An empty one takes a frame of any size.</summary>
+    private bool Fits(long plainLength, int frameBytes) =>
+        plainLength == SegmentLayout.HeaderBytes || plainLength + frameBytes <= _services.Options.SegmentBytes;
+
     private ChannelSegment ActiveFor(int frameBytes, ulong first, long timestamp)
     {
         var active = _segments.Count > 0 ? _segments[^1] : null;
-        if (active is { IsSealed: false }
-            && (active.Length == SegmentLayout.HeaderBytes || active.PlainLength + frameBytes <= _services.Options.SegmentBytes))
+        if (active is { IsSealed: false } && Fits(active.PlainLength, frameBytes))
         {
             return active;
         }

@@ -6,13 +6,16 @@ public readonly record struct JournalStatistics
     /// <summary>Group commits.</summary>
     public long Batches { get; init; }
 
+    /// <summary>Times that a channel's part of a group commit was written into its segment instead.</summary>
+    public long Bursts { get; init; }
+
     /// <summary>Calls of fdatasync, those for new files included.</summary>
     public long Syncs { get; init; }
 
     /// <summary>Writes that owners handed in.</summary>
     public long Writes { get; init; }
 
-    /// <summary>Bytes written, padding included.</summary>
+    /// <summary>Bytes written, padding and bursts included.</summary>
     public long Bytes { get; init; }
 
     /// <summary>Bytes written since the last checkpoint began.</summary>

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Bayou.Records;
 
 namespace Bayou.Storage;
@@ -7,6 +8,9 @@ namespace Bayou.Storage;
 /// </summary>
 public sealed class JournalWrite
 {
+    private List<PlannedFrame>? _planned;
+    private List<FrameReference>? _references;
+
     public GroupId Group { get; set; }
 
     /// <summary>The first write of a group on this silo.</summary>
@@ -45,6 +49,41 @@ public sealed class JournalWrite
 
     internal GroupFault? Fault { get; init; }
 
+    /// <summary>The log in which the <see cref="Planned"/> frames lie, until the journal has decided about them; otherwise null.</summary>
+    internal ChannelLog? PlannedIn { get; set; }
+
+    /// <summary>Frames that some of the entries will get, in order.</summary>
+    internal ReadOnlySpan<PlannedFrame> Planned => CollectionsMarshal.AsSpan(_planned);
+
+    /// <summary>References that are journaled instead of some of the entries, in order.</summary>
+    internal ReadOnlySpan<FrameReference> References => CollectionsMarshal.AsSpan(_references);
+
+    internal long EntryBytes
+    {
+        get
+        {
+            var bytes = 0L;
+            foreach (ref readonly var entry in CollectionsMarshal.AsSpan(Entries))
+            {
+                bytes += entry.Data.Length;
+            }
+
+            return bytes;
+        }
+    }
+
+    internal void Plan(ChannelLog log, in PlannedFrame frame)
+    {
+        PlannedIn = log;
+        (_planned ??= []).Add(frame);
+    }
+
+    internal void Refer(in FrameReference reference)
+    {
+        (_references ??= []).Add(reference);
+        EncodedBytes += FrameReference.Bytes - reference.Length;
+    }
+
     /// <summary>Empties the write for its next use; group, callback and state stay.</summary>
     public void Clear()
     {
@@ -54,6 +93,9 @@ public sealed class JournalWrite
         Snapshot = null;
         EncodedSnapshot = [];
         Entries.Clear();
+        PlannedIn = null;
+        _planned?.Clear();
+        _references?.Clear();
     }
 }
 
@@ -85,4 +127,7 @@ public enum JournalRecordKind : byte
 
     /// <summary>Recovery found that the group had lost data; the records that follow were written with that knowledge.</summary>
     Fault = 7,
+
+    /// <summary>Like <see cref="Entry"/>, but the data are a <see cref="FrameReference"/>. Format level 3.</summary>
+    Reference = 8,
 }

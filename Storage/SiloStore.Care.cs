@@ -89,7 +89,7 @@ public sealed partial class SiloStore
         foreach (var key in recovery.Checkpoint.Condemned)
         {
             // A group that was created again may reuse the file names of its earlier replica.
-            if (!recovery.Channels.TryGetValue(key.Group, out var channel) || (!key.IsFolder && !channel.Names(key)))
+            if (!recovery.Channels.TryGetValue(key.Group, out var channel) || (!key.IsFolder && !channel.Names(key) && !recovery.Referenced.Contains(key)))
             {
                 _segments.Condemned.Add(key);
             }

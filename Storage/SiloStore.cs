@@ -91,7 +91,7 @@ public sealed partial class SiloStore : ISiloStore
         IdentityFile.Write(disk, identity);
         Identity = identity.Identity;
         Starts = identity.Starts;
-        Level = identity.Level;
+        _segments.Level = Level = identity.Level;
         _writer = new JournalWriter(
             JournalLayout.SiloSeed(Identity.Silo), options, _files, time, position, file, recovery.Dirty, recovery.ReplayedBytes)
         {
@@ -106,6 +106,7 @@ public sealed partial class SiloStore : ISiloStore
             Append(note);
         }
 
+        _segments.WaitForJournal = () => WaitFor(JournalCommand.Barrier);
         _compactor = new Compactor(_segments, OpenLog);
         foreach (var group in recovery.Channels.Where(static channel => channel.Value.Manifest.Orders.Count > 0).Select(static channel => channel.Key))
         {
@@ -515,7 +516,11 @@ public sealed partial class SiloStore : ISiloStore
     private static ushort DrawNonce() => (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1);
 #pragma warning restore RS0030
 
-    private void WriteIdentity() => IdentityFile.Write(_disk, new StoredIdentity(Identity, IsFormatted: !_isAbandoned, _identityFile, Starts, Level));
+    private void WriteIdentity()
+    {
+        IdentityFile.Write(_disk, new StoredIdentity(Identity, IsFormatted: !_isAbandoned, _identityFile, Starts, Level));
+        _segments.Level = Level;
+    }
 
     private StoredIdentity Format()
     {
@@ -566,7 +571,7 @@ public sealed partial class SiloStore : ISiloStore
 
     /// <summary>
     /// Returns the condemned files that the checkpoint does not name. Two kinds wait for the next checkpoint: files of a group whose record is copied from
-    /// the last checkpoint and may name them (the group is dirty by then), and files that a snapshot journaled after the checkpoint's start may name.
+    /// the last checkpoint and may name them (the group is dirty by then), and files that the journal after the checkpoint's start may name.
     /// </summary>
     private SegmentKey[] Unnamed(Checkpoint checkpoint, IEnumerable<CheckpointGroup> changed)
     {
@@ -575,7 +580,7 @@ public sealed partial class SiloStore : ISiloStore
             .ToHashSet();
         return
         [
-            .. _segments.Condemned.ToArray().Where(key => !named.Contains(key) && !_writer.HasSnapshot(key.Group)
+            .. _segments.Condemned.ToArray().Where(key => !named.Contains(key) && !_writer.HasSnapshot(key.Group) && !_writer.MayReferTo(key)
                 && (checkpoint.Dirty.ContainsKey(key.Group) || !_checkpoint.Records.ContainsKey(key.Group))),
         ];
     }

@@ -41,6 +41,12 @@ public sealed record StorageOptions
     /// <summary>A group commit takes no further write beyond this size, in bytes. Default 1 MiB.</summary>
     public int MaxBatchBytes { get; init; } = 1 << 20;
 
+    /// <summary>
+    /// A channel that brings this many bytes to one group commit has them written once, into its segment, for the price of a second sync. 0 for never.
+    /// Default 128 KiB, which takes a disk of 125 MB/s about as long as that sync.
+    /// </summary>
+    public long BurstBytes { get; init; } = 128 << 10;
+
     /// <summary>A channel starts a new segment at this size, in bytes. It must be the same on all replicas. Default 16 MiB.</summary>
     public long SegmentBytes { get; init; } = 16 << 20;
 
@@ -103,6 +109,7 @@ public sealed record StorageOptions
         Require(AdmissionFreePercent is >= 0 and <= 90, "AdmissionFreePercent must be from 0 to 90");
         Require(SpareJournalFiles >= 0, "SpareJournalFiles must not be negative");
         Require(MaxBatchBytes is >= 4096 and <= 64 << 20, "MaxBatchBytes must be from 4 KiB to 64 MiB");
+        Require(BurstBytes >= 0, "BurstBytes must not be negative");
         Require(SegmentBytes is >= 8192 and <= 1 << 30, "SegmentBytes must be from 8 KiB to 1 GiB");
         Require(CompactionPercent is >= 0 and <= 100, "CompactionPercent must be from 0 to 100");
         Require(SegmentWriteBytes > 0, "SegmentWriteBytes must be positive");

@@ -30,10 +30,10 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     /// <summary>
     /// Long poll for changes to the streams that store core messages. Answered when there is news for the caller, or after a short wait. The caller passes the
     /// version and the number of streams that it knows; a count of -1 if it knows nothing yet. <paramref name="wantedLevel"/> is a format level to put into
-    /// force first, if all servers know it.
+    /// force first, if all servers know it. A caller that <paramref name="takesRemoved"/> may be told of deletions without the full list.
     /// </summary>
     [Alias("Watch")]
-    Task<StreamNews> WatchAsync(ulong version, int count, int wantedLevel = 0);
+    Task<StreamNews> WatchAsync(ulong version, int count, int wantedLevel = 0, bool takesRemoved = false);
 
     /// <summary>Puts a format level into force. Returns null once it is, or the reason why it cannot be, which names the server to upgrade.</summary>
     [Alias("RequireLevel")]
@@ -105,7 +105,12 @@ public enum StreamOutcome
 /// <param name="Count">Total number of streams. A caller that knows another number has missed a deletion, and asks for the full list.</param>
 /// <param name="ServerCount">Number of servers that can hold replicas; 0 from an older server, which does not report it.</param>
 /// <param name="Level">The format level in force; 0 from an older server.</param>
+/// <param name="Removed">The streams that were deleted last, as many as the caller has too many.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamNews")]
 public sealed record StreamNews(
     [property: Id(0)] ulong Version, [property: Id(1)] StreamSettings[] Changed, [property: Id(2)] bool IsComplete, [property: Id(3)] int Count,
-    [property: Id(4)] int ServerCount = 0, [property: Id(5)] int Level = 0);
+    [property: Id(4)] int ServerCount = 0, [property: Id(5)] int Level = 0, [property: Id(6)] StreamVersion[]? Removed = null);
+
+/// <summary>A stream with the settings of one version.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.StreamVersion")]
+public sealed record StreamVersion([property: Id(0)] string Name, [property: Id(1)] ulong Version);

@@ -75,9 +75,17 @@ public sealed partial class StreamsGrain(
         return Find(name);
     }
 
-    public Task<StreamSettings[]> ListAsync() => Task.FromResult(All().OrderBy(static stream => stream.Name, StringComparer.Ordinal).ToArray());
+    public Task<StreamSettings[]> ListAsync()
+    {
+        // Channels are read before streams, or a channel that is turning into a stream could be in neither list.
+        var channels = OfChannels(static _ => true).ToList();
+        var streams = host.Registry.Streams.All;
+        return Task.FromResult(channels.Count == 0
+            ? streams
+            : [.. streams.Concat(channels).DistinctBy(static stream => stream.Name).OrderBy(static stream => stream.Name, StringComparer.Ordinal)]);
+    }
 
-    public async Task<StreamNews> WatchAsync(ulong version, int count, int wantedLevel = 0)
+    public async Task<StreamNews> WatchAsync(ulong version, int count, int wantedLevel = 0, bool takesRemoved = false)
     {
         var isRaised = wantedLevel > host.Level && await host.RequireLevelAsync(wantedLevel) is null;
         if (count < 0)
@@ -95,12 +103,13 @@ public sealed partial class StreamsGrain(
             var (news, total, known) = host.Registry.Streams.Since(version);
             if (isRaised || news.Length > 0 || total != count || time.GetElapsedTime(begun) >= WatchTime || stopping.Task.IsCompleted)
             {
-                var all = news.Length == 0 && total != count ? host.Registry.Streams.All.ToArray() : null;
+                var removed = takesRemoved && news.Length == 0 && total < count ? host.Registry.Streams.LastRemoved(count - total) : null;
+                var all = news.Length == 0 && total != count && removed is null ? host.Registry.Streams.All : null;
 
                 // Completes the pending WhenAny. Else the task for the next change, which may never come, would keep it in memory.
                 stopping.TrySetResult();
                 return new StreamNews(
-                    known, all ?? news, IsComplete: all is not null, all?.Length ?? total, host.Services.Peers.Current.Silos.Count, host.Level);
+                    known, all ?? news, IsComplete: all is not null, all?.Length ?? total, host.Services.Peers.Current.Silos.Count, host.Level, removed);
             }
 
             await Task.WhenAny(changed, stopping.Task).EndsWithinAsync(WatchTime, time);
@@ -223,13 +232,6 @@ public sealed partial class StreamsGrain(
         host.Registry.PlacementOf(new ChannelName(StreamChannels.ChannelOf(name)))?.Stream
         ?? host.Registry.Streams.Find(name)
         ?? OfChannels(channel => channel.Length == name.Length && StreamChannels.Of(channel) == name).FirstOrDefault();
-
-    private IEnumerable<StreamSettings> All()
-    {
-        // Channels are read before streams, or a channel that is turning into a stream could be in neither list.
-        var channels = OfChannels(static _ => true).ToList();
-        return host.Registry.Streams.All.Concat(channels).DistinctBy(static stream => stream.Name);
-    }
 
     /// <summary>NATS Streaming channels as streams. If two channels map to the same stream name, the older one gets it.</summary>
     private IEnumerable<StreamSettings> OfChannels(Func<string, bool> isWanted) => host.Registry.WithoutStream

@@ -135,6 +135,14 @@ public sealed partial class ChannelReplica
         where T : class =>
         HoldsLease && !IsEnded && !IsStillMirror && _removal.IsCompletedSuccessfully && (_tail?.Stream ?? _known) is { } stream ? read(_machine, stream) : null;
 
+    /// <summary>On the channel's worker: reads a stream that never had a message and has no other replica, without an election; null for any other.</summary>
+    internal T? ReadBlank<T>(Func<ChannelStateMachine, T> read)
+        where T : class =>
+        _replica is { IsAlone: true, IsAwake: false, HasUnapplied: false, IsDamaged: false } && _replica.Membership.Voters.Contains(_replica.Id.Value)
+            && _machine is { LastSequence: 0, IsEnded: false } && _stream is { } stream && !StreamTable.HasFeeds(stream)
+            ? read(_machine)
+            : null;
+
     /// <summary>Whether this silo leads a stream that it has not read yet.</summary>
     private bool IsReading => _stream is not null && _tail is { Stream: null };
 

@@ -336,6 +336,10 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         return BatchIn(command) is { } batch ? ApplyBatch(index, batch, command) : ApplyCommand(index, ChannelCommand.Parser.ParseFrom(command.Span));
     }
 
+    /// <summary>Only a compaction seals. A command begins with the tag of its one field, so it need not be parsed.</summary>
+    bool IReplicatedStateMachine.MaySeal(ReadOnlySpan<byte> command) =>
+        command[0] == WireFormat.MakeTag(ChannelCommand.CompactFieldNumber, WireFormat.WireType.LengthDelimited);
+
     void IReplicatedStateMachine.OnApplied()
     {
         // Wake listeners only if the messages changed: one consumer's progress is no news for the others, of which there may be thousands.

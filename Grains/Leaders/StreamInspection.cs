@@ -39,7 +39,8 @@ internal static class StreamInspection
     {
         var question = new StreamQuestion();
         var found = await channels[0].Replica.Worker.ReadAsync(() => Array.ConvertAll(channels, channel =>
-            channel.ReadSettled((machine, stream) => WithSubjects(Read(host, deliveries, channel, machine, question), stream, question))));
+            channel.ReadSettled((machine, stream) => WithSubjects(Read(host, deliveries, channel, machine, question), stream, question))
+            ?? channel.ReadBlank(machine => Read(host, deliveries, channel, machine, question))));
         return [.. found.Zip(channels, static (figures, channel) => figures is null ? null : WithFirstTime(figures, channel))];
     }
 
@@ -69,7 +70,7 @@ internal static class StreamInspection
 
     /// <summary>May read from the disk, so not on the worker.</summary>
     private static StreamFigures WithFirstTime(StreamFigures figures, ChannelReplica channel) =>
-        figures with { FirstTimestamp = MessageLookup.Read(channel, figures.FirstSequence)?.Timestamp ?? 0 };
+        figures.LastSequence == 0 ? figures : figures with { FirstTimestamp = MessageLookup.Read(channel, figures.FirstSequence)?.Timestamp ?? 0 };
 
     /// <summary>All messages of a channel of NATS Streaming have the same subject.</summary>
     private static StreamFigures WithSubject(StreamFigures figures, ReadOnlySpan<byte> subject, StreamQuestion question)

@@ -6,6 +6,9 @@ namespace Bayou.Grains.Streams;
 /// <summary>The streams of the cluster, by name and in the order of their changes. The metadata's worker writes; any thread reads.</summary>
 internal sealed class StreamTable
 {
+    /// <summary>Removals that are remembered for gateways. A gateway that is further behind gets all streams instead.</summary>
+    private const int MaxRemoved = 256;
+
     private readonly ConcurrentDictionary<string, StreamSettings> _byName = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, StreamSettings> _withFeeds = new(StringComparer.Ordinal);
 
@@ -13,11 +16,23 @@ internal sealed class StreamTable
     private readonly SortedSet<(ulong Version, string Name)> _byVersion = new(Comparer<(ulong Version, string Name)>.Create(
         static (one, other) => one.Version != other.Version ? one.Version.CompareTo(other.Version) : string.CompareOrdinal(one.Name, other.Name)));
 
+    private readonly Queue<StreamVersion> _removed = [];
     private readonly Lock _gate = new();
+    private StreamSettings[]? _sorted;
     private ulong _newest;
     private ulong _complete;
 
-    public IEnumerable<StreamSettings> All => _byName.Select(static entry => entry.Value);
+    /// <summary>All streams, in order of their names. The array is shared until the next change, since a list asks for it with every page.</summary>
+    public StreamSettings[] All
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _sorted ??= [.. _byName.Values.OrderBy(static stream => stream.Name, StringComparer.Ordinal)];
+            }
+        }
+    }
 
     /// <summary>The streams that mirror, source or republish.</summary>
     public IEnumerable<StreamSettings> WithFeeds => _withFeeds.Select(static entry => entry.Value);
@@ -36,6 +51,7 @@ internal sealed class StreamTable
             }
 
             _byName[stream.Name] = stream;
+            _sorted = null;
             _byVersion.Add((stream.Version, stream.Name));
             _newest = Math.Max(_newest, stream.Version);
             if (HasFeeds(stream))
@@ -58,7 +74,22 @@ internal sealed class StreamTable
             {
                 _byVersion.Remove((stream.Version, stream.Name));
                 _withFeeds.TryRemove(stream.Name, out _);
+                _sorted = null;
+                _removed.Enqueue(new StreamVersion(stream.Name, stream.Version));
+                if (_removed.Count > MaxRemoved)
+                {
+                    _removed.Dequeue();
+                }
             }
+        }
+    }
+
+    /// <summary>The streams that were removed last; null if not that many are remembered.</summary>
+    public StreamVersion[]? LastRemoved(int count)
+    {
+        lock (_gate)
+        {
+            return count <= _removed.Count ? [.. _removed.Skip(_removed.Count - count)] : null;
         }
     }
 

@@ -67,6 +67,9 @@ internal sealed record ServerOptions
     /// <summary>Bytes a second that compaction and indexing may read and write (<c>bayou { compaction_rate }</c>). Default 64 MiB.</summary>
     public long CompactionRate { get; init; } = 64 << 20;
 
+    /// <summary>Bytes of one channel in one sync from which they are written only once (<c>bayou { write_once }</c>). Default 128 KiB; 0 for never.</summary>
+    public long WriteOnceBytes { get; init; } = 128 << 10;
+
     /// <summary>Whether streams that did not ask for compression get it where it pays (<c>bayou { compress_streams }</c>). Default true.</summary>
     public bool CompressesStreams { get; init; } = true;
 

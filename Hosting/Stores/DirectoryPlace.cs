@@ -15,7 +15,12 @@ internal sealed class DirectoryPlace(ServerOptions options, FileBudget files) : 
     /// </summary>
     public override Task<ISiloStore> OpenAsync(Action<Exception> fail) => Task.FromResult<ISiloStore>(SiloStore.Open(
         options.Streaming.Store == StoreKind.Memory ? new MemoryDisk() : OpenDisk(),
-        new StorageOptions { MaxOpenSegments = files.Segments, ReportsDamageFrom = options.Peers is { ByRoutes: true } ? FormatLevels.Growth : 1 },
+        new StorageOptions
+        {
+            MaxOpenSegments = files.Segments,
+            BurstBytes = options.WriteOnceBytes,
+            ReportsDamageFrom = options.Peers is { ByRoutes: true } ? FormatLevels.Growth : 1,
+        },
         fail,
         Notes.Add,
         policy: options.Peers is null ? DamagePolicy.Refuse : DamagePolicy.Report));

@@ -52,6 +52,9 @@ internal sealed class SnapshotPull(Replica replica, ReplicaServices services)
         }
 
         _import = messages.BeginImport(SnapshotContent.Of(message.Snapshot!).Manifest);
+
+        // The import may replace a file with early frames of entries that this replica has acknowledged.
+        replica.Wake().JournalAgain();
         _fetch = new SegmentFetch(replica, services, _import, SourceOf(message));
         _state = State.Fetching;
         GoOn();

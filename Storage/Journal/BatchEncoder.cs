@@ -105,11 +105,7 @@ internal sealed class BatchEncoder(ulong siloSeed)
             PutRecord(ref records, JournalRecordKind.Snapshot, 0, write.Group, snapshot.Index, snapshot.Term, write.EncodedSnapshot);
         }
 
-        foreach (ref readonly var entry in CollectionsMarshal.AsSpan(write.Entries))
-        {
-            Put(ref records, JournalRecordKind.Entry, write.Group, entry);
-        }
-
+        PutEntries(ref records, write);
         if (write.GroupDeleted)
         {
             Put(ref records, JournalRecordKind.GroupDeleted, write.Group, default);
@@ -123,6 +119,25 @@ internal sealed class BatchEncoder(ulong siloSeed)
         var named = DirectoryEntry.Of(write);
         named.Write(directoryEntry);
         return (int)named.Records;
+    }
+
+    private static void PutEntries(ref SectorCursor records, JournalWrite write)
+    {
+        Span<byte> bytes = stackalloc byte[FrameReference.Bytes];
+        var references = write.References;
+        foreach (ref readonly var entry in CollectionsMarshal.AsSpan(write.Entries))
+        {
+            if (references is [var reference, ..] && reference.LogIndex == entry.Index)
+            {
+                reference.Write(bytes);
+                PutRecord(ref records, JournalRecordKind.Reference, entry.Kind, write.Group, entry.Index, entry.Term, bytes);
+                references = references[1..];
+            }
+            else
+            {
+                Put(ref records, JournalRecordKind.Entry, write.Group, entry);
+            }
+        }
     }
 
     private static void Put(ref SectorCursor records, JournalRecordKind kind, GroupId group, in JournalEntry entry) =>

@@ -13,6 +13,9 @@ namespace Bayou.Storage.Journal;
 internal sealed class GroupReplay(GroupId group)
 {
     private readonly List<JournalEntry> _entries = [];
+
+    /// <summary>Indexes of the entries whose data are still a <see cref="FrameReference"/>.</summary>
+    private readonly HashSet<ulong> _references = [];
     private StoredHardState _hardState;
     private ulong _soundCommit;
     private GroupFault? _carried;
@@ -52,10 +55,13 @@ internal sealed class GroupReplay(GroupId group)
     /// Adds an entry, replacing all with the same or a higher index. An entry behind a gap only shows that there were more. During a checkpoint an entry may
     /// come before those below it are journaled again, so a gap counts only if it is still there at the end.
     /// </summary>
-    public void Add(in JournalEntry entry)
+    public void Add(in JournalEntry entry, bool isReference = false)
     {
         if (entry.Index <= AppliedIndex)
         {
+            // The checkpoint has this entry, but not the news that it replaced later ones.
+            _entries.Clear();
+            _beyond = default;
             return;
         }
 
@@ -66,6 +72,7 @@ internal sealed class GroupReplay(GroupId group)
             if (follows)
             {
                 _entries.Add(entry);
+                _ = isReference ? _references.Add(entry.Index) : _references.Remove(entry.Index);
                 (_beyond, _isUnproven, _mayLackEntries) = (default, false, false);
                 return;
             }
@@ -84,12 +91,38 @@ internal sealed class GroupReplay(GroupId group)
         }
     }
 
-    /// <summary>Replaces the group's state and log with a snapshot, unless the checkpoint is at least as new.</summary>
+    /// <summary>
+    /// Replaces references by the data that <paramref name="follow"/> finds; the log ends where it finds none. Called after the whole journal was read, since
+    /// the frame of an entry that was replaced may have been written over.
+    /// </summary>
+    public void FollowReferences(Func<FrameReference, ReadOnlyMemory<byte>?> follow)
+    {
+        for (var i = 0; i < _entries.Count; i++)
+        {
+            var entry = _entries[i];
+            if (!_references.Contains(entry.Index))
+            {
+                continue;
+            }
+
+            if (follow(FrameReference.Read(entry.Index, entry.Data.Span)) is { } data)
+            {
+                _entries[i] = entry with { Data = data };
+            }
+            else
+            {
+                Know(_entries[^1].Term, _entries[^1].Index);
+                CutFrom(entry.Index);
+            }
+        }
+    }
+
+    /// <summary>Replaces the group's log with a snapshot, and its state too unless the checkpoint is at least as new.</summary>
     public void Install(StoredSnapshot snapshot)
     {
+        _entries.Clear();
         if (snapshot.Index > AppliedIndex)
         {
-            _entries.Clear();
             (AppliedIndex, AppliedTerm, State, Channel) = (snapshot.Index, snapshot.Term, snapshot.State, snapshot.Channel);
             (_beyond, _isUnproven, _mayLackEntries) = (default, false, false);
         }
@@ -184,6 +217,11 @@ internal record struct DirtyGroup(ulong LowestIndex, ulong LastIndex, bool Delet
 {
     /// <summary>Whether a snapshot from another replica was journaled, which names segment files.</summary>
     public bool HasSnapshot { get; private set; }
+
+    /// <summary>First sequence of the oldest segment that the journal may refer to; 0 for none.</summary>
+    public ulong FirstReferenced { get; private set; }
+
+    public void Refer(ulong segment) => FirstReferenced = FirstReferenced == 0 ? segment : Math.Min(FirstReferenced, segment);
 
     public void Add(JournalWrite write)
     {

@@ -120,11 +120,7 @@ internal static class JournalLayout
             bytes += RecordHeaderBytes + snapshot.EncodedBytes;
         }
 
-        foreach (ref readonly var entry in CollectionsMarshal.AsSpan(write.Entries))
-        {
-            bytes += RecordHeaderBytes + entry.Data.Length;
-        }
-
+        bytes += ((long)write.Entries.Count * RecordHeaderBytes) + write.EntryBytes;
         return bytes <= LargestWriteBytes
             ? (int)bytes
             : throw new ArgumentException($"A write of {bytes} bytes is over the limit of {LargestWriteBytes}.", nameof(write));

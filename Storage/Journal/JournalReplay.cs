@@ -42,6 +42,9 @@ internal sealed class JournalReplay
             case JournalRecordKind.Entry:
                 Get(group).Add(entry);
                 return true;
+            case JournalRecordKind.Reference when entry.Data.Length == FrameReference.Bytes:
+                Get(group).Add(entry, isReference: true);
+                return true;
             case JournalRecordKind.HardState when entry.Data.Length == HardStateBytes:
                 var state = entry.Data.Span;
                 Get(group).Set(new StoredHardState(ReadUInt64(state, 0), ReadUInt64(state, 8), ReadUInt64(state, 16)));

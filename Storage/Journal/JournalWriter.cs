@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Bayou.Records;
+using Bayou.Storage.Segments;
 using static Bayou.Storage.Journal.JournalLayout;
 
 namespace Bayou.Storage.Journal;
@@ -22,6 +23,7 @@ internal sealed class JournalWriter : IDisposable
     private readonly BatchEncoder _encoder;
     private readonly JournalQueue _queue = new();
     private readonly List<JournalWrite> _batch = [];
+    private readonly List<JournalWrite> _burst = [];
     private readonly Lock _gate = new();
     private JournalWrite? _waiting;
     private JournalWrite? _lastWaiting;
@@ -119,6 +121,7 @@ internal sealed class JournalWriter : IDisposable
         }
 
         Collect();
+        WriteBursts();
         Write(BatchFlags.None);
         NoteDirty();
         Complete();
@@ -155,6 +158,16 @@ internal sealed class JournalWriter : IDisposable
         lock (_gate)
         {
             return _dirty.TryGetValue(group, out var dirty) && dirty.HasSnapshot;
+        }
+    }
+
+    /// <summary>Whether the journal since the last roll may refer to frames in a segment, which the next start would need.</summary>
+    public bool MayReferTo(SegmentKey segment)
+    {
+        lock (_gate)
+        {
+            return _dirty.TryGetValue(segment.Group, out var dirty) && dirty.FirstReferenced != 0 && dirty.FirstReferenced <= segment.First
+                && segment.Generation == 0;
         }
     }
 
@@ -212,6 +225,57 @@ internal sealed class JournalWriter : IDisposable
             _batch.Add(Unlink());
             _batchBytes = bytes;
         }
+    }
+
+    /// <summary>Has the channels that bring much to this batch write it into their segments. That is durable before the batch refers to it.</summary>
+    private void WriteBursts()
+    {
+        for (var i = 0; i < _batch.Count; i++)
+        {
+            if (_batch[i].PlannedIn is not { } log || TakeBurst(log, i) < _options.BurstBytes)
+            {
+                continue;
+            }
+
+            lock (_gate)
+            {
+                // Noted first, or a checkpoint could delete a segment that is trimmed while the frames are written.
+                CollectionsMarshal.GetValueRefOrAddDefault(_dirty, log.Group, out _).Refer(_burst[0].Planned[0].Segment);
+            }
+
+            var start = BeginWriting();
+            if (log.WriteEarly(_burst) is > 0 and var bytes)
+            {
+                Count(bytes, _time.GetElapsedTime(start), isBatch: false);
+            }
+        }
+
+        _burst.Clear();
+    }
+
+    /// <summary>Collects the batch's writes that have frames planned in a log, and returns their bytes.</summary>
+    private long TakeBurst(ChannelLog log, int from)
+    {
+        _burst.Clear();
+        var bytes = 0L;
+        foreach (var write in CollectionsMarshal.AsSpan(_batch)[from..])
+        {
+            if (write.PlannedIn == log)
+            {
+                write.PlannedIn = null;
+                _burst.Add(write);
+                bytes += write.EncodedBytes;
+            }
+        }
+
+        return bytes;
+    }
+
+    private long BeginWriting()
+    {
+        var start = _time.GetTimestamp();
+        Volatile.Write(ref _writingSince, Math.Max(1, start));
+        return start;
     }
 
     private void Obey(JournalWrite command)
@@ -273,8 +337,7 @@ internal sealed class JournalWriter : IDisposable
     private void WriteEncoded(long bytes, BatchFlags flags)
     {
         MakeRoom(_offset + bytes + SectorBytes);
-        var start = _time.GetTimestamp();
-        Volatile.Write(ref _writingSince, Math.Max(1, start));
+        var start = BeginWriting();
         var batch = _encoder.Encode(_position, _offset, flags, _batch);
         _file.Write(batch, _offset);
         _file.Sync();
@@ -283,7 +346,7 @@ internal sealed class JournalWriter : IDisposable
         _offset += batch.Length;
         _position = new JournalPosition(_position.File, _position.Batch + 1, _encoder.HeaderCrc);
         _needsSeal = flags == BatchFlags.None;
-        Count(batch.Length, elapsed);
+        Count(batch.Length, elapsed, isBatch: true);
     }
 
     /// <summary>Extends the file durably before anything is written near its end.</summary>
@@ -304,7 +367,8 @@ internal sealed class JournalWriter : IDisposable
         }
     }
 
-    private void Count(int bytes, TimeSpan elapsed)
+    /// <summary>Counts a batch, or early frames: a restart reads them too.</summary>
+    private void Count(long bytes, TimeSpan elapsed, bool isBatch)
     {
         bool due, overdue;
         lock (_gate)
@@ -312,9 +376,10 @@ internal sealed class JournalWriter : IDisposable
             var before = _statistics;
             _statistics = before with
             {
-                Batches = before.Batches + 1,
+                Batches = before.Batches + (isBatch ? 1 : 0),
+                Bursts = before.Bursts + (isBatch ? 0 : 1),
                 Syncs = before.Syncs + 1,
-                Writes = before.Writes + _batch.Count,
+                Writes = before.Writes + (isBatch ? _batch.Count : 0),
                 Bytes = before.Bytes + bytes,
                 BytesSinceCheckpoint = before.BytesSinceCheckpoint + bytes,
                 JournalBytes = before.JournalBytes + bytes,

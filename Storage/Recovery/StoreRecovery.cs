@@ -23,12 +23,16 @@ internal sealed class StoreRecovery
         Checkpoint = CheckpointFile.Read(_replay.Restore);
         var journal = new JournalRecovery(disk, JournalLayout.SiloSeed(identity.Identity.Silo), _replay, _damage);
         Position = journal.Run(Checkpoint.Start, identity.JournalFile);
-        (EndsInEmptyFile, ReplayedBytes) = (journal.EndsInEmptyFile, journal.ReplayedBytes);
+        EndsInEmptyFile = journal.EndsInEmptyFile;
+        using var frames = new ReferencedFrames(disk, _damage);
         foreach (var (group, replay) in _replay.Groups)
         {
+            replay.FollowReferences(reference => frames.Follow(group, reference));
             Groups.Add(Recover(replay));
             Channels.Add(group, new RecoveredChannel(replay.Channel, FindDamage(group, replay.Channel)));
         }
+
+        (Referenced, ReplayedBytes) = (frames.Segments, journal.ReplayedBytes + frames.Bytes);
     }
 
     public CheckpointFile CheckpointFile { get; }
@@ -42,6 +46,9 @@ internal sealed class StoreRecovery
     public bool EndsInEmptyFile { get; }
 
     public long ReplayedBytes { get; }
+
+    /// <summary>Segments with early frames that the journal needs, whether or not the checkpoint names them.</summary>
+    public IReadOnlySet<SegmentKey> Referenced { get; }
 
     /// <summary>All groups in order of their ids.</summary>
     public List<RecoveredGroup> Groups { get; } = [];

@@ -27,6 +27,9 @@ internal sealed class ChannelSegment(SegmentKey key)
 
     public bool IsSealed { get; set; }
 
+    /// <summary>Whether the file's folder was synced for the sake of early frames. Only the journal's thread uses this.</summary>
+    public bool HasDurableName { get; set; }
+
     /// <summary>Hash of a sealed segment; 0 when it was damaged as it was sealed.</summary>
     public UInt128 Hash { get; set; }
 

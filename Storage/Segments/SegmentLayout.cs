@@ -75,9 +75,15 @@ internal static class SegmentLayout
     /// <summary>Writes the header of a frame whose content is already in place.</summary>
     public static void SealFrame(Span<byte> frame, SegmentKey key, long offset, ulong logIndex)
     {
-        BinaryPrimitives.WriteUInt32LittleEndian(frame, (uint)(frame.Length - FrameHeaderBytes));
-        BinaryPrimitives.WriteUInt64LittleEndian(frame[FrameLogIndexOffset..], logIndex);
+        WriteFrameHeader(frame, frame.Length - FrameHeaderBytes, logIndex, crc: 0);
         BinaryPrimitives.WriteUInt32LittleEndian(frame[FrameCrcOffset..], FrameCrc(frame, key, offset));
+    }
+
+    public static void WriteFrameHeader(Span<byte> frame, int batchBytes, ulong logIndex, uint crc)
+    {
+        BinaryPrimitives.WriteUInt32LittleEndian(frame, (uint)batchBytes);
+        BinaryPrimitives.WriteUInt32LittleEndian(frame[FrameCrcOffset..], crc);
+        BinaryPrimitives.WriteUInt64LittleEndian(frame[FrameLogIndexOffset..], logIndex);
     }
 
     /// <summary>Bytes of the batch in the frame that begins here.</summary>
@@ -85,8 +91,9 @@ internal static class SegmentLayout
 
     public static ulong LogIndex(ReadOnlySpan<byte> frame) => BinaryPrimitives.ReadUInt64LittleEndian(frame[FrameLogIndexOffset..]);
 
-    public static bool IsFrameWhole(ReadOnlySpan<byte> frame, SegmentKey key, long offset) =>
-        BinaryPrimitives.ReadUInt32LittleEndian(frame[FrameCrcOffset..]) == FrameCrc(frame, key, offset);
+    public static uint StoredCrc(ReadOnlySpan<byte> frame) => BinaryPrimitives.ReadUInt32LittleEndian(frame[FrameCrcOffset..]);
+
+    public static bool IsFrameWhole(ReadOnlySpan<byte> frame, SegmentKey key, long offset) => StoredCrc(frame) == FrameCrc(frame, key, offset);
 
     private static uint FrameCrc(ReadOnlySpan<byte> frame, SegmentKey key, long offset)
     {

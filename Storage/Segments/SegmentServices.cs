@@ -26,6 +26,12 @@ internal sealed record SegmentServices(IDisk Disk, StorageOptions Options, Damag
     /// </summary>
     public Action<GroupId, bool, long> Compacted { get; set; } = static (_, _, _) => { };
 
+    /// <summary>Blocks until all that was appended to the journal so far is durable.</summary>
+    public Action WaitForJournal { get; set; } = static () => { };
+
+    /// <summary>The format level that the store's identity names on the disk.</summary>
+    public int Level { get; set; }
+
     public OpenFiles Files { get; } = new(Disk, Options.MaxOpenSegments);
 
     public TailCache Tails { get; } = new(Options.TailCacheBytes);

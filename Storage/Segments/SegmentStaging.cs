@@ -31,7 +31,8 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
                 RequireGrowth(version, segment);
             }
 
-            if ((version != segment || faulty.Contains(segment.First)) && Plan(segment, isToReplace: false) is { } needed)
+            var applied = version.Generation == segment.Generation ? version.Length : 0;
+            if ((version != segment || faulty.Contains(segment.First)) && Plan(segment, applied, isToReplace: false) is { } needed)
             {
                 staged.Add(needed);
             }
@@ -56,7 +57,7 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
                     segment.First <= mine.First && mine.Last <= segment.Last && segment.Generation > mine.Generation && segment.Hash != 0);
                 if (newer.First > 0 && hasRunOf(newer.First, newer.Last) && !staged.Exists(other => other.Info == newer))
                 {
-                    staged.Add(Plan(newer, isToReplace: true)!);
+                    staged.Add(Plan(newer, applied: 0, isToReplace: true)!);
                 }
 
                 continue;
@@ -71,7 +72,7 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
             else if (mine.IsSealed && segment.IsSealed && segment.Hash != 0)
             {
                 RequireGrowth(mine, segment);
-                staged.Add(Plan(segment, isToReplace: true)!);
+                staged.Add(Plan(segment, mine.Length, isToReplace: true)!);
             }
         }
 
@@ -105,10 +106,15 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
     }
 
     /// <summary>Plans the missing part of one segment; null if the local file already matches.</summary>
-    private StagedSegment? Plan(in SegmentInfo wanted, bool isToReplace)
+    /// <param name="wanted">The segment as the other replica has it.</param>
+    /// <param name="applied">Bytes of the local file that this replica has applied.</param>
+    /// <param name="isToReplace">Whether the local file is known to be damaged.</param>
+    private StagedSegment? Plan(in SegmentInfo wanted, long applied, bool isToReplace)
     {
+        // Behind the applied bytes may lie early frames that were never committed. Only the hash of a sealed segment tells them from the right ones.
         var file = WalkFile(wanted);
-        if (!isToReplace && file.WholeBytes == wanted.Length && file.ToInfo(wanted.IsSealed) == wanted && HasFooter(wanted))
+        var trusted = wanted.Generation == 0 && services.Level >= FrameReference.Level ? Math.Min(applied, file.WholeBytes) : file.WholeBytes;
+        if (!isToReplace && (wanted.IsSealed ? file.WholeBytes : trusted) == wanted.Length && file.ToInfo(wanted.IsSealed) == wanted && HasFooter(wanted))
         {
             // A killed process may have written the file, so it is not known to be durable.
             using var kept = services.Files.Rent(KeyOf(wanted));
@@ -117,9 +123,9 @@ internal sealed class SegmentStaging(GroupId group, SegmentServices services)
         }
 
         var staged = new StagedSegment(services, KeyOf(wanted), wanted);
-        if (staged.Resume() < file.WholeBytes)
+        if (staged.Resume() < trusted)
         {
-            staged.Adopt(services.Files.Read, file.WholeBytes);
+            staged.Adopt(services.Files.Read, trusted);
         }
 
         return staged;

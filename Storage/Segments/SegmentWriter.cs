@@ -48,6 +48,15 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
         }
     }
 
+    /// <summary>Moves the end of a fully written segment past a frame that is in the file already.</summary>
+    public void Pass(ChannelSegment segment, in FrameReference frame, ReadOnlySpan<byte> batch)
+    {
+        Span<byte> header = stackalloc byte[FrameHeaderBytes];
+        WriteFrameHeader(header, batch.Length, frame.LogIndex, frame.Crc);
+        Advance(segment, header);
+        Advance(segment, batch);
+    }
+
     /// <summary>
     /// Seals a fully written segment by adding its footer. A segment that was not hashed while it was written is read again and checked. If it is damaged,
     /// the damage is returned and no footer is written, so that nothing vouches for the damaged bytes.
@@ -74,7 +83,14 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
         segment.IsSealed = true;
         segment.Index = null;
         using var rental = files.Rent(segment.Key);
-        rental.File.Write(SegmentFooter.Encode(segment.Key, segment.ToInfo(), index!), segment.Length);
+        var footer = SegmentFooter.Encode(segment.Key, segment.ToInfo(), index!);
+        rental.File.Write(footer, segment.Length);
+        if (rental.File.Length > segment.Length + footer.Length)
+        {
+            // Readers find the trailer at the end of the file. What lies behind it are early frames that were never committed.
+            rental.File.SetLength(segment.Length + footer.Length);
+        }
+
         return null;
     }
 
@@ -87,13 +103,8 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
 
     private void Write(ChannelSegment segment, ReadOnlySpan<byte> bytes)
     {
+        // The file may be longer, and is not cut: the journal may refer to early frames there.
         using var rental = files.Rent(segment.Key, create: segment.Written == 0 || segment.Fault is not null);
-        if (rental.File.Length > segment.Written)
-        {
-            // Cut off bytes from before a restart. The checkpoint does not cover them, so the journal has them and they are appended again.
-            rental.File.SetLength(segment.Written);
-        }
-
         rental.File.Write(bytes, segment.Written);
 
         // Small channels never get a hasher; the whole segment is hashed from the file when it is sealed.
@@ -103,6 +114,11 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
             _hashed = 0;
         }
 
+        Advance(segment, bytes);
+    }
+
+    private void Advance(ChannelSegment segment, ReadOnlySpan<byte> bytes)
+    {
         if (_hash is not null && _hashed == segment.Written)
         {
             _hash.Append(bytes);

@@ -46,6 +46,12 @@ internal static class RootSchema
         Option.Integer<ServerOptions>("compaction_rate", (o, value) => o with { CompactionRate = value })
             .Within(1 << 20, long.MaxValue)
             .Means("Bytes a second that compacting and indexing segments may read and write.", "64MiB"),
+        Option.Integer<ServerOptions>("write_once", (o, value) => o with { WriteOnceBytes = value })
+            .Within(0, long.MaxValue)
+            .Means(
+                "Bytes of one channel in one sync from which they [bypass the journal](../Storage/README.md#bursts), for the price of a second sync. "
+                    + "From format level 3 on. 0 turns it off, for disks with slow syncs.",
+                "128KiB"),
         Option.Boolean<ServerOptions>("compress_streams", (o, value) => o with { CompressesStreams = value })
             .Means(
                 "Compress bursts of messages without `compression: s2` too, from [format level 3](OPERATIONS.md#upgrades) on. Not in streams that delete "

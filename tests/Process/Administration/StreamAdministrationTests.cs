@@ -33,6 +33,27 @@ public sealed class StreamAdministrationTests
     }
 
     [Fact]
+    public async Task New_streams_are_created_and_listed_without_elections()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.USED", """{"name":"USED"}""");
+        await nats.AskJetStreamAsync("STREAM.CREATE.BLANK", """{"name":"BLANK"}""");
+        await nats.AskJetStreamAsync("STREAM.CREATE.LATE", """{"name":"LATE","first_seq":100}""");
+        await nats.RequestAsync("USED", "x"u8);
+
+        var states = (await nats.AskJetStreamAsync("STREAM.LIST")).GetProperty("streams").EnumerateArray().Select(static info => info.GetProperty("state"));
+        Assert.Equal(
+            [(0, 0, 0), (0, 100, 99), (1, 1, 1)],
+            states.Select(static state =>
+                (state.GetProperty("messages").GetInt32(), state.GetProperty("first_seq").GetInt32(), state.GetProperty("last_seq").GetInt32())));
+        using var http = new HttpClient();
+        Assert.Matches(@"(?m)^bayou_streaming_channels_led(\{.*\})? 1\b", await http.GetStringAsync(
+            new Uri(server.Monitoring, "/metrics"), TestContext.Current.CancellationToken));
+    }
+
+    [Fact]
     public async Task Channels_are_listed_without_streams_and_an_empty_one_is_shown_without_a_trace()
     {
         using var directory = new TemporaryDirectory();

@@ -57,12 +57,27 @@ internal sealed class HostSilo(SiloEnvironment environment) : IVirtualEndpoint
                 StartNonce = (ushort)environment.Random.Next(ushort.MaxValue + 1),
             },
             environment.Fail, Log, environment.Time, DamagePolicy.Report);
+
+        // The other replicas would repair it, and so hide that the program has destroyed its own data.
+        if (!environment.Plan.HasDamage && _store.Groups.FirstOrDefault(static group => group.Fault is not null) is { } damaged)
+        {
+            throw new SimulationFailureException($"{environment.Name} finds damage in group {damaged.Group} on a sound disk: {damaged.Fault}");
+        }
+
         if (_store.Identity.Epoch > 1)
         {
             environment.Oracle.On(Happening.StoreRecovered);
         }
 
         _store.CheckpointDue += () => environment.Oracle.On(Happening.CheckpointDue);
+        var (store, bursts) = (_store, 0L);
+        _store.BatchCompleted += _ =>
+        {
+            for (; bursts < store.Statistics.Bursts; bursts++)
+            {
+                environment.Oracle.On(Happening.BurstWritten);
+            }
+        };
         _store.Compacted += (_, _) => environment.Oracle.On(Happening.Compacted);
     }
 

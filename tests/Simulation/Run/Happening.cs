@@ -39,6 +39,9 @@ public enum Happening
     /// <summary>A journal had grown enough for a checkpoint.</summary>
     CheckpointDue,
 
+    /// <summary>A silo wrote batches into a segment instead of its journal.</summary>
+    BurstWritten,
+
     /// <summary>A silo has rewritten segments.</summary>
     Compacted,
 

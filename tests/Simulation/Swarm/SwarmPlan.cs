@@ -64,6 +64,9 @@ public sealed record SwarmPlan
     /// <summary>Whether there is a stream with TTLs, schedules and atomic batches. Its client cannot judge times where clocks jump.</summary>
     public bool HasTimers => Variation % 7 == 3 && !Has(FaultKind.ClockJump);
 
+    /// <summary>Whether a fault may spoil what was durable.</summary>
+    public bool HasDamage => Has(FaultKind.BitRot) || Has(FaultKind.MisdirectedWrite) || Has(FaultKind.SpoiledRead);
+
     /// <summary>Part of the elections and changes of members that a fault follows at once.</summary>
     public required double Ambush { get; init; }
 
@@ -85,6 +88,7 @@ public sealed record SwarmPlan
         JournalFillBytes = HasTinyFiles ? 16 << 10 : 64 << 10,
         CheckpointBytes = HasTinyFiles ? 128 << 10 : 1 << 20,
         MaxBatchBytes = 64 << 10,
+        BurstBytes = (Variation % 11) switch { < 7 => 1, < 10 => 1 << 10, _ => 0 },
         SegmentBytes = HasTinyFiles ? 16 << 10 : 128 << 10,
         SegmentWriteBytes = HasTinyFiles ? 2 << 10 : 16 << 10,
         CompactionPercent = Compacts ? 0 : 40,

@@ -254,8 +254,9 @@ public sealed class SegmentImportTests : IDisposable
 
         Append(_log, own + 21, own + 21);
         using var again = _log.BeginImport(manifest);
-        Assert.NotEmpty(again.Missing);
-        Fetch(again);
+
+        // The appends wrote the same bytes again and cut no file.
+        Assert.Empty(again.Missing);
         Install(again, index: 90);
         AssertSameChannel();
     }

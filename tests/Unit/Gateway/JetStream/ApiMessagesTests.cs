@@ -147,7 +147,7 @@ public sealed class ApiMessagesTests
         Assert.Null(StreamRules.Create("S", new() { Name = "S", Subjects = ["b.>"] }, new(), out var config));
         var stream = new StreamInfo
         {
-            Config = config,
+            Shown = new(config),
             Created = Noon,
             State = new() { Messages = 1, Bytes = 70, FirstSequence = 1, FirstTime = Noon.AddTicks(1), LastSequence = 1, LastTime = Noon, SubjectCount = 1 },
             Time = Noon,

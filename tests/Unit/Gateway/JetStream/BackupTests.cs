@@ -96,7 +96,7 @@ public sealed class BackupTests
     [Fact]
     public void ABackupFromHere_IsReadAsItWasWritten()
     {
-        var stream = new StreamInfo { Config = new StreamConfig { Name = "S" }, Created = Noon, State = new StreamState(), Time = Noon };
+        var stream = new StreamInfo { Shown = new(new StreamConfig { Name = "S" }), Created = Noon, State = new StreamState(), Time = Noon };
         using var backup = new StreamBackupWriter(stream);
         StoredMessage[] messages = [.. Enumerable.Range(1, 100).Select(static i => new StoredMessage((ulong)i * 3, i, $"s.{i}", [], new byte[100_000]))];
         foreach (var message in messages)

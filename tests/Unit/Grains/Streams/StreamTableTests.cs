@@ -48,6 +48,30 @@ public sealed class StreamTableTests
     }
 
     [Fact]
+    public void All_AreSortedByName_AndFollowEveryChange()
+    {
+        var (b, a) = (Put("b", 1), Put("a", 2));
+        Assert.Equal([a, b], _table.All);
+        Assert.Same(_table.All, _table.All);
+        var updated = Put("b", 3);
+        Assert.Equal([a, updated], _table.All);
+        _table.Remove(a);
+        Assert.Equal([updated], _table.All);
+    }
+
+    [Fact]
+    public void Removals_AreRememberedUpToALimit()
+    {
+        for (var version = 1ul; version <= 1000; version++)
+        {
+            _table.Remove(Put($"s{version}", version));
+        }
+
+        Assert.Equal([new("s999", 999), new StreamVersion("s1000", 1000)], _table.LastRemoved(2)!);
+        Assert.Null(_table.LastRemoved(1000));
+    }
+
+    [Fact]
     public void Feeds_EndWithTheirSettingOrTheirStream()
     {
         Put("updated", 1, republishes: true);

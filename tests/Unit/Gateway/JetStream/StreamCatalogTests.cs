@@ -1,0 +1,72 @@
+using System.Reflection;
+using System.Threading.Channels;
+using Bayou.Gateway;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.JetStream;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Streams;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Bayou.Unit.Gateway.JetStream;
+
+/// <summary>How a gateway learns of deleted streams.</summary>
+public sealed class StreamCatalogTests
+{
+    [Fact]
+    public async Task Deletions_ComeByName_AndByTheFullListWhereTheNamesDoNotAddUp()
+    {
+        var grains = DispatchProxy.Create<IGrainFactory, WatchedStreams>();
+        var watches = ((WatchedStreams)grains).Watches.Reader;
+        using var catalog = new StreamCatalog(
+            new AccountTable(new SubjectRouter()), grains, static _ => null!, InterestScope.OwnClients, new ClientGate(default, TimeProvider.System),
+            TimeProvider.System, NullLogger.Instance);
+        var following = catalog.FollowAsync();
+        var watch = await watches.ReadAsync(TestContext.Current.CancellationToken);
+        StreamSettings[] streams = [Stream("a", 1), Stream("b", 2), Stream("c", 3)];
+
+        await AnswerAsync(new StreamNews(3, streams, IsComplete: true, Count: 3));
+        await AnswerAsync(new StreamNews(3, [], IsComplete: false, Count: 2, Removed: [new("a", 1)]));
+        Assert.Equal((2, true), (watch.Count, watch.TakesRemoved));
+        Assert.Null(catalog.Find("a"));
+
+        // An earlier stream of that name, whose successor this gateway knows already.
+        await AnswerAsync(new StreamNews(3, [], IsComplete: false, Count: 1, Removed: [new("c", 2)]));
+        Assert.Equal((2, false), (watch.Count, watch.TakesRemoved));
+        Assert.NotNull(catalog.Find("c"));
+
+        await AnswerAsync(new StreamNews(3, streams[2..], IsComplete: true, Count: 1));
+        Assert.Equal((1, true), (watch.Count, watch.TakesRemoved));
+        Assert.Null(catalog.Find("b"));
+        Assert.False(following.IsCompleted);
+
+        async Task AnswerAsync(StreamNews news)
+        {
+            watch.Answer.SetResult(news);
+            watch = await watches.ReadAsync(TestContext.Current.CancellationToken);
+        }
+    }
+
+    private static StreamSettings Stream(string name, ulong version) => new() { Name = name, Channel = "*" + name, Version = version };
+
+    /// <summary>Stands for the grain factory and the grain of the streams, whose watches the test answers.</summary>
+    public class WatchedStreams : DispatchProxy
+    {
+        internal Channel<(int Count, bool TakesRemoved, TaskCompletionSource<StreamNews> Answer)> Watches { get; private set; } =
+            Channel.CreateUnbounded<(int, bool, TaskCompletionSource<StreamNews>)>();
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+        {
+            if (args is [ulong, int count, int, bool takesRemoved])
+            {
+                var answer = new TaskCompletionSource<StreamNews>(TaskCreationOptions.RunContinuationsAsynchronously);
+                Assert.True(Watches.Writer.TryWrite((count, takesRemoved, answer)));
+                return answer.Task;
+            }
+
+            var streams = Create<IStreamsGrain, WatchedStreams>();
+            ((WatchedStreams)streams).Watches = Watches;
+            return streams;
+        }
+    }
+}
