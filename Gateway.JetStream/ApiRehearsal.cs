@@ -7,7 +7,10 @@ public static class ApiRehearsal
     {
         var stream = Read<StreamConfig>(ApiOperation.StreamCreate, """{"name":"S","subjects":["s"],"retention":"limits","storage":"file"}"""u8);
         _ = StreamRules.Create(stream.Name, stream, new JetStreamLimits(), out stream);
-        ApiAnswer.Write(ApiOperation.StreamCreate, new StreamInfo { Shown = new(stream), Created = default, State = new StreamState(), Time = default });
+        var info = new StreamInfo { Shown = new(stream), Created = default, State = new StreamState(), Time = default };
+        ApiAnswer.Write(ApiOperation.StreamCreate, info);
+        Read<PageRequest>(ApiOperation.StreamList, """{"offset":0}"""u8);
+        ApiAnswer.Write(ApiOperation.StreamList, new StreamList(1, 0, PageRequest.MaxDetails, [info]));
         ApiAnswer.Write(ApiOperation.AccountInfo, new AccountInfo());
         var consumer = Read<ConsumerCreateRequest>(ApiOperation.ConsumerCreate, """{"config":{"ack_policy":"explicit","deliver_policy":"all"}}"""u8);
         ApiJson.Write(consumer.Config);
