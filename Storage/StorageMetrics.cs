@@ -20,7 +20,7 @@ public sealed class StorageMetrics
         meter.CreateObservableCounter("bayou.storage.journal.writes", () => store.Statistics.Writes, "{write}",
             "Writes of channels and metadata that were committed.");
         meter.CreateObservableCounter("bayou.storage.journal.syncs", () => store.Statistics.Syncs, "{sync}", "Calls of fdatasync.");
-        meter.CreateObservableCounter("bayou.storage.journal.written", () => store.Statistics.Bytes, "By", "Bytes written to the journal, padding included.");
+        meter.CreateObservableCounter("bayou.storage.journal.written", () => store.Statistics.Bytes, "By", "Bytes journaled, with padding and bursts.");
         meter.CreateObservableUpDownCounter("bayou.storage.journal.size", () => store.Statistics.JournalBytes, "By",
             "Bytes of the journal that a restart would have to read.");
         meter.CreateObservableGauge("bayou.storage.full", () => store.IsNearlyFull

@@ -19,10 +19,13 @@ internal sealed class BayouTarget : IChaosTarget
 
     /// <summary>
     /// Writes the configuration of a node that reads through its whole disk all the time, instead of once a week: otherwise damage in files that no client
-    /// reads would stay unnoticed.
+    /// reads would stay unnoticed. All nodes but the first take any write for a burst, since these clients send too little for real ones.
     /// </summary>
-    public ClusterNode Prepare(string directory, NodeSettings node, IReadOnlyList<NodeSettings> nodes) =>
-        ServerCluster.Prepare(directory, node with { More = node.More + "\ndebug: true\njetstream: enabled\nbayou { scrub_interval: \"5s\" }" }, nodes);
+    public ClusterNode Prepare(string directory, NodeSettings node, IReadOnlyList<NodeSettings> nodes)
+    {
+        var settings = $$"""bayou { scrub_interval: "5s", write_once: {{(node.Name == nodes[0].Name ? "128KB" : "1")}} }""";
+        return ServerCluster.Prepare(directory, node with { More = $"{node.More}\ndebug: true\njetstream: enabled\n{settings}" }, nodes);
+    }
 
     public Task ScrubAsync(ClusterNode node) => node.Process.WaitForLogAsync(Scrubbed, after: Scrubbed);
 
