@@ -86,7 +86,7 @@ public sealed partial class ChannelLog
         {
             foreach (var write in writes)
             {
-                bytes += WriteEarly(write, segment, rental.File);
+                bytes += WriteFrames(write, segment, rental.File);
             }
 
             rental.File.Sync();
@@ -126,12 +126,13 @@ public sealed partial class ChannelLog
             }
 
             // This makes the file, and spares the file system a hole before the early frames.
+            _writer.HasBursts = true;
             WriteTail();
             return (active, _services.Files.Rent(active.Key));
         }
     }
 
-    private int WriteEarly(JournalWrite write, ChannelSegment segment, IDiskFile file)
+    private int WriteFrames(JournalWrite write, ChannelSegment segment, IDiskFile file)
     {
         var planned = write.Planned;
         var (start, end) = (0L, 0L);
@@ -179,7 +180,7 @@ public sealed partial class ChannelLog
         {
             if (_early is null || (_early.TryPeek(out var oldest) && oldest.Term != term))
             {
-                // Another leader's frame may be written over the noted ones. If they are applied after all, they are written again.
+                // This frame is another leader's, and may destroy the noted ones. They are forgotten, and written again if they are applied.
                 _early = new();
             }
 

@@ -163,6 +163,8 @@ public sealed partial class ChannelLog
         lock (_gate)
         {
             RequireCurrent(import);
+
+            // The file with the early frames may be replaced.
             _early = null;
             if (!import.IsRepair)
             {

@@ -114,7 +114,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
             if (early is { } frame)
             {
                 WriteTail();
-                _writer.Pass(segment, frame, stored.Span);
+                _writer.AdvanceOver(segment, frame, stored.Span);
             }
 
             segment.Index ??= new SparseIndex(segment.Length);

@@ -89,13 +89,13 @@ public sealed partial class SiloStore
         foreach (var key in recovery.Checkpoint.Condemned)
         {
             // A group that was created again may reuse the file names of its earlier replica.
-            if (!recovery.Channels.TryGetValue(key.Group, out var channel) || (!key.IsFolder && !channel.Names(key) && !recovery.Referenced.Contains(key)))
+            if (!recovery.Channels.TryGetValue(key.Group, out var channel) || (!key.IsFolder && !channel.Names(key)))
             {
                 _segments.Condemned.Add(key);
             }
         }
 
-        _segments.Condemned.Remove(_segments.Condemned.ToArray(), _segments.Files);
+        _segments.Condemned.Remove(_segments.Condemned.ToArray(), _segments.Files, isNeeded: recovery.Referenced.Contains);
         foreach (var (group, number) in recovery.Quarantined)
         {
             QuarantineFolder.Move(_disk, group, number);

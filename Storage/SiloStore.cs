@@ -465,7 +465,7 @@ public sealed partial class SiloStore : ISiloStore
         var changed = checkpoint.Added.Values.Where(added => !_writer.HasDeleted(added.Group.Group)).OrderBy(added => added.Group.Group).ToArray();
         var condemned = Unnamed(checkpoint, changed);
         _checkpoint = _checkpointFile.Write(_checkpoint, checkpoint.Start, changed, kept, condemned, MayLackGroups);
-        var freed = _segments.Condemned.Remove(condemned, _segments.Files);
+        var freed = _segments.Condemned.Remove(condemned, _segments.Files, isNeeded: _writer.MayReferTo);
         foreach (var (group, log) in _logs.Where(static log => log.Value.Value.IsDeleted))
         {
             Forget(group, log);
@@ -571,7 +571,7 @@ public sealed partial class SiloStore : ISiloStore
 
     /// <summary>
     /// Returns the condemned files that the checkpoint does not name. Two kinds wait for the next checkpoint: files of a group whose record is copied from
-    /// the last checkpoint and may name them (the group is dirty by then), and files that the journal after the checkpoint's start may name.
+    /// the last checkpoint and may name them (the group is dirty by then), and files that a snapshot journaled after the checkpoint's start may name.
     /// </summary>
     private SegmentKey[] Unnamed(Checkpoint checkpoint, IEnumerable<CheckpointGroup> changed)
     {
@@ -580,7 +580,7 @@ public sealed partial class SiloStore : ISiloStore
             .ToHashSet();
         return
         [
-            .. _segments.Condemned.ToArray().Where(key => !named.Contains(key) && !_writer.HasSnapshot(key.Group) && !_writer.MayReferTo(key)
+            .. _segments.Condemned.ToArray().Where(key => !named.Contains(key) && !_writer.HasSnapshot(key.Group)
                 && (checkpoint.Dirty.ContainsKey(key.Group) || !_checkpoint.Records.ContainsKey(key.Group))),
         ];
     }

@@ -65,6 +65,11 @@ internal sealed class WrittenFiles
     {
         lock (_syncing)
         {
+            if (_failure is { } failure)
+            {
+                throw failure;
+            }
+
             lock (_gate)
             {
                 _files.Remove(file);

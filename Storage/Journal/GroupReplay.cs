@@ -72,7 +72,12 @@ internal sealed class GroupReplay(GroupId group)
             if (follows)
             {
                 _entries.Add(entry);
-                _ = isReference ? _references.Add(entry.Index) : _references.Remove(entry.Index);
+                _references.Remove(entry.Index);
+                if (isReference)
+                {
+                    _references.Add(entry.Index);
+                }
+
                 (_beyond, _isUnproven, _mayLackEntries) = (default, false, false);
                 return;
             }

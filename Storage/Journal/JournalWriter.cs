@@ -161,13 +161,13 @@ internal sealed class JournalWriter : IDisposable
         }
     }
 
-    /// <summary>Whether the journal since the last roll may refer to frames in a segment, which the next start would need.</summary>
+    /// <summary>Whether the journal since the last roll may refer to frames in a segment or folder, which the next start would need.</summary>
     public bool MayReferTo(SegmentKey segment)
     {
         lock (_gate)
         {
-            return _dirty.TryGetValue(segment.Group, out var dirty) && dirty.FirstReferenced != 0 && dirty.FirstReferenced <= segment.First
-                && segment.Generation == 0;
+            return _dirty.TryGetValue(segment.Group, out var dirty) && dirty is { Deleted: false, FirstReferenced: > 0 }
+                && (segment.IsFolder || (segment.Generation == 0 && segment.First >= dirty.FirstReferenced));
         }
     }
 

@@ -53,7 +53,10 @@ internal sealed class CondemnedFiles(IDisk disk)
     }
 
     /// <summary>Deletes the files, except those pardoned meanwhile. Returns the bytes freed by channels that are deleted entirely.</summary>
-    public long Remove(IReadOnlyList<SegmentKey> keys, OpenFiles files)
+    /// <param name="keys">The files.</param>
+    /// <param name="files">Closes them.</param>
+    /// <param name="isNeeded">Whether the journal refers to a file, which then stays condemned until the next call.</param>
+    public long Remove(IReadOnlyList<SegmentKey> keys, OpenFiles files, Func<SegmentKey, bool> isNeeded)
     {
         var ended = keys.Where(static key => key.IsFolder).Select(static key => key.Group).ToHashSet();
         var bytes = 0L;
@@ -61,7 +64,7 @@ internal sealed class CondemnedFiles(IDisk disk)
         {
             lock (_gate)
             {
-                if (!_keys.Remove(key))
+                if (isNeeded(key) || !_keys.Remove(key))
                 {
                     continue;
                 }

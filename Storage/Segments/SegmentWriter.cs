@@ -13,6 +13,9 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
     private XxHash128? _hash;
     private long _hashed;
 
+    /// <summary>Whether the channel has had bursts. It then fills its segments, however small their first write is.</summary>
+    public bool HasBursts { get; set; }
+
     /// <summary>Writes the last <paramref name="count"/> batches of the ring.</summary>
     public void Write(ChannelSegment segment, TailRing tail, int count)
     {
@@ -49,7 +52,7 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
     }
 
     /// <summary>Moves the end of a fully written segment past a frame that is in the file already.</summary>
-    public void Pass(ChannelSegment segment, in FrameReference frame, ReadOnlySpan<byte> batch)
+    public void AdvanceOver(ChannelSegment segment, in FrameReference frame, ReadOnlySpan<byte> batch)
     {
         Span<byte> header = stackalloc byte[FrameHeaderBytes];
         WriteFrameHeader(header, batch.Length, frame.LogIndex, frame.Crc);
@@ -110,7 +113,7 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
         // Small channels never get a hasher; the whole segment is hashed from the file when it is sealed.
         if (segment.Written == 0)
         {
-            _hash = bytes.Length >= chunkBytes ? new XxHash128() : null;
+            _hash = HasBursts || bytes.Length >= chunkBytes ? new XxHash128() : null;
             _hashed = 0;
         }
 

@@ -158,6 +158,21 @@ public sealed class EarlyFrameTests : IDisposable
     }
 
     [Fact]
+    public void SegmentThatACheckpointHasSpared_GoesAfterARestart()
+    {
+        var checkpoint = _replica.Store.BeginCheckpoint();
+        _replica.Append(3);
+        _replica.Apply();
+        _replica.Log.TrimTo(5);
+        checkpoint.Add(State(Orders, applied: 4));
+        checkpoint.Complete();
+        Assert.Equal([FirstSegment], Segments(_disk));
+
+        _replica.Restart();
+        Assert.Empty(Segments(_disk));
+    }
+
+    [Fact]
     public void GroupThatIsCreatedAgain_KeepsTheFileThatTheCheckpointCondemned()
     {
         _replica.Checkpoint();

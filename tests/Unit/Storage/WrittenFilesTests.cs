@@ -39,6 +39,19 @@ public sealed class WrittenFilesTests
     }
 
     [Fact]
+    public void AfterAFailedSync_NoFileCountsAsDurable()
+    {
+        using var failing = Open();
+        failing.Write(new byte[10], 0);
+        Assert.Throws<DiskFailureException>(_written.Sync);
+
+        // The system would report success now, as it does for the second sync of a file that has lost its data.
+        var path = Path.GetTempFileName();
+        using var file = new RealDiskFile(File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite, options: FileOptions.DeleteOnClose), path, _written);
+        Assert.Throws<DiskFailureException>(file.Sync);
+    }
+
+    [Fact]
     public void FileThatWasOnlyRead_IsNotSynced()
     {
         using (var read = Open())
