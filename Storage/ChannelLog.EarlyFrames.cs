@@ -188,7 +188,7 @@ public sealed partial class ChannelLog
         }
     }
 
-    /// <summary>Finds the early frame of a batch that is appended to the end of a segment. Log index and term tell the entry from one that it replaced.</summary>
+    /// <summary>Finds the early frame of the batch that is appended next. The term tells its entry from a replaced one with the same index.</summary>
     private FrameReference? TakeEarly(ChannelSegment segment, ulong logIndex, ulong term)
     {
         while (_early is not null && _early.TryPeek(out var early) && early.Frame.LogIndex <= logIndex)
