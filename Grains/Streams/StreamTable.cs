@@ -6,8 +6,8 @@ namespace Bayou.Grains.Streams;
 /// <summary>The streams of the cluster, by name and in the order of their changes. The metadata's worker writes; any thread reads.</summary>
 internal sealed class StreamTable
 {
-    /// <summary>Removals that are remembered for gateways. A gateway that is further behind gets all streams instead.</summary>
-    private const int MaxRemoved = 256;
+    /// <summary>Removals that are remembered for gateways. A gateway that is further behind gets all streams, once for all these removals.</summary>
+    private const int MaxRemoved = 16;
 
     private readonly ConcurrentDictionary<string, StreamSettings> _byName = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, StreamSettings> _withFeeds = new(StringComparer.Ordinal);
