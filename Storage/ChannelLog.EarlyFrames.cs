@@ -125,8 +125,9 @@ public sealed partial class ChannelLog
                 return null;
             }
 
-            // This makes the file, and spares the file system a hole before the early frames.
             _writer.HasBursts = true;
+
+            // This makes the file, and spares the file system a hole before the early frames.
             WriteTail();
             return (active, _services.Files.Rent(active.Key));
         }

@@ -59,7 +59,7 @@ internal sealed class GroupReplay(GroupId group)
     {
         if (entry.Index <= AppliedIndex)
         {
-            // The checkpoint has this entry, but not the news that it replaced later ones.
+            // The checkpoint covers this entry. The entries read so far have higher indexes, so it has replaced them.
             _entries.Clear();
             _beyond = default;
             return;

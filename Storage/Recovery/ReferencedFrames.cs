@@ -22,7 +22,7 @@ internal sealed class ReferencedFrames(IDisk disk, DamageLog damage) : IDisposab
         var key = new SegmentKey(group, reference.Segment);
         if (key != _key)
         {
-            Dispose();
+            _file?.Dispose();
             (_key, _file) = (key, disk.Exists(key.Path) ? disk.OpenUncached(key.Path) : null);
             _segments.Add(key);
         }
