@@ -458,6 +458,9 @@ internal sealed partial class Replica
 
     public bool IsAlone => Membership is { Voters.Count: 1, VotersOutgoing.Count: 0 };
 
+    /// <summary>Whether this replica is the only voter, and so needs no other. Any thread.</summary>
+    public bool IsAloneHere => Membership is { Voters: [var only], VotersOutgoing.Count: 0 } && only == Id.Value;
+
     private bool IsConfirmed => Volatile.Read(ref _confirmedDoubts) == Volatile.Read(ref _doubts);
 
     private bool HasBeenHeard(ConfState members)

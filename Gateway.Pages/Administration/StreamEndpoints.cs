@@ -69,14 +69,40 @@ internal sealed class StreamEndpoints(JetStreamCalls jetStream, IMessageAdminist
 
     private async Task<AdminResult> DeleteAsync(string name, StreamRequest request)
     {
-        var state = (await jetStream.RequestAsync("STREAM.INFO", name))["state"]!;
+        var state = await ReadStateAsync(name);
         if (!request.DryRun)
         {
             await jetStream.RequestAsync("STREAM.DELETE", name);
         }
 
+        if (state is null)
+        {
+            return ConfigChanges.Done($"Stream {name} is deleted.") with
+            {
+                Warnings = [$"Stream {name} does not answer. All its messages and consumers are lost, also if its servers come back."],
+            };
+        }
+
         var (held, consumers) = (ConfigChanges.Count((long)state["messages"]!, "message"), ConfigChanges.Count((long)state["consumer_count"]!, "consumer"));
         return ConfigChanges.Done($"Stream {name} is deleted, with {held} and {consumers}.");
+    }
+
+    /// <summary>Null for a stream that exists and cannot answer.</summary>
+    private async Task<JsonNode?> ReadStateAsync(string name)
+    {
+        try
+        {
+            return (await jetStream.RequestAsync("STREAM.INFO", name))["state"];
+        }
+        catch (AdminRefusedException refusal) when (refusal.Result.Outcome == AdminOutcome.Unavailable)
+        {
+            if (await messages.FindChannelAsync(name) is null)
+            {
+                throw;
+            }
+
+            return null;
+        }
     }
 }
 

@@ -2,7 +2,6 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Monitoring;
@@ -48,13 +47,7 @@ public sealed partial class StreamsGrain(
         var channel = new ChannelName(stream.Channel);
         if (host.Registry.PlacementOf(channel) is { } placement)
         {
-            var change = await grains.GetChannel(stream.Channel).DeleteAsync(placement.Group.Value, withReceivers: true, dryRun: false);
-            if (change.Outcome == ChannelChangeOutcome.InUse)
-            {
-                return new StreamChange(StreamOutcome.Unavailable, Reason: "the stream got a subscriber while it was being deleted");
-            }
-
-            await WaitUntilAsync(() => host.Registry.PlacementOf(channel)?.Group != placement.Group);
+            await ChannelDeletion.DeleteAsync(host, grains, channel, placement.Group);
         }
 
         return new StreamChange(StreamOutcome.Done, stream);
@@ -212,19 +205,6 @@ public sealed partial class StreamsGrain(
         catch (ReplicaUnavailableException exception)
         {
             return new StreamChange(StreamOutcome.Unavailable, Reason: exception.Message);
-        }
-    }
-
-    private async Task WaitUntilAsync(Func<bool> isDone)
-    {
-        var begun = time.GetTimestamp();
-        while (!isDone() && time.GetElapsedTime(begun) < Patience)
-        {
-            var changed = host.Registry.Changed;
-            if (!isDone())
-            {
-                await changed.EndsWithinAsync(Patience, time);
-            }
         }
     }
 

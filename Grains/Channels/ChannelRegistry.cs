@@ -117,6 +117,14 @@ internal sealed class ChannelRegistry(
         }
     }
 
+    /// <summary>
+    /// Whether a channel is known to have too few live replicas for a leader. Without a replica here that is certain only if none is alive: the metadata do not
+    /// say which of them vote yet.
+    /// </summary>
+    public bool IsAbsent(ChannelName name) => Find(name) is { } channel
+        ? !channel.Replica.IsAloneHere && !channel.Replica.ReachesMajority && channel.RemoteLeader == SiloNumber.None
+        : PlacementOf(name) is { } placement && placement.On(services.Peers.Current.Own) is null && !RemoteCandidates(placement.Group).Any();
+
     /// <summary>The live silos that may lead a channel of which this silo has no replica. Empty if it has a replica, since that knows the leader.</summary>
     public IEnumerable<SiloNumber> RemoteCandidates(GroupId group) => Find(group) is null && PlacementOf(group) is { } placement
         ? placement.Replicas.Concat(placement.Leaving).Select(static replica => new ReplicaId(replica).Silo)
@@ -260,6 +268,7 @@ internal sealed class ChannelRegistry(
     /// <summary>On the group's worker: releases the replica of a deleted channel.</summary>
     private void End(ReplicaWorker worker, ChannelName name, GroupId group)
     {
+        Find(group)?.OnDeleted();
         LetGoOf(worker, name, group);
         notices.Deleted(name);
     }

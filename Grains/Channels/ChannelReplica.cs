@@ -553,6 +553,13 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         }
     }
 
+    /// <summary>On the worker, before the replica is released: the metadata have deleted the channel, whether or not its log has come to an end.</summary>
+    internal void OnDeleted()
+    {
+        _isEnded = true;
+        _news.Tell();
+    }
+
     private void ReportEnd()
     {
         if (_services.Now >= _endedNext)
@@ -607,7 +614,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         Volatile.Write(ref _committedLast, _machine.LastSequence);
         Volatile.Write(ref _committedBytes, _machine.Bytes);
         Volatile.Write(ref _committedCount, _machine.MessageCount);
-        _isEnded = _machine.IsEnded;
+        _isEnded |= _machine.IsEnded;
         _mirror = _machine.Mirror;
         _deleted = _machine.Deleted;
         _removed = _machine.Removed;

@@ -77,9 +77,14 @@ public sealed partial class ReplicaHost
         return await RequireLevelAsync(FormatLevels.Streams);
     }
 
-    private Task<MetadataResult> CreateAsync(ChannelName name, int maxChannels) => ChannelKey.Parse(name.Value).Account == ChannelKey.Global
-        ? Metadata.CreateChannelAsync(name.Value, maxChannels, _services.Options.Replicas)
+    /// <summary>A publish that was under way while its stream was deleted must not bring the stream's channel back.</summary>
+    private Task<MetadataResult> CreateAsync(ChannelName name, int maxChannels) =>
+        StreamChannels.IsStream(name.Value) ? FindStreamChannelAsync(name)
+        : ChannelKey.Parse(name.Value).Account == ChannelKey.Global ? Metadata.CreateChannelAsync(name.Value, maxChannels, _services.Options.Replicas)
         : CreateInAccountAsync(name, maxChannels);
+
+    private async Task<MetadataResult> FindStreamChannelAsync(ChannelName name) =>
+        await Metadata.FindChannelAsync(name.Value) is { } group ? MetadataResult.Of(group) : MetadataResult.Refused(Refusals.ChannelEnded);
 
     /// <summary>Needs the streams level: older servers would count one account's channels against another's, and their metadata would diverge.</summary>
     private async Task<MetadataResult> CreateInAccountAsync(ChannelName name, int maxChannels)
