@@ -212,7 +212,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         }
     }
 
-    /// <summary>Queues a group that needs a membership change, to be attended to in a later tick.</summary>
+    /// <summary>Queues a group that needs a leader or a membership change, to be attended to in a later tick.</summary>
     public void AttendLater(Replica replica) => _unattended.Enqueue(replica);
 
     /// <summary>Wakes the sleepers that are due, attends to at most <paramref name="wakes"/> idle groups, and ticks the replicas that are awake.</summary>

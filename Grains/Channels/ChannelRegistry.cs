@@ -282,7 +282,7 @@ internal sealed class ChannelRegistry(
         }
     }
 
-    /// <summary>On the group's worker: applies new stream settings, and wakes a group whose members have to change, even if it sleeps.</summary>
+    /// <summary>On the group's worker: applies new stream settings, and wakes a group that needs other members, or a leader because of them.</summary>
     private void Attend(ReplicaWorker worker, ChannelPlacement placement)
     {
         if (placement.Stream is { } stream && Find(placement.Group) is { } channel)
@@ -291,7 +291,7 @@ internal sealed class ChannelRegistry(
             TellCopiers(channel);
         }
 
-        if (worker.Find(placement.Group) is { NeedsMembers: true } replica)
+        if (worker.Find(placement.Group) is { } replica && (replica.NeedsMembers || replica is { IsAwake: false, MissesLeader: true }))
         {
             worker.AttendLater(replica);
         }

@@ -79,9 +79,6 @@ public sealed partial class ChannelReplica
     /// <summary>Whether this silo's settings are known, so that messages may be removed because of them.</summary>
     private bool KnowsSettings => _services.SettingsKnown.Task.IsCompleted;
 
-    /// <summary>Whether the channel holds more than it may. One message is always allowed.</summary>
-    private bool IsFull => _machine.MessageCount > 1 && Limits.AreExceededBy(_machine.MessageCount, _machine.Bytes);
-
     /// <summary>
     /// Whether the channel holds messages that every subscription has acknowledged and that retention should remove. False for a mirror, whose subscriptions
     /// arrive only when mirroring ends.

@@ -16,9 +16,6 @@ public sealed partial class ChannelReplica
 
     private bool _isTurnUnderWay;
 
-    /// <summary>Whether messages may fall due, so that the stream needs a leader although no client asks for it.</summary>
-    private bool HasTimers => _stream is { AllowsTtl: true } or { AllowsSchedules: true } && _machine.MessageCount > 0;
-
     private TimeSpan? UntilTimers => _tail!.Stream?.Timers.NextDue is < DueOrder.Never and var due
         ? TimeSpan.FromTicks(Math.Clamp((due - NowNanoseconds) / TimeSpan.NanosecondsPerTick, 0, LongestSleep.Ticks))
         : null;

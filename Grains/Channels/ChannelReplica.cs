@@ -314,18 +314,12 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             : throw new InvalidDataException($"A channel's log holds a damaged record batch: {error}.");
     }
 
-    /// <summary>A leader is needed for redeliveries, mirroring, the removal of messages, and the end of the channel.</summary>
-    bool IReplicatedStateMachine.NeedsLeader =>
-        Limits.MaxInactivity > TimeSpan.Zero
-        || _machine.IsEnded
-        || _machine.HasActiveSubscription
-        || _machine.Mirror == MirrorStage.Copying
-        || (Limits.MaxAge > TimeSpan.Zero && _machine.MessageCount > 0)
-        || HasTimers
-        || IsFull
-        || HoldsAcknowledged
-        || !_machine.Erasing.IsEmpty
-        || _log.HoldsTrimmed;
+    /// <summary>
+    /// After a start, what is owed may stand in entries that only a leader can commit: the checkpoint does not know the newest consumer. A sole voter applies
+    /// them in any case.
+    /// </summary>
+    bool IReplicatedStateMachine.NeedsLeader => _log.HoldsTrimmed
+        || ChannelDuties.AreOwed(_replica is { HasUnapplied: true, IsAlone: false } ? Foresee() : _machine, _stream, Limits, Policy.Retention, NowNanoseconds);
 
     /// <summary>A new leader reads its stream once, which may take longer than a group without requests stays awake.</summary>
     bool IReplicatedStateMachine.IsGettingReady => IsReading;

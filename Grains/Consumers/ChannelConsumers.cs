@@ -5,6 +5,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Replication;
+using Bayou.Storage;
 using Bayou.Storage.Subjects;
 using Microsoft.Extensions.Logging;
 
@@ -33,6 +34,8 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
 
     private static readonly TimeSpan InterestPause = TimeSpan.FromMilliseconds(5);
 
+    private static readonly TimeSpan ResumePause = TimeSpan.FromMilliseconds(200);
+
     /// <summary>The newest message that an earlier leader can have sent.</summary>
     private readonly Task<ulong> _inherited = channel.QueryAsync(static machine => machine.LastSequence);
 
@@ -53,26 +56,13 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
 
     private DeliveryTable<string, ConsumerDelivery> Table => _table ?? LazyInitializer.EnsureInitialized(ref _table, () => new(OpenAsync));
 
-    /// <summary>Resumes the consumers that work without a request: push consumers, and those with an inactive threshold or a pause.</summary>
+    /// <summary>Resumes the consumers that work without a request.</summary>
     public async Task ResumeAsync()
     {
-        try
+        foreach (var name in await channel.QueryAsync(
+            static machine => machine.Consumers.Where(ChannelDuties.RunsUnasked).Select(static consumer => consumer.DurableName).ToList()))
         {
-            foreach (var name in await channel.QueryAsync(static machine => machine.Consumers
-                .Where(static consumer => consumer.Consumer is { Address.Length: > 0 } or { InactiveThreshold: > 0 } or { PausedUntil: > 0 })
-                .Select(static consumer => consumer.DurableName)
-                .ToList()))
-            {
-                (await FindAsync(name))?.Resume();
-            }
-        }
-        catch (ReplicaUnavailableException)
-        {
-            // This silo no longer leads; the next leader resumes the consumers.
-        }
-        catch (Exception exception)
-        {
-            LogNotResumed(exception, channel.Name.Value);
+            await ResumeAsync(name);
         }
     }
 
@@ -180,9 +170,10 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         }
         catch (ReplicaUnavailableException)
         {
-            // The reset may or may not be in the log. The next request starts the consumer from what the log says.
+            // The reset may or may not be in the log, so the consumer starts again from what the log says.
             delivery.Stop(ReceiverNotice.LeadershipChange);
             Table.Remove(name);
+            _ = ResumeAsync(name);
             throw;
         }
     }
@@ -237,6 +228,29 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     {
         _isOver = true;
         return Task.WhenAll(Table.Running.Select(static delivery => delivery.LeaveAsync()));
+    }
+
+    /// <summary>Starts a consumer's delivery. It insists for as long as this silo leads: no other leader would come, and no client need ask.</summary>
+    private async Task ResumeAsync(string name)
+    {
+        while (!_isOver)
+        {
+            try
+            {
+                (await FindAsync(name))?.Resume();
+                return;
+            }
+            catch (Exception exception) when (exception is ReplicaUnavailableException or UnreadableException)
+            {
+                // The other replicas or the store are out of reach for now, or a damaged segment is being repaired.
+                await Task.Delay(ResumePause, services.Time);
+            }
+            catch (Exception exception)
+            {
+                LogNotResumed(exception, channel.Name.Value);
+                return;
+            }
+        }
     }
 
     /// <summary>Whether another consumer of a work queue has a filter that overlaps these filters.</summary>
