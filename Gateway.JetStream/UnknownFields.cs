@@ -27,6 +27,11 @@ internal static class UnknownFields
         {
             return null;
         }
+        catch (InvalidOperationException)
+        {
+            // The name of a field is not UTF-8, or has half of a surrogate pair.
+            return ApiErrors.InvalidJson;
+        }
     }
 
     private static Type? TypeOf(ApiOperation operation) => operation switch

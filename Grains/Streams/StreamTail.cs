@@ -106,7 +106,7 @@ internal sealed partial class StreamTail
         _verdicts.Clear();
         _ids.ForgetBefore(now - WindowNanoseconds);
         var isJudged = !isCopy && Settings.Mirror is null;
-        var counted = isJudged && Settings.IsCounter ? BeginCounting() : null;
+        var counted = isJudged && Settings.IsCounter && !batch.IsGap ? BeginCounting() : null;
         if (isJudged && IsAtomic(batch))
         {
             if (JudgeWhole(batch, next - 1, count, size, now) is { } refusal)
