@@ -258,6 +258,11 @@ internal sealed partial class JetStreamApi
 
     private ApiReply Fail(ApiCall call, ApiOperation operation, Exception exception)
     {
+        if (exception is LeaderMovedException { IsStopped: true })
+        {
+            return Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.StreamStopped));
+        }
+
         LogRequestFailed(exception, call.Subject);
         return Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail));
     }

@@ -63,7 +63,8 @@ internal sealed class JetStreamHealth(AccountTable accounts, IServerReplicas? re
     private static HealthProblem Describe(ChannelKey stream, ReplicaTrouble trouble) => new(
         "STREAM",
         $"JetStream stream '{stream.Account} > {stream.Name}' is not current: "
-            + (trouble == ReplicaTrouble.NoQuorum ? "most of its servers are down" : "its replica here is damaged"),
+            + (trouble == ReplicaTrouble.Stopped ? "a fault has stopped it"
+                : trouble == ReplicaTrouble.NoQuorum ? "most of its servers are down" : "its replica here is damaged"),
         stream.Account,
         stream.Name);
 }

@@ -49,7 +49,8 @@ public static class LeaderCalls
     /// that have not heard of a new silo yet refuse to place grains on it, and Orleans has no exception type for that.
     /// </summary>
     public static bool IsPassing(Exception exception) =>
-        exception is LeaderMovedException or OrleansMessageRejectionException or SiloUnavailableException || exception.GetType() == typeof(OrleansException);
+        exception is LeaderMovedException { IsStopped: false } or OrleansMessageRejectionException or SiloUnavailableException
+        || exception.GetType() == typeof(OrleansException);
 }
 
 /// <summary>
@@ -59,6 +60,9 @@ public static class LeaderCalls
 [GenerateSerializer, Alias("Bayou.LeaderMovedException")]
 public sealed class LeaderMovedException : OrleansException
 {
+    /// <summary>Whether faults have stopped the channel, so that there is no leader to wait for.</summary>
+    [Id(1)] public bool IsStopped { get; init; }
+
     public LeaderMovedException()
     {
     }

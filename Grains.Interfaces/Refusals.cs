@@ -14,6 +14,7 @@ public static class Refusals
     public const string ChannelEnded = "stan: channel is being deleted";
     public const string Mirror = "channel is a copy of another server's and takes no messages before the mirror is finished";
     public const string NoDelays = "delayed messages need a channel that is a stream with allow_msg_schedules and retention by limits";
+    public const string Stopped = "stream has stopped after a fault of the server";
     public const string TooManyChannels = "too many channels";
 
     // Only sessions and subscriptions are refused in the following ways, and only NATS Streaming has those.

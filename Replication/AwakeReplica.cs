@@ -160,7 +160,7 @@ internal sealed partial class AwakeReplica
 
         if (IsLeading)
         {
-            _machine.OnTick();
+            _replica.Guard(_machine, static machine => machine.OnTick());
             _duties.Tick();
         }
     }
@@ -182,8 +182,16 @@ internal sealed partial class AwakeReplica
             Handle(_node.TakeReady());
         }
 
-        due = IsLeading ? _machine.UntilDue() : null;
-        _machine.OnFollowing();
+        try
+        {
+            due = IsLeading ? _machine.UntilDue() : null;
+            _machine.OnFollowing();
+        }
+        catch (Exception exception) when (_replica.Survives(exception))
+        {
+            _replica.Stop(exception);
+        }
+
         return true;
     }
 
@@ -283,7 +291,7 @@ internal sealed partial class AwakeReplica
     /// <summary>Whether this replica is the sole voter and can elect itself. That needs only its disk, however slow, so requests keep waiting.</summary>
     private bool IsSureOfALeader => _replica.IsAlone && _node.IsPromotable && !_services.Store.IsAway;
 
-    private bool CanPropose => IsLeading && _node.TransferTarget == 0;
+    private bool CanPropose => IsLeading && _node.TransferTarget == 0 && !_replica.IsStopped;
 
     private void ProposeWaiting()
     {
@@ -296,10 +304,22 @@ internal sealed partial class AwakeReplica
         while (CanPropose && _proposals.TryTake(out var waiting))
         {
             _due.Clear();
-            waiting.Release(_due);
-            foreach (var proposal in _due)
+            var current = waiting;
+            var count = 0;
+            try
             {
-                Propose(proposal);
+                waiting.Release(_due);
+                while (count < _due.Count)
+                {
+                    Propose(current = _due[count++]);
+                }
+            }
+            catch (Exception exception) when (_replica.Survives(exception))
+            {
+                // Sent again, the proposal would stop the next leader too. Those behind it are innocent.
+                _replica.Stop(exception);
+                current.Fail(ReplicaUnavailableException.Stopped());
+                _due.GetRange(count, _due.Count - count).ForEach(static proposal => proposal.Fail(ProposalQueue.NotLeader(leader: null)));
             }
         }
     }
@@ -399,8 +419,11 @@ internal sealed partial class AwakeReplica
                     Write(message);
                     break;
                 case MessageKind.StorageApply:
-                    Apply(message.Entries.Span);
-                    Deliver(message.Responses);
+                    if (TryApply(message.Entries.Span))
+                    {
+                        Deliver(message.Responses);
+                    }
+
                     break;
                 default:
                     _replica.Send(message);
@@ -419,12 +442,35 @@ internal sealed partial class AwakeReplica
     private void Write(in RaftMessage message) =>
         _journal.Write(message, message.Snapshot is { } snapshot ? SnapshotContent.Of(snapshot).ToStored(snapshot, _replica.Id) : null);
 
+    /// <summary>False if the replica has stopped. The entries that it has not applied stay in its log.</summary>
+    private bool TryApply(ReadOnlySpan<Entry> entries)
+    {
+        try
+        {
+            Apply(entries);
+        }
+        catch (Exception exception) when (_replica.Survives(exception))
+        {
+            _replica.Stop(exception);
+
+            // The entries before the one that failed are acknowledged, so a backup must see them.
+            _replica.Guard(_machine, static machine => machine.OnApplied());
+        }
+
+        return !_replica.IsStopped;
+    }
+
     private void Apply(ReadOnlySpan<Entry> entries)
     {
         var bytes = 0ul;
         var hasMembers = false;
         foreach (ref readonly var entry in entries)
         {
+            if (_replica.IsStopped)
+            {
+                break;
+            }
+
             var result = _applier.Apply(_node, entry);
             bytes += entry.SizeBytes;
             hasMembers |= entry.Kind != EntryKind.Normal;
@@ -447,9 +493,14 @@ internal sealed partial class AwakeReplica
 
     private void BeginLeading()
     {
+        if (_replica.IsStopped)
+        {
+            return;
+        }
+
         _leadingTerm = _node.Term;
         _replica.SetLeading(isLeading: true);
-        _machine.OnLeading(_node.Term);
+        _replica.Guard((Machine: _machine, _node.Term), static leading => leading.Machine.OnLeading(leading.Term));
         _services.Observer.OnLeading(_replica.Group, _node.Term);
     }
 
@@ -457,7 +508,7 @@ internal sealed partial class AwakeReplica
     {
         _leadingTerm = 0;
         _replica.SetLeading(isLeading: false);
-        _machine.OnFollowing();
+        _replica.Guard(_machine, static machine => machine.OnFollowing());
     }
 
     private void Deliver(IReadOnlyList<RaftMessage> responses)

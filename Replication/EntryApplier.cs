@@ -36,8 +36,10 @@ internal sealed class EntryApplier(Replica replica, ReplicaServices services, Re
 
         if (!LogDigest.IsMark(command))
         {
+            // The digest follows the machine: a command that fails is applied again after the next start.
+            var result = machine.Apply(entry.Index, entry.Data);
             position.Digest.Add(command);
-            return machine.Apply(entry.Index, entry.Data);
+            return result;
         }
 
         if (!position.Digest.TryPass(command, entry.Index, machine.Save()))

@@ -3,7 +3,10 @@ namespace Bayou.Replication;
 /// <summary>State machine to which a replica applies its group's committed entries. Called by the group's worker only.</summary>
 internal interface IReplicatedStateMachine
 {
-    /// <summary>Applies one command and returns what its proposer is told.</summary>
+    /// <summary>
+    /// Applies one command and returns what its proposer is told. If it throws, the command counts as not applied, and the saved state must be able to take it
+    /// again. For a fault after that state has changed, the machine calls <see cref="Replica.Stop"/> and returns.
+    /// </summary>
     object? Apply(ulong index, ReadOnlyMemory<byte> command);
 
     /// <summary>The group has background work that must go on without client requests, so it must not be left without a leader.</summary>

@@ -31,7 +31,6 @@ internal sealed class ProposalQueue
             return;
         }
 
-        _proposed.Dequeue();
         if (next.Index == entry.Index && next.Term == entry.Term)
         {
             next.Proposal.Complete(result);
@@ -40,6 +39,9 @@ internal sealed class ProposalQueue
         {
             next.Proposal.Fail(new ReplicaUnavailableException("Another leader's entry stands where the proposal should."));
         }
+
+        // Only now: a proposal whose completion throws is failed with the others.
+        _proposed.Dequeue();
     }
 
     /// <summary>Leadership is lost: fails the proposals under way, since this replica can no longer tell their outcome.</summary>

@@ -96,7 +96,7 @@ internal sealed partial class Replica
         if (_departure == Departure.HasLeft && node.TransferTarget == 0)
         {
             _departure = Departure.None;
-            Staying();
+            Guard(Staying, static staying => staying());
         }
     }
 

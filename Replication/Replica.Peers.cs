@@ -13,7 +13,11 @@ internal sealed partial class Replica
 {
     public void Step(in RaftMessage message)
     {
-        if (!_isRetired && message.To == Id.Value)
+        if (_isStopped)
+        {
+            Overhear(message);
+        }
+        else if (!_isRetired && message.To == Id.Value)
         {
             Wake().Step(message);
             _worker.Touch(this);

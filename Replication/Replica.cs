@@ -103,7 +103,7 @@ internal sealed partial class Replica
 
     public bool IsAwake => _driver is not null;
 
-    /// <summary>Whether the replica takes no further part in its group: it differs from its leader, or is not wanted any more.</summary>
+    /// <summary>Whether the replica takes no further part in its group: it differs from its leader, has stopped, or is not wanted any more.</summary>
     public bool IsRetired => _isRetired;
 
     /// <summary>Whether the replica's data are gone from the store: deleted, or in quarantine.</summary>
@@ -142,8 +142,8 @@ internal sealed partial class Replica
     public bool NeedsMembers => WantedMembers() is { } wanted && (wanted.Leaving.Count > 0 || !wanted.AreMet(Membership));
 
     /// <summary>The replica that leads, as far as this one knows.</summary>
-    public ReplicaId? Leader =>
-        !_isLeaderLost && (_driver?.Node.Leader ?? _asleep?.Leader ?? 0) is var leader and not 0 ? new ReplicaId(leader) : null;
+    public ReplicaId? Leader => _isStopped ? _successor.Replica
+        : !_isLeaderLost && (_driver?.Node.Leader ?? _asleep?.Leader ?? 0) is var leader and not 0 ? new ReplicaId(leader) : null;
 
     /// <summary>The name of the silo that leads, as far as it is known.</summary>
     public string? LeaderName => Leader is { } leader ? _services.Peers.Current.NameOf(leader.Silo) : null;
@@ -189,13 +189,17 @@ internal sealed partial class Replica
     public bool MaySeal(ReadOnlySpan<byte> command) => _machine.MaySeal(command);
 
     /// <summary>The machine's commands that are stored here and wait for a leader, as after a start; none while the group has one.</summary>
-    public List<ReadOnlyMemory<byte>> CommandsWithoutLeader() => !HasUnapplied && _driver?.Node.Leader != 0 ? []
+    public List<ReadOnlyMemory<byte>> CommandsWithoutLeader() => _isStopped || (!HasUnapplied && _driver?.Node.Leader != 0) ? []
         : [.. Unapplied().ToArray()
             .Where(static entry => !entry.IsConfChange && !entry.Data.IsEmpty && !LogDigest.IsMark(entry.Data.Span))
             .Select(static entry => entry.Data)];
 
     /// <summary>Queues a task for the group's worker. Any thread.</summary>
-    public void Post(WorkerTask task) => _worker.Post(task);
+    public void Post(WorkerTask task)
+    {
+        (task as WorkerAction)?.Owner = this;
+        _worker.Post(task);
+    }
 
     /// <summary>Queues a task for the worker's next run, without starting one. Any thread.</summary>
     public void Enqueue(WorkerTask task) => _worker.Enqueue(task);
@@ -272,7 +276,11 @@ internal sealed partial class Replica
     /// <summary>Wakes the replica and passes it a proposal; a retired replica fails the proposal.</summary>
     public void Admit(Proposal proposal)
     {
-        if (_isRetired)
+        if (RefuseIfStopped() is { } refusal)
+        {
+            proposal.Fail(refusal);
+        }
+        else if (_isRetired)
         {
             proposal.Fail(ProposalQueue.NotLeader(leader: null));
         }
@@ -285,7 +293,11 @@ internal sealed partial class Replica
     /// <summary>Wakes the replica and passes it a linearizable read; a retired replica fails the read.</summary>
     public void Admit(ReadBarrier barrier)
     {
-        if (_isRetired)
+        if (RefuseIfStopped() is { } refusal)
+        {
+            barrier.Fail(refusal);
+        }
+        else if (_isRetired)
         {
             barrier.Fail(ProposalQueue.NoQuorum());
         }
@@ -318,14 +330,19 @@ internal sealed partial class Replica
                 _services.Led.Add(isLeading ? 1 : -1);
             }
 
-            LeadingChanged(isLeading);
+            Guard(isLeading, LeadingChanged);
         }
     }
 
     /// <summary>The silo that leads the group is dead, or has restarted. A group that sleeps elects another leader when it is woken.</summary>
     public void LoseLeader()
     {
-        if (_driver is { } driver)
+        if (_isStopped)
+        {
+            _successor.Replica = null;
+            PublishLeader();
+        }
+        else if (_driver is { } driver)
         {
             driver.OnLeaderLost();
         }
@@ -360,11 +377,22 @@ internal sealed partial class Replica
             _driver?.ProcessReady();
         }
 
+        if (_isStopped && !_isRetired)
+        {
+            Halt();
+        }
+
         PublishLeader();
     }
 
     public void Tick()
     {
+        if (_isStopped)
+        {
+            CallSuccessor();
+            return;
+        }
+
         if (_isRetired)
         {
             RenewalWanted(this);

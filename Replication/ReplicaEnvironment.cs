@@ -18,6 +18,9 @@ public sealed record ReplicaEnvironment
     /// <summary>Groups are spread over this many workers, each of which runs on one thread at a time.</summary>
     public required int Workers { get; init; }
 
+    /// <summary>Whether a fault in a channel stops only that channel. If not, the whole silo fails, which a simulation cannot overlook.</summary>
+    public bool IsolatesFaults { get; init; }
+
     internal IReplicationObserver Observer { get; init; } = new Unobserved();
 
     /// <summary>Pool threads, one worker per core.</summary>
@@ -30,6 +33,7 @@ public sealed record ReplicaEnvironment
         Scheduler = PoolScheduler.Instance,
         Random = Random.Shared,
         Workers = Environment.ProcessorCount,
+        IsolatesFaults = true,
     };
 
     private sealed class Unobserved : IReplicationObserver;

@@ -26,6 +26,9 @@ internal sealed record ReplicaServices(
     /// <summary>How many channels each of the other eligible silos leads.</summary>
     public LeaderLoads Loads { get; } = new(Options.LeaderProbation);
 
+    /// <summary>The groups of which a replica has stopped after a fault.</summary>
+    public StoppedGroups Stopped { get; } = new(Peers, Liveness);
+
     /// <summary>Checkpoints that are wanted before they are due.</summary>
     public CheckpointRequests Checkpoints { get; } = new();
 

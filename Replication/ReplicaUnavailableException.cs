@@ -24,6 +24,8 @@ public sealed class ReplicaUnavailableException : OrleansException
     internal static ReplicaUnavailableException Ended(string channel) =>
         new($"Channel {channel} has ended.") { Reason = ReplicaUnavailability.Ended };
 
+    internal static ReplicaUnavailableException Stopped() => new("The group has stopped after a fault.") { Reason = ReplicaUnavailability.Stopped };
+
     /// <summary>The reason, which decides what the caller tries next.</summary>
     [Id(0)] public ReplicaUnavailability Reason { get; init; } = ReplicaUnavailability.Unknown;
 
@@ -60,4 +62,7 @@ public enum ReplicaUnavailability
 
     /// <summary>The message is to be delayed, which the channel's settings do not allow.</summary>
     NoDelays,
+
+    /// <summary>Faults have stopped too many replicas for a leader, or the proposal itself has stopped one. It is not to be sent again.</summary>
+    Stopped,
 }

@@ -162,7 +162,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
 
     public void Remove(Replica replica)
     {
-        replica.Retire();
+        replica.Release();
         _awake.Remove(replica);
         while (_sleepers.Remove(replica, out _, out _))
         {
@@ -325,7 +325,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         }
         catch (Exception exception)
         {
-            // A broken invariant in a replicated log: this process must not answer for it any longer.
+            // A failed disk, a fault in the metadata or a broken invariant of consensus. A channel's own faults do not get here.
             fail(exception);
         }
     }

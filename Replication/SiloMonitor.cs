@@ -58,6 +58,10 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
         services.Liveness.OnHeartbeat(from, heartbeat.Sent, heartbeat.Echo, services.Peers.Current.Start);
         services.Liveness.OnClock(from, new TimeSpan((heartbeat.WallClock - WallClock) / 100));
         balance.OnHeartbeat(from, heartbeat);
+        foreach (var group in services.Stopped.OnHeartbeat(from, heartbeat.Stopped))
+        {
+            Post(worker => worker.Find(group)?.OnPeerStopped(from));
+        }
     }
 
     /// <summary>Takes a peer for dead whose link broke and which refuses a new connection. True if it was alive until now.</summary>
@@ -120,6 +124,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
                 Echo = services.Liveness.EchoFor(silo),
                 KnownLevel = (uint)services.Level.Known,
                 RequiredLevel = (uint)services.Level.Required,
+                Stopped = { services.Stopped.Report() },
             });
         }
     }

@@ -12,12 +12,25 @@ internal abstract class WorkerTask
     public abstract void Run(ReplicaWorker worker);
 }
 
-/// <summary>A worker task that concerns no particular replica.</summary>
+/// <summary>A worker task that runs a delegate.</summary>
 internal sealed class WorkerAction(Action<ReplicaWorker> action, bool mayBlock = false) : WorkerTask
 {
     public override bool MayBlock => mayBlock;
 
-    public override void Run(ReplicaWorker worker) => action(worker);
+    /// <summary>The replica to which the action was posted, and which stops if the action fails; null for none.</summary>
+    public Replica? Owner { get; set; }
+
+    public override void Run(ReplicaWorker worker)
+    {
+        if (Owner is { } owner)
+        {
+            owner.Guard(worker, action);
+        }
+        else
+        {
+            action(worker);
+        }
+    }
 }
 
 /// <summary>Something for a replica to do on its worker.</summary>

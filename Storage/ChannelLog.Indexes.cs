@@ -9,13 +9,13 @@ namespace Bayou.Storage;
 /// </summary>
 public sealed partial class ChannelLog
 {
-    private Func<SegmentInfo, ReadOnlyMemory<byte>[]>? _makeIndex;
+    private Func<SegmentInfo, ReadOnlyMemory<byte>[]?>? _makeIndex;
 
     /// <summary>Whether the index files of earlier runs have been looked for.</summary>
     private bool _knowsIndexes;
 
-    /// <summary>Starts indexing. <paramref name="makeIndex"/> reads a segment, on a thread of the store, and returns the parts of its index.</summary>
-    public void KeepIndexes(Func<SegmentInfo, ReadOnlyMemory<byte>[]> makeIndex)
+    /// <summary>Starts indexing. <paramref name="makeIndex"/> reads a segment, on a thread of the store, and returns its index in parts, or null.</summary>
+    public void KeepIndexes(Func<SegmentInfo, ReadOnlyMemory<byte>[]?> makeIndex)
     {
         lock (_gate)
         {
@@ -95,7 +95,7 @@ public sealed partial class ChannelLog
             lock (_gate)
             {
                 // A segment that went meanwhile was not read whole, and its index would never be deleted.
-                if (_segments.Contains(segment))
+                if (parts is not null && _segments.Contains(segment))
                 {
                     IndexFile.Write(_services.Disk, segment.Key.IndexPath, info.Hash, parts);
                 }

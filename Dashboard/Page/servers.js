@@ -41,4 +41,5 @@ export function alarm(cluster) {
 export const troubles = ({ silos, groups }) => [
   [silos.filter(silo => silo.state !== "alive").length, "servers away"], [groups.without_quorum, "channels without a majority"],
   [groups.under_replicated, "channels with too few replicas"], [groups.damaged, "channels with damage"],
+  [groups.stopped, "streams or channels stopped by a fault"],
 ].filter(([count]) => count > 0).map(([count, what]) => `${number(count)} ${what}`);

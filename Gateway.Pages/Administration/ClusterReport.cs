@@ -23,7 +23,7 @@ internal sealed record ClusterReport : Report
 }
 
 /// <summary>How many groups there are, and how many of them need attention.</summary>
-internal sealed record GroupCounts(int Total, int WithoutQuorum, int WithoutLeader, int UnderReplicated, int Moving, int Damaged)
+internal sealed record GroupCounts(int Total, int WithoutQuorum, int WithoutLeader, int UnderReplicated, int Moving, int Damaged, int Stopped)
 {
     public static GroupCounts Of(IReadOnlyCollection<GroupSummary> groups) => new(
         groups.Count,
@@ -31,5 +31,6 @@ internal sealed record GroupCounts(int Total, int WithoutQuorum, int WithoutLead
         groups.Count(group => group.Leader is null),
         groups.Count(group => group.UnderReplicated),
         groups.Count(group => group.Moving),
-        groups.Count(group => group.Damaged));
+        groups.Count(group => group.Damaged),
+        groups.Count(group => group.Stopped));
 }

@@ -13,6 +13,7 @@ internal sealed record GroupFilter(int Offset, int Limit, Func<GroupSummary, boo
         ["moving"] = group => group.Moving,
         ["no_leader"] = group => group.Leader is null,
         ["no_quorum"] = group => !group.Quorum,
+        ["stopped"] = group => group.Stopped,
         ["under_replicated"] = group => group.UnderReplicated,
     };
 

@@ -52,6 +52,9 @@ public sealed record GroupSummary
     /// <summary>Whether a replica of the group is damaged or has diverged.</summary>
     public bool Damaged { get; init; }
 
+    /// <summary>Whether a fault has stopped a replica of the group.</summary>
+    public bool Stopped { get; init; }
+
     public IReadOnlyList<ReplicaSummary> Replicas { get; init; } = [];
 }
 
@@ -106,6 +109,9 @@ public enum ReplicaState
 
     /// <summary>The replica's silo did not answer.</summary>
     Unknown,
+
+    /// <summary>A fault has stopped the replica, until its server starts again.</summary>
+    Stopped,
 }
 
 /// <summary>A silo of the cluster.</summary>

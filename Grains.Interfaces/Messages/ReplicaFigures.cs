@@ -42,6 +42,10 @@ public sealed record ReplicaFigures
     /// <summary>On a leader: the log positions of the members.</summary>
     [Id(10)]
     public IReadOnlyList<MemberPosition> Members { get; init; } = [];
+
+    /// <summary>Whether a fault has stopped the replica. Its role is then that of a diverged one, which earlier versions know.</summary>
+    [Id(11)]
+    public bool IsStopped { get; init; }
 }
 
 /// <summary>The log position of a group's member, as far as the leader knows.</summary>

@@ -43,6 +43,10 @@ public sealed record StreamReplica(StreamSettings Stream, StreamFigures Figures,
 public enum ReplicaTrouble
 {
     NoQuorum,
+
+    /// <summary>A fault has stopped the replica here, or so many others that there is no leader.</summary>
+    Stopped,
+
     Damaged,
 }
 

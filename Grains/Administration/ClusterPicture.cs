@@ -93,11 +93,13 @@ internal sealed class ClusterPicture
             Channel = channel,
             Leader = leader is null ? null : _known.NameOf(new ReplicaId(leader.Replica).Silo),
             Term = leader?.Term,
-            Quorum = _known.HasMajority(current) && _known.HasMajority(outgoing),
+            Quorum = _known.HasMajority(current) && _known.HasMajority(outgoing)
+                && 2 * replicas.Count(replica => replica is { Voter: true, State: ReplicaState.Stopped }) < Math.Max(1, current.Count),
             Wanted = wanted,
             UnderReplicated = replicas.Count(replica => replica is { Voter: true, State: ReplicaState.Ok }) < wanted,
             Moving = outgoing.Count > 0 || leaving.Count > 0 || replicas.Exists(replica => replica.State is ReplicaState.Learning or ReplicaState.Leaving),
             Damaged = replicas.Exists(replica => replica.State is ReplicaState.Damaged or ReplicaState.Diverged),
+            Stopped = replicas.Exists(replica => replica.State == ReplicaState.Stopped),
             Replicas = [.. replicas.OrderBy(replica => replica.NodeId, StringComparer.Ordinal)],
         };
     }
@@ -128,6 +130,7 @@ internal sealed class ClusterPicture
         : !_known.Answers.ContainsKey(silo) ? ReplicaState.Unknown
         : !isWanted ? ReplicaState.Leaving
         : figures is null ? ReplicaState.Missing
+        : figures.IsStopped ? ReplicaState.Stopped
         : figures.Role == ReplicaRole.Diverged ? ReplicaState.Diverged
         : figures.IsDamaged ? ReplicaState.Damaged
         : isLearning ? ReplicaState.Learning

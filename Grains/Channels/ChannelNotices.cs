@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Channels;
 
-/// <summary>Log lines for operators about channels, not about streams. The texts are those of NATS Streaming: scripts look for them.</summary>
+/// <summary>Log lines for operators about channels. Where NATS Streaming has a text, it is used: scripts look for it.</summary>
 internal sealed partial class ChannelNotices(ILogger logger)
 {
     private static readonly string[] Units = ["KB", "MB", "GB", "TB", "PB", "EB"];
@@ -33,6 +33,9 @@ internal sealed partial class ChannelNotices(ILogger logger)
         }
     }
 
+    /// <summary>Logs that a fault has stopped a channel or a stream on this server.</summary>
+    public void Stopped(ChannelName channel, Exception exception) => LogStopped(exception, channel.Value);
+
     /// <summary>A size in the largest unit of 1024 that it fills, as NATS Streaming writes it.</summary>
     internal static string Friendly(ulong bytes)
     {
@@ -54,6 +57,9 @@ internal sealed partial class ChannelNotices(ILogger logger)
     [LoggerMessage(2222, LogLevel.Information,
         "Deleting channel \"{Channel}\" with {Messages} messages: nobody has used it for {Period} (max_inactivity)")]
     private partial void LogUnused(string channel, long messages, TimeSpan period);
+
+    [LoggerMessage(2260, LogLevel.Error, "A fault has stopped {Channel} on this server, until the server starts again. Its messages are kept")]
+    private partial void LogStopped(Exception exception, string channel);
 
     [LoggerMessage(2207, LogLevel.Information, "Channel \"{Channel}\" has been deleted")]
     private partial void LogDeleted(string channel);

@@ -36,6 +36,9 @@ internal sealed class ChannelRegistry(
     /// <summary>Forwards publishes to channels that other silos lead.</summary>
     public PublishForwarder Forwarder { get; } = new(services.Time, services.Peers);
 
+    /// <inheritdoc cref="ReplicaEnvironment.IsolatesFaults"/>
+    public bool IsolatesFaults { get; init; }
+
     /// <summary>Messages that subscriptions gave up.</summary>
     public GivenUpCount GivenUp { get; } = new();
 
@@ -108,7 +111,8 @@ internal sealed class ChannelRegistry(
         }
 
         var current = services.Peers.Current;
-        foreach (var silo in placement.Replicas.Select(replica => new ReplicaId(replica).Silo))
+        foreach (var silo in placement.Replicas.Select(replica => new ReplicaId(replica).Silo)
+            .OrderBy(silo => services.Stopped.HasStopped(placement.Group, silo)))
         {
             if ((silo == current.Own || services.Liveness.IsAlive(silo)) && current.NameOf(silo) is { } name)
             {
@@ -287,7 +291,7 @@ internal sealed class ChannelRegistry(
     {
         if (placement.Stream is { } stream && Find(placement.Group) is { } channel)
         {
-            channel.Follow(stream);
+            channel.Replica.Guard(stream, channel.Follow);
             TellCopiers(channel);
         }
 
@@ -337,6 +341,7 @@ internal sealed class ChannelRegistry(
             Cipher = cipher,
             FindRoom = () => findRoom(name.Value, PlacementOf(name)?.Replicas.Count ?? 1),
         };
+        channel.Replica.Stopping = IsolatesFaults ? exception => notices.Stopped(name, exception) : null;
         if (placement.Stream is { } stream)
         {
             channel.Follow(stream);
@@ -360,7 +365,7 @@ internal sealed class ChannelRegistry(
     {
         if (channel.Stream is { Retention: not StreamRetention.Limits } stream)
         {
-            channel.Copiers = _copiers.Of(stream.Name);
+            channel.Replica.Guard(_copiers.Of(stream.Name), copiers => channel.Copiers = copiers);
         }
     }
 

@@ -27,7 +27,7 @@ public sealed partial class ChannelReplica
 
         var first = 0UL;
         var builder = new RecordBatchBuilder();
-        for (var rest = LostCount; rest > 0 && !IsEnded;)
+        for (var rest = LostCount; rest > 0 && !IsEnded && !IsStopped;)
         {
             var count = Math.Min(rest, MaxPlaces);
             for (var i = 0UL; i < count; i++)

@@ -76,7 +76,7 @@ public sealed partial class ChannelReplica
         _stream = stream;
         if (isNew)
         {
-            _log.Files?.KeepIndexes(segment => StreamTail.Index(stream, _log, segment));
+            _log.Files?.KeepIndexes(segment => Index(stream, segment));
         }
 
         if (_tail is { } tail)
@@ -270,6 +270,11 @@ public sealed partial class ChannelReplica
                 {
                     // A damaged log is being repaired, and an unreachable store comes back, so try again.
                     await Task.Delay(ReadPause, _services.Time);
+                }
+                catch (Exception exception) when (IsFault(exception))
+                {
+                    _replica.Fail(exception);
+                    return;
                 }
             }
         });

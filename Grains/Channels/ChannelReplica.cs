@@ -2,7 +2,6 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
-using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -200,7 +199,8 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
 
     /// <summary>The silo that leads, if it is another one and alive. Any thread.</summary>
     internal SiloNumber RemoteLeader =>
-        !IsLeading && !_replica.IsRetired && LeaderName is { } name && _services.Peers.Current.NumberOf(name) is var silo && _services.Liveness.IsAlive(silo)
+        !IsLeading && (!_replica.IsRetired || IsStopped) && !_replica.IsGroupStopped && LeaderName is { } name
+            && _services.Peers.Current.NumberOf(name) is var silo && _services.Liveness.IsAlive(silo)
             ? silo
             : SiloNumber.None;
 
@@ -424,9 +424,15 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         if (_foreseen is not { } foreseen || foreseen.Commands != commands.Count)
         {
             _foreseen = foreseen = (ChannelStateMachine.Restore(_machine.Save()), commands.Count);
-            foreach (var command in commands)
+            try
             {
-                _ = BatchIn(command) is { } batch ? foreseen.Machine.Apply(batch) : foreseen.Machine.Apply(ChannelCommand.Parser.ParseFrom(command.Span));
+                commands.ForEach(command => _ = BatchIn(command) is { } batch
+                    ? foreseen.Machine.Apply(batch)
+                    : foreseen.Machine.Apply(ChannelCommand.Parser.ParseFrom(command.Span)));
+            }
+            catch (Exception exception) when (_replica.Survives(exception))
+            {
+                // The state will get no further than this entry. If a leader commits it, the replica stops there, and says why.
             }
         }
 
@@ -448,10 +454,9 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
 
     private object ApplyBatch(ulong index, in RecordBatch batch, ReadOnlyMemory<byte> command)
     {
-        var isTaken = _machine.Apply(batch);
-
-        // After a restart the journal replays batches that may already be in the segments. A batch of only duplicates has no messages to append.
-        if (isTaken && batch.Count > 0 && batch.BaseSequence > _log.LastSequence)
+        // After a restart the journal replays batches that may already be in the segments. A batch of only duplicates has no messages to append. The segments
+        // come first, so that no fault leaves a state that counts messages which are not there.
+        if (_machine.ComesNext(batch) && batch.Count > 0 && batch.BaseSequence > _log.LastSequence)
         {
             if (command.Span[0] == CompressedBatch.KindByte)
             {
@@ -463,6 +468,13 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             }
         }
 
+        var isTaken = _machine.Apply(batch);
+        _replica.Guard((Channel: this, Batch: batch), static applied => applied.Channel.OnBatchApplied(applied.Batch));
+        return !isTaken ? Refused : batch.Verdicts.IsEmpty ? batch.BaseSequence : new StoredBatch(batch.BaseSequence, batch.Verdicts);
+    }
+
+    private void OnBatchApplied(in RecordBatch batch)
+    {
         NoteUse();
         _tail?.OnApplied(batch);
         _matches?.OnStored(batch);
@@ -471,8 +483,6 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         {
             order.OnDecided(batch.BatchNumber);
         }
-
-        return !isTaken ? Refused : batch.Verdicts.IsEmpty ? batch.BaseSequence : new StoredBatch(batch.BaseSequence, batch.Verdicts);
     }
 
     private object? ApplyCommand(ulong index, ChannelCommand command)
@@ -492,6 +502,12 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             return Refused;
         }
 
+        _replica.Guard((Channel: this, Command: command), static applied => applied.Channel.OnCommandApplied(applied.Command));
+        return null;
+    }
+
+    private void OnCommandApplied(ChannelCommand command)
+    {
         switch (command.CommandCase)
         {
             case ChannelCommand.CommandOneofCase.Progress:
@@ -526,8 +542,6 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
                 NoteUse();
                 break;
         }
-
-        return null;
     }
 
     /// <summary>

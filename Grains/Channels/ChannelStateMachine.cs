@@ -133,6 +133,9 @@ public sealed class ChannelStateMachine
     /// <summary>The gateways whose batches are remembered.</summary>
     internal IReadOnlyDictionary<ulong, OriginState> Origins => _origins;
 
+    /// <summary>Whether a batch begins right after the last message of a channel that has not ended.</summary>
+    public bool ComesNext(in RecordBatch batch) => !IsEnded && batch.BaseSequence == LastSequence + 1;
+
     /// <summary>
     /// Applies a batch that the leader stamped. The batch must begin right after the last message, and must not be stored already: the leader recognises
     /// repetitions before it proposes. False if the channel has ended.
@@ -150,6 +153,8 @@ public sealed class ChannelStateMachine
                 $"A batch of channel {Name} begins at {batch.BaseSequence}, but the last message is {LastSequence}.");
         }
 
+        // What can fail comes before any change: a replica that stops at this batch saves the state, and applies the batch again after its next start.
+        var verdicts = batch.Verdicts.IsEmpty ? null : VerdictList.Parser.ParseFrom(batch.Verdicts.Span);
         Remember(batch);
         _recent.Add(batch);
         LastSequence = batch.LastSequence;
@@ -165,9 +170,9 @@ public sealed class ChannelStateMachine
             Lost.Add(new(batch.BaseSequence, batch.LastSequence));
         }
 
-        if (!batch.Verdicts.IsEmpty)
+        if (verdicts is not null)
         {
-            Note(VerdictList.Parser.ParseFrom(batch.Verdicts.Span).Schedules);
+            Note(verdicts.Schedules);
         }
 
         return true;

@@ -71,7 +71,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
     {
         ReplicaUnavailability.NoQuorum => PublishRetry.NoQuorum,
         ReplicaUnavailability.DiskNearlyFull or ReplicaUnavailability.AccountFull or ReplicaUnavailability.OutOfOrder or ReplicaUnavailability.Mirror
-            or ReplicaUnavailability.NoDelays => PublishRetry.No,
+            or ReplicaUnavailability.NoDelays or ReplicaUnavailability.Stopped => PublishRetry.No,
         _ => PublishRetry.Elsewhere,
     };
 
@@ -88,6 +88,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
         ReplicaUnavailability.Mirror => Refusals.Mirror,
         ReplicaUnavailability.AccountFull => Refusals.AccountFull,
         ReplicaUnavailability.NoDelays => Refusals.NoDelays,
+        ReplicaUnavailability.Stopped => Refusals.Stopped,
         _ => Refusals.LeadershipLost,
     };
 }

@@ -5,7 +5,6 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Replication;
-using Bayou.Storage;
 using Bayou.Storage.Subjects;
 using Microsoft.Extensions.Logging;
 
@@ -240,7 +239,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
                 (await FindAsync(name))?.Resume();
                 return;
             }
-            catch (Exception exception) when (exception is ReplicaUnavailableException or UnreadableException)
+            catch (Exception exception) when (!ChannelReplica.IsFault(exception))
             {
                 // The other replicas or the store are out of reach for now, or a damaged segment is being repaired.
                 await Task.Delay(ResumePause, services.Time);
@@ -248,6 +247,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
             catch (Exception exception)
             {
                 LogNotResumed(exception, channel.Name.Value);
+                Fail(exception);
                 return;
             }
         }
@@ -463,7 +463,20 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         NoteVolatility(delivery, settings);
         return delivery;
 
-        void OnFailed(Exception exception) => LogFailed(exception, settings.Name, channel.Name.Value);
+        void OnFailed(Exception exception)
+        {
+            LogFailed(exception, settings.Name, channel.Name.Value);
+            Fail(exception);
+        }
+    }
+
+    /// <summary>Stops the channel here for a fault of a delivery. Failures of deliveries that are being ended are only logged.</summary>
+    private void Fail(Exception exception)
+    {
+        if (!_isOver)
+        {
+            channel.OnFailed(exception);
+        }
     }
 
     private async Task EndAbandonedAsync(ConsumerSettings settings)

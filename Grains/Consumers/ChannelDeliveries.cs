@@ -126,8 +126,7 @@ internal sealed partial class ChannelDeliveries(
         }
         catch (Exception exception)
         {
-            // One failure must not keep the other subscriptions from resuming.
-            LogFailed(exception, new SubscriptionId(channel.Group, number));
+            Fail(exception, new SubscriptionId(channel.Group, number));
         }
     }
 
@@ -140,10 +139,10 @@ internal sealed partial class ChannelDeliveries(
 
         state = state with { ReservedTo = Math.Min(state.ReservedTo, await _inherited) };
         var id = new SubscriptionId(channel.Group, number);
-        var turns = new SerialTurns(services.Scheduler, exception => LogFailed(exception, id));
+        var turns = new SerialTurns(services.Scheduler, exception => Fail(exception, id));
         var letters = channel.Policy.MaxDeliveries > 0 ? new DeadLetters(id, state, channel, channels, services, logger) : null;
         return await turns.RunAsync(() => Task.FromResult(new SubscriptionDelivery(
-            id, channel, state, ways, letters, turns, services.Time, exception => LogFailed(exception, id))));
+            id, channel, state, ways, letters, turns, services.Time, exception => Fail(exception, id))));
     }
 
     /// <summary>Ends the deliveries although no other silo takes over; completes when all accepted acks are in the log. Any thread.</summary>
@@ -164,6 +163,16 @@ internal sealed partial class ChannelDeliveries(
         foreach (var delivery in Table.Running)
         {
             delivery.Stop();
+        }
+    }
+
+    /// <summary>Logs the failure of a delivery, and stops the channel here for a fault, unless the deliveries are being ended anyway.</summary>
+    private void Fail(Exception exception, SubscriptionId subscription)
+    {
+        LogFailed(exception, subscription);
+        if (!_isOver)
+        {
+            channel.OnFailed(exception);
         }
     }
 

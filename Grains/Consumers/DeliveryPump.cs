@@ -81,10 +81,18 @@ internal abstract class DeliveryPump
             return;
         }
 
-        Give(Now);
-        Progress?.ReserveIfDue();
-        Progress?.NoteSent();
-        Schedule();
+        try
+        {
+            Give(Now);
+            Progress?.ReserveIfDue();
+            Progress?.NoteSent();
+            Schedule();
+        }
+        catch (Exception exception) when (ChannelReplica.IsFault(exception))
+        {
+            // Also where a client's request has run the pump: the plan may be half changed, and no timer is set.
+            OnFailed(exception);
+        }
     }
 
     /// <summary>Sets the timer to the next deadline.</summary>

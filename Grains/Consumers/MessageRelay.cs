@@ -19,7 +19,7 @@ internal sealed partial class MessageRelay(ReplicaServices services, IDeliveryPo
         var relayed = new Relayed();
         try
         {
-            if (await channel.ReachesAsync(RelayedMessages.LastOf(order), Rest(channel, from, order)))
+            if (!channel.IsStopped && await channel.ReachesAsync(RelayedMessages.LastOf(order), Rest(channel, from, order)))
             {
                 await SendAsync(channel, from, order, relayed);
             }

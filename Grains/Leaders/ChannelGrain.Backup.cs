@@ -38,7 +38,7 @@ public sealed partial class ChannelGrain
     {
         if (host.FindChannel(Name) is { } channel)
         {
-            await channel.RequireLeadingAsync();
+            await channel.RequireNewestAsync();
             return channel.Group.Value == group ? channel : null;
         }
 

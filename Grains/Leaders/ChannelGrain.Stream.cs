@@ -20,8 +20,13 @@ public sealed partial class ChannelGrain : IStreamGrain
     /// <summary>How long a copy request waits for a new message, and a purge for its gap to be committed.</summary>
     private static readonly TimeSpan StreamPatience = TimeSpan.FromSeconds(2);
 
-    public Task<StreamFigures?> InspectAsync(StreamQuestion question) => AskStreamAsync(async channel =>
+    public Task<StreamFigures?> InspectAsync(StreamQuestion question) => ReadStreamAsync(async (channel, hasStopped) =>
     {
+        if (hasStopped)
+        {
+            return await StreamInspection.ReadStoppedAsync(host, deliveries, channel, question);
+        }
+
         // A change of settings is answered with these figures. By then no message may still be removed under the former settings.
         await host.Metadata.PassBarrierAsync();
         return (StreamFigures?)await StreamInspection.ReadAsync(host, deliveries, channel, question);
@@ -33,7 +38,7 @@ public sealed partial class ChannelGrain : IStreamGrain
     public Task<ScanPage?> ScanAsync(MessageScan scan) =>
         AskStreamAsync(async channel => (ScanPage?)await MessageScans.ReadAsync(channel, scan), underLease: true);
 
-    public Task<StreamExcerpt?> CopyAsync(ExcerptRequest request) => AskStreamAsync(async channel =>
+    public Task<StreamExcerpt?> CopyAsync(ExcerptRequest request) => ReadStreamAsync(async (channel, _) =>
     {
         var after = request.Since == 0 ? request.After : channel.TryFindByTime(request.Since, out var first) ? first - 1 : channel.LastSequence;
         if (request.Copier.Length > 0)
@@ -82,7 +87,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         return (bool?)true;
     });
 
-    public Task<MirroredDurable[]?> InspectDurablesAsync() => AskStreamAsync(async channel => (MirroredDurable[]?)await channel.QueryAsync(
+    public Task<MirroredDurable[]?> InspectDurablesAsync() => ReadStreamAsync(async (channel, _) => (MirroredDurable[]?)await channel.QueryAsync(
         static machine => machine.Subscriptions.Where(static subscription => subscription.IsDurable).Select(ToDurable).ToArray()));
 
     public Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent) => AskStreamAsync(async channel =>
@@ -98,10 +103,12 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<bool?> UnpinAsync(string consumer) => AskConsumerAsync(consumer, static delivery => delivery.UnpinAsync());
 
-    public Task<ConsumerFigures[]?> InspectConsumersAsync(string? name) => AskStreamAsync(async channel =>
+    public Task<ConsumerFigures[]?> InspectConsumersAsync(string? name) => ReadStreamAsync(async (channel, hasStopped) =>
     {
         var group = await host.DescribeAsync(channel);
-        var consumers = await deliveries.ConsumersOf(channel.Group)!.InspectAsync(name);
+        var consumers = await (hasStopped
+            ? channel.QueryAsync(machine => StoppedInspection.ConsumersOf(machine, name))
+            : deliveries.ConsumersOf(channel.Group)!.InspectAsync(name));
         return (ConsumerFigures[]?)[.. consumers.Select(consumer => StreamInspection.WithGroup(consumer, group))];
     });
 
@@ -152,6 +159,18 @@ public sealed partial class ChannelGrain : IStreamGrain
     private Task<bool?> AskConsumerAsync(string name, Func<ConsumerDelivery, Task<bool>> ask) => AskStreamAsync(
         async channel => (bool?)(await deliveries.ConsumersOf(channel.Group)!.FindAsync(name) is { } delivery && await ask(delivery)),
         underLease: true);
+
+    /// <summary>Runs a read that a backup needs, and that a stream answers even when it has stopped; null if there is no such channel.</summary>
+    private Task<T?> ReadStreamAsync<T>(Func<ChannelReplica, bool, Task<T?>> read) => LeadAsync(async () =>
+    {
+        if (host.FindChannel(Name) is not { } channel)
+        {
+            await host.LocateAsync(Name);
+            return default;
+        }
+
+        return await read(channel, await channel.RequireNewestAsync());
+    });
 
     /// <summary>Runs a request on the channel's leader; null if there is no such channel.</summary>
     private Task<T?> AskStreamAsync<T>(Func<ChannelReplica, Task<T?>> ask, bool underLease = false) => LeadAsync(async () =>

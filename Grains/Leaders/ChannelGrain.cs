@@ -25,6 +25,9 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
 
     private ChannelName Name => ChannelGrains.NameOf(this.GetPrimaryKeyString());
 
+    /// <summary>A channel that has stopped is left out when a session ends, or its client could neither close nor connect again.</summary>
+    private bool HasStopped => host.FindChannel(Name) is { Replica.IsGroupStopped: true };
+
     private SubscriptionChanges Subscriptions => new(_channel!, deliveries, options.ReplaceDurable, time);
 
     public async ValueTask<PublishResult> PublishAsync(BatchBytes batch)
@@ -91,7 +94,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
 
     public Task EndSessionAsync(ClientId client, SessionEpoch session) => LeadAsync(async () =>
     {
-        if (!await FindAsync())
+        if (HasStopped || !await FindAsync())
         {
             return false;
         }
@@ -102,7 +105,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
 
     public Task SetClientHealthAsync(ClientId client, bool answers) => LeadAsync(async () =>
     {
-        if (!await FindAsync())
+        if (HasStopped || !await FindAsync())
         {
             return false;
         }
@@ -124,6 +127,10 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         try
         {
             return await request();
+        }
+        catch (ReplicaUnavailableException exception) when (exception.Reason == ReplicaUnavailability.Stopped)
+        {
+            throw new LeaderMovedException(Refusals.Stopped, exception) { IsStopped = true };
         }
         catch (ReplicaUnavailableException exception)
         {

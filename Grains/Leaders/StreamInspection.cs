@@ -34,6 +34,15 @@ internal static class StreamInspection
             : await channel.QueryStreamAsync(stream => WithSubjects(figures, stream, question));
     }
 
+    /// <summary>The figures of a stream that has stopped. Only a leader knows its subjects.</summary>
+    public static async Task<StreamFigures> ReadStoppedAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, StreamQuestion question) =>
+        WithFirstTime(
+            await channel.QueryAsync(machine => Read(host, deliveries, channel, machine, question) with
+            {
+                Consumers = [.. StoppedInspection.ConsumersOf(machine, name: null).Skip(question.ConsumerOffset).Take(question.ConsumerLimit)],
+            }),
+            channel);
+
     /// <summary>For lists: reads streams of one worker in a single turn, and wakes none. Null for each stream that needs <see cref="ReadAsync"/>.</summary>
     public static async Task<StreamFigures?[]> ReadSettledAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica[] channels)
     {

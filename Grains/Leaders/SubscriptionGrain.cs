@@ -45,7 +45,10 @@ public sealed class SubscriptionGrain(SiloDeliveries deliveries, SiloDirectory s
         catch (ReplicaUnavailableException exception)
         {
             Follow(exception.Leader);
-            throw new LeaderMovedException($"Subscription {_id} is served elsewhere, or by nobody now.", exception);
+            throw new LeaderMovedException($"Subscription {_id} is served elsewhere, or by nobody now.", exception)
+            {
+                IsStopped = exception.Reason == ReplicaUnavailability.Stopped,
+            };
         }
     }
 

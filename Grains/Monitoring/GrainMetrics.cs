@@ -28,6 +28,9 @@ public sealed class GrainMetrics
             "bayou.streaming.replicas.leaderless", CountLeaderless, "{replica}",
             "Replicas on this server, of channels and of the metadata, that look for a leader.");
         meter.CreateObservableUpDownCounter(
+            "bayou.streaming.replicas.stopped", () => host.Channels.Count(static channel => channel.IsStopped), "{replica}",
+            "Replicas on this server that a fault has stopped.");
+        meter.CreateObservableUpDownCounter(
             "bayou.streaming.messages", () => host.Answered.Sum(static channel => channel.MessageCount), "{message}",
             "Messages in the channels that this server answers for.");
         meter.CreateObservableUpDownCounter(

@@ -23,6 +23,7 @@ public sealed class ReplicaReader(ReplicaHost host)
         CommitIndex = replica.CommitIndex,
         AppliedIndex = replica.AppliedIndex,
         IsDamaged = replica.IsDamaged,
+        IsStopped = replica.IsStopped,
         IsAsleep = replica.Asleep is not null,
         Voters = replica.Membership.Voters,
         VotersOutgoing = replica.Membership.VotersOutgoing,

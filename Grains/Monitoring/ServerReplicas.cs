@@ -69,6 +69,9 @@ internal sealed class ServerReplicas : IServerReplicas
 
     public IReadOnlyList<(StreamSettings Stream, ReplicaTrouble Trouble)> FindTroubles() =>
     [
+        .. _host.Channels.Where(static channel => channel.Replica is { IsStopped: true } or { IsGroupStopped: true })
+            .Select(channel => (StreamOf(channel), ReplicaTrouble.Stopped)),
+
         // A replica that is being added knows no voters yet.
         .. _host.Channels.Where(static channel => channel.Replica is { IsRetired: false, Membership.Voters.Count: > 0 }
                 and ({ ReachesMajority: false } or { IsDamaged: true }))

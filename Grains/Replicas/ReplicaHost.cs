@@ -86,7 +86,10 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         _unclaimed = new UnclaimedGroups(store);
         _channels =
             new ChannelRegistry(streaming, _services, _unclaimed, WorkerOf, new MetadataReports(() => Metadata, logger), new ChannelNotices(logger),
-                OnChannelLed, (channel, replicas) => Rooms?.Find(channel, replicas), cipher);
+                OnChannelLed, (channel, replicas) => Rooms?.Find(channel, replicas), cipher)
+            {
+                IsolatesFaults = environment.IsolatesFaults,
+            };
         Subscriptions = new SubscriptionLink(_services, _channels, WorkerOf);
         _router = new CommandRouter(_services, ReplicaOf, WorkerOf, Patience);
         _balance = new LeaderBalancer(_services, _workers, OnSpace);

@@ -22,7 +22,16 @@ internal sealed class StreamQuery<T>(Replica replica, ChannelReplica channel, Fu
 
     public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
     {
-        _answer.TrySetResult(read(channel.StreamTail));
+        try
+        {
+            _answer.TrySetResult(read(channel.StreamTail));
+        }
+        catch (Exception exception)
+        {
+            // A query proposes nothing, so its failure is its caller's alone.
+            _answer.TrySetException(exception);
+        }
+
         return false;
     }
 

@@ -25,8 +25,13 @@ internal static class AdminTables
 
         var counts = cluster.GetProperty("groups");
         return $"{table}\n{Text(counts, "total")} groups: {Text(counts, "without_quorum")} without quorum, {Text(counts, "without_leader")} without leader, "
-            + $"{Text(counts, "under_replicated")} under-replicated, {Text(counts, "moving")} moving, {Text(counts, "damaged")} damaged\n{Unanswered(cluster)}";
+            + $"{Text(counts, "under_replicated")} under-replicated, {Text(counts, "moving")} moving, {Text(counts, "damaged")} damaged\n"
+            + Stopped(counts) + Unanswered(cluster);
     }
+
+    private static string Stopped(JsonElement counts) => counts.TryGetProperty("stopped", out var stopped) && stopped.GetInt32() > 0
+        ? $"{Text(counts, "stopped")} stopped by a fault: \"bayou cluster groups --state stopped\" names them and their servers\n"
+        : "";
 
     public static string Groups(JsonElement page)
     {
@@ -40,7 +45,7 @@ internal static class AdminTables
                 Text(group, "term"),
                 group.GetProperty("quorum").GetBoolean() ? "yes" : "NO",
                 string.Join(' ', group.GetProperty("replicas").EnumerateArray().Select(Replica)),
-                string.Join(", ", Flags(group, "under_replicated", "moving", "damaged")));
+                string.Join(", ", Flags(group, "under_replicated", "moving", "damaged", "stopped")));
         }
 
         return $"{table}\n{Text(page, "count")} of {Text(page, "total")} groups. In brackets: what a replica is, and how many entries it "

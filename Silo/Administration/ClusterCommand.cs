@@ -40,7 +40,7 @@ internal sealed class ClusterCommand(AdminConsole console)
     private Command Groups()
     {
         var state = new Option<string?>("--state") { Description = "Only groups in this state" };
-        state.AcceptOnlyFromAmong("damaged", "moving", "no_leader", "no_quorum", "under_replicated");
+        state.AcceptOnlyFromAmong("damaged", "moving", "no_leader", "no_quorum", "stopped", "under_replicated");
         var channel = new Option<string?>("--channel") { Description = "Only the group of this channel" };
         var offset = new Option<int>("--offset") { Description = "Groups to skip" };
         var limit = new Option<int>("--limit") { Description = "Maximum number of groups", DefaultValueFactory = static _ => 1024 };

@@ -11,6 +11,8 @@ groups:
       - alert: BayouChannelsWithoutLeader
         expr: bayou_streaming_replicas_leaderless > 0
         for: 1m
+      - alert: BayouStreamStopped
+        expr: bayou_streaming_replicas_stopped > 0
       - alert: BayouPeerLost
         expr: bayou_streaming_peers_alive < bayou_streaming_peers
         for: 5m

@@ -53,6 +53,9 @@ internal sealed class Inbox : IReceiverWriter, IDeliveryWriter
     /// <summary>Messages after which the subscription ends.</summary>
     public int Rest { get; set; } = int.MaxValue;
 
+    /// <summary>Whether the next message meets a fault.</summary>
+    public bool FailsOnce { get; set; }
+
     public bool IsHeard => Rest > 0;
 
     public bool IsWatched => _onSubscribed is not null;
@@ -104,6 +107,12 @@ internal sealed class Inbox : IReceiverWriter, IDeliveryWriter
         if (!IsHeard)
         {
             return false;
+        }
+
+        if (FailsOnce)
+        {
+            FailsOnce = false;
+            throw new FormatException("A fault.");
         }
 
         Rest--;

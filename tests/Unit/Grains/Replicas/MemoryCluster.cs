@@ -1,0 +1,223 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Bayou.Grains.Channels;
+using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Leaders;
+using Bayou.Grains.Replicas;
+using Bayou.Links;
+using Bayou.Records;
+using Bayou.Replication;
+using Bayou.Storage;
+using Bayou.Storage.Disk;
+using Bayou.TestKit;
+using Bayou.Unit.Grains.Consumers;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Bayou.Unit.Grains.Replicas;
+
+/// <summary>Servers in this process, with replicas and deliveries but without Orleans, whose disks and links are memory.</summary>
+internal sealed class MemoryCluster : IAsyncDisposable
+{
+    private static readonly ReplicationOptions Options = new() { Tick = TimeSpan.FromMilliseconds(20), ElectionTicks = 50, HibernateTicks = 10 };
+
+    private readonly ConcurrentDictionary<string, Server> _running = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, MemoryDisk> _disks;
+
+    private MemoryCluster(int size) => _disks = Enumerable.Range(0, size).ToDictionary(static number => $"s{number}", static _ => new MemoryDisk());
+
+    /// <summary>The clients of consumers, whichever server delivers.</summary>
+    public Inboxes Inboxes { get; } = new();
+
+    /// <summary>The exceptions for which a process would have ended.</summary>
+    public ConcurrentQueue<Exception> Failures { get; } = new();
+
+    public IEnumerable<Server> Servers => _running.Values;
+
+    public static async Task<MemoryCluster> StartAsync(int size)
+    {
+        var cluster = new MemoryCluster(size);
+        await cluster.RestoreAsync();
+        await InsistAsync(async () => await cluster.Servers.First().Host.RequireLevelAsync(FormatLevels.Streams) is null);
+        return cluster;
+    }
+
+    /// <summary>Waits for a state that no event announces.</summary>
+    public static Task UntilAsync(Func<bool> isReached) => InsistAsync(() => Task.FromResult(isReached()));
+
+    /// <summary>Repeats a request until it succeeds, as a gateway does while leaders change.</summary>
+    public static async Task InsistAsync(Func<Task<bool>> request)
+    {
+        for (var begun = Stopwatch.StartNew(); ; await Task.Delay(Options.Tick, ConsumerFixture.Cancellation))
+        {
+            try
+            {
+                if (await request())
+                {
+                    return;
+                }
+            }
+            catch (ReplicaUnavailableException exception) when (exception.Reason != ReplicaUnavailability.Stopped)
+            {
+                // The next try finds the next leader.
+            }
+
+            Assert.True(begun.Elapsed < Patience.Long, "It did not happen.");
+        }
+    }
+
+    public static async Task<PublishResult> SendAsync(ChannelReplica channel)
+    {
+        var batch = new RecordBatchBuilder();
+        batch.Add("subject"u8, [], [], [], "message"u8);
+        var published = ((IChannelPort)channel).Enqueue(new BatchBytes(batch.Build(0, 0)));
+        channel.Run();
+        var result = await published;
+
+        // The answer may come on the journal's thread, which a checkpoint would wait for.
+        await Task.Yield();
+        return result;
+    }
+
+    /// <summary>Starts the servers that do not run.</summary>
+    public async Task RestoreAsync()
+    {
+        var begun = _disks.Where(disk => !_running.ContainsKey(disk.Key)).Select(disk => _running[disk.Key] = new Server(this, disk.Key, disk.Value)).ToList();
+        await Task.WhenAll(begun.Select(static server => server.StartAsync()));
+    }
+
+    /// <summary>Ends servers; killed ones write no last checkpoint.</summary>
+    public async Task EndAsync(bool isKilled, params IEnumerable<Server> servers)
+    {
+        var ending = servers.ToList();
+        ending.ForEach(server => _running.TryRemove(server.Name, out _));
+        foreach (var server in ending)
+        {
+            _disks[server.Name] = isKilled ? CopyOf(_disks[server.Name], "", new MemoryDisk()) : _disks[server.Name];
+            await server.DisposeAsync();
+        }
+    }
+
+    /// <summary>Creates a stream with a replica on each server.</summary>
+    public async Task CreateAsync(string name, Func<StreamSettings, StreamSettings>? change = null)
+    {
+        var stream = new StreamSettings { Name = name, Channel = $"*{name}", Subjects = [name], Replicas = _disks.Count };
+        await InsistAsync(async () => (await Servers.First().Host.CreateStreamAsync(change?.Invoke(stream) ?? stream)).Error is null);
+        await UntilAsync(() => Servers.All(server => server.Host.FindChannel(new ChannelName(stream.Channel)) is not null));
+    }
+
+    /// <summary>Has a stream elect a leader, if it has none.</summary>
+    public async Task<Server> LeaderAsync(string stream)
+    {
+        Server? leader = null;
+        await InsistAsync(async () =>
+        {
+            await Servers.First(server => !server[stream].IsStopped)[stream].PassBarrierAsync();
+            return (leader = Servers.FirstOrDefault(server => server[stream].IsLeading)) is not null;
+        });
+        return leader!;
+    }
+
+    public Task PublishAsync(string stream) => InsistAsync(async () => (await SendAsync((await LeaderAsync(stream))[stream])).Error is null);
+
+    public Task PutAsync(string stream, ConsumerSettings consumer) => InsistAsync(async () =>
+        await LeaderAsync(stream) is var leader
+        && (await leader.Deliveries.ConsumersOf(leader[stream].Group)!.PutAsync(consumer, ConsumerIntent.Create)).Outcome == ConsumerOutcome.Done);
+
+    public Task SleepsAsync(string stream) => UntilAsync(() => Servers.All(server => !server[stream].Replica.IsAwake));
+
+    public async ValueTask DisposeAsync()
+    {
+        await EndAsync(isKilled: false, Servers);
+        Assert.Empty(Failures);
+    }
+
+    private static MemoryDisk CopyOf(MemoryDisk disk, string folder, MemoryDisk copy)
+    {
+        foreach (var path in disk.List(folder).Select(name => folder.Length == 0 ? name : $"{folder}/{name}"))
+        {
+            if (!disk.Exists(path))
+            {
+                CopyOf(disk, path, copy);
+                continue;
+            }
+
+            using var source = disk.Open(path);
+            using var target = copy.Open(path, create: true);
+            var bytes = new byte[source.Length];
+            target.Write(bytes.AsSpan(0, source.Read(bytes, 0)), 0);
+        }
+
+        return copy;
+    }
+
+    /// <summary>One life of a server.</summary>
+    internal sealed class Server : IPeerNetwork, IPublishPort, IAsyncDisposable
+    {
+        private readonly MemoryCluster _cluster;
+        private readonly SiloStore _store;
+        private readonly SerialTurns _incoming;
+        private volatile bool _isStarted;
+
+        public Server(MemoryCluster cluster, string name, MemoryDisk disk)
+        {
+            (_cluster, Name) = (cluster, name);
+            _incoming = new SerialTurns(PoolScheduler.Instance, cluster.Failures.Enqueue);
+            _store = SiloStore.Open(disk, new StorageOptions { JournalFileBytes = 1 << 20, JournalFillBytes = 1 << 16 }, cluster.Failures.Enqueue);
+            var settings = new ClusterSettings { Name = name, Peers = [.. cluster._disks.Keys.Where(peer => peer != name)] };
+            Host = new ReplicaHost(
+                _store, new StreamingOptions(), Options, settings, ReplicaEnvironment.Of(this, TimeProvider.System), NullLogger<ReplicaHost>.Instance,
+                cluster.Failures.Enqueue);
+            Deliveries = new SiloDeliveries(Host, cluster.Inboxes, this, NullLogger<SiloDeliveries>.Instance);
+        }
+
+        public string Name { get; }
+
+        public ReplicaHost Host { get; }
+
+        public SiloDeliveries Deliveries { get; }
+
+        public ChannelReplica this[string stream] => Host.FindChannel(new ChannelName($"*{stream}"))!;
+
+        public async Task StartAsync()
+        {
+            Host.Start();
+            _isStarted = true;
+            await Host.ReadyAsync(ConsumerFixture.Cancellation).WaitAsync(Patience.Long, ConsumerFixture.Cancellation);
+            Deliveries.Start();
+        }
+
+        public void Send(string peer, PeerLane lane, ReadOnlyMemory<byte> frame)
+        {
+            if (_cluster._running.GetValueOrDefault(Name) == this && _cluster._running.TryGetValue(peer, out var target) && target._isStarted)
+            {
+                var bytes = frame.ToArray();
+                target._incoming.Post(() => target.Host.Receive(Name, bytes));
+            }
+        }
+
+        public Task<PublishResult> PublishAsync(ChannelName channel, BatchBytes batch) => throw new NotSupportedException();
+
+        public async ValueTask DisposeAsync()
+        {
+            Deliveries.Dispose();
+            await Deliveries.EndAsync();
+
+            // A process that ends takes its replicas along. These would go on to write to a closed store.
+            await Task.WhenAll(Host.Workers.Select(static worker => worker.RunAsync(() => worker.Replicas.All(Retire))));
+            await Host.DisposeAsync();
+            _store.Dispose();
+        }
+
+        private static bool Retire(Replica replica)
+        {
+            replica.RenewalWanted = static _ => { };
+            replica.Retire();
+            return true;
+        }
+    }
+}

@@ -1,0 +1,117 @@
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Replicas;
+using Bayou.Hosting;
+using Bayou.Replication;
+using Bayou.Silo.Administration;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Bayou.Unit.Grains.Replicas;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
+using Xunit;
+
+namespace Bayou.Unit.Silo;
+
+/// <summary>A stopped stream as clients and operators see it. The server runs in this process, since no request can cause a fault.</summary>
+public sealed class StoppedStreamTests
+{
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task Stream_IsShown_Refuses_AndWorksAgainFromItsBackup()
+    {
+        using var directory = new TemporaryDirectory();
+        var loaded = Loading.LoadText($$"""
+            listen: "127.0.0.1:-1"
+            http: "127.0.0.1:-1"
+            jetstream { store_dir: "{{directory.Path.Replace('\\', '/')}}" }
+            """);
+        using var logs = new FakeLoggerProvider();
+        using var logging = LoggerFactory.Create(builder => builder.AddProvider(logs));
+        ReplicaHost? host = null;
+        var insight = new ServerFeature("Test", Map: (application, _) => host = application.Services.GetRequiredService<ReplicaHost>());
+        await using var server = new BayouServer(Loading.Valid(loaded), loaded, logging, [insight]);
+        await server.StartAsync(Cancellation);
+        using var pages = new HttpClient { BaseAddress = server.Monitoring };
+        await using var client = await NatsConnection.ConnectAsync(server.Url.Port);
+        await AskAsync(client, "$JS.API.STREAM.CREATE.S", """{"name":"S"}""");
+        await AskAsync(client, "$JS.API.STREAM.CREATE.other", """{"name":"other"}""");
+        await AskAsync(client, "$JS.API.CONSUMER.DURABLE.CREATE.S.c", """{"stream_name":"S","config":{"durable_name":"c","ack_policy":"explicit"}}""");
+        await AskAsync(client, "S", "first");
+        await AskAsync(client, "S", "second");
+        await client.RequestAsync((await PullAsync(client)).ReplyTo, []);
+
+        await Assert.ThrowsAsync<ReplicaUnavailableException>(() => host!.FindChannel(new ChannelName("*S"))!.Replica.ProposeAsync(StoppingTests.Poison));
+        var logged = Assert.Single(logs.Collector.GetSnapshot(), static line => line.Message.StartsWith("A fault has stopped", StringComparison.Ordinal));
+        Assert.IsType<InvalidOperationException>(logged.Exception);
+        await AssertShownAsync(pages);
+        await AssertRefusesAsync(client);
+        await AskAsync(client, "other", "goes on");
+
+        await ReplaceByBackupAsync(client);
+        Assert.Equal(3, (await AskAsync(client, "S", "third")).GetProperty("seq").GetInt32());
+        Assert.Equal("second", (await PullAsync(client)).Text);
+        await pages.GetStringAsync(new Uri("healthz", UriKind.Relative), Cancellation);
+        await server.StopAsync(Cancellation);
+    }
+
+    private static async Task AssertShownAsync(HttpClient pages)
+    {
+        using var health = await pages.GetAsync(new Uri("healthz", UriKind.Relative), Cancellation);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, health.StatusCode);
+        Assert.Matches("S' .*stopped", JsonElement.Parse(await health.Content.ReadAsStringAsync(Cancellation)).GetProperty("error").GetString());
+        var status = JsonElement.Parse(await pages.GetStringAsync(new Uri("bayou/cluster", UriKind.Relative), Cancellation));
+        Assert.Contains("1 stopped by a fault", AdminTables.Cluster(status), StringComparison.Ordinal);
+    }
+
+    private static async Task AssertRefusesAsync(NatsConnection client)
+    {
+        (string Subject, string Body)[] requests =
+            [("S", "third"), ("$JS.API.STREAM.PURGE.S", ""), ("$JS.API.STREAM.MSG.GET.S", """{"seq":1}"""), ("$JS.API.CONSUMER.DELETE.S.c", "")];
+        foreach (var (subject, body) in requests)
+        {
+            Assert.Contains("stopped after a fault", (await client.RequestAsync(subject, Encoding.UTF8.GetBytes(body))).Text, StringComparison.Ordinal);
+        }
+
+        Assert.Equal(2, (await AskAsync(client, "$JS.API.STREAM.LIST", "")).GetProperty("streams").GetArrayLength());
+    }
+
+    private static async Task ReplaceByBackupAsync(NatsConnection client)
+    {
+        var (receiver, chunks) = (client.Subscribe("backup"), new List<byte[]>());
+        var backup = await AskAsync(client, "$JS.API.STREAM.SNAPSHOT.S", """{"deliver_subject":"backup"}""");
+        while (await receiver.NextAsync() is { Payload.Length: > 0 } chunk)
+        {
+            chunks.Add(chunk.Payload);
+        }
+
+        await AskAsync(client, "$JS.API.STREAM.DELETE.S", "");
+        var request = JsonSerializer.Serialize(new { config = backup.GetProperty("config"), state = backup.GetProperty("state") });
+        var restore = await AskAsync(client, "$JS.API.STREAM.RESTORE.S", request);
+        var target = restore.GetProperty("deliver_subject").GetString()!;
+        foreach (var chunk in chunks)
+        {
+            await client.RequestAsync(target, chunk);
+        }
+
+        await AskAsync(client, target, "");
+    }
+
+    private static Task<NatsMessage> PullAsync(NatsConnection client)
+    {
+        var inbox = client.Subscribe(UniqueName.Inbox());
+        client.Publish("$JS.API.CONSUMER.MSG.NEXT.S.c", [], inbox.Subject);
+        return inbox.NextAsync();
+    }
+
+    private static async Task<JsonElement> AskAsync(NatsConnection client, string subject, string body)
+    {
+        var answer = JsonElement.Parse((await client.RequestAsync(subject, Encoding.UTF8.GetBytes(body))).Payload);
+        Assert.False(answer.TryGetProperty("error", out var error), $"{subject}: {error}");
+        return answer;
+    }
+}
