@@ -74,9 +74,9 @@ public sealed partial class PublishBacklog
             (_warnedAt, _warnedCount) = (_time.GetTimestamp(), refused);
         }
 
-        LogRefused(channel, reason, news);
+        LogRefused(channel.Shown, reason, news);
     }
 
     [LoggerMessage(3105, LogLevel.Warning, "Publishes to channel {Channel} are refused: {Reason} ({Count} in all since the last such line)")]
-    private partial void LogRefused(ChannelName channel, string reason, long count);
+    private partial void LogRefused(string channel, string reason, long count);
 }

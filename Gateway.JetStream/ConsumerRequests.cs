@@ -19,7 +19,9 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
 
     public async Task<byte[]> HandleAsync(ApiSubject subject, ReadOnlyMemory<byte> body)
     {
-        var answer = await streams.FindAsync(subject.Stream) is { } stream ? await HandleAsync(subject, stream, body) : ApiErrors.StreamNotFound;
+        var answer = await streams.FindAsync(subject.Stream) is { } stream
+            ? await streams.UnlessAbsentAsync(stream, () => HandleAsync(subject, stream, body))
+            : ApiErrors.StreamNotFound;
         return ApiAnswer.Write(subject.Operation, answer);
     }
 
@@ -277,9 +279,9 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         try
         {
             var read = () => grains.GetStream(found!.Channel).InspectConsumersAsync(consumer);
-            consumers = found is null ? null : await (known.Config is null ? LeaderCalls.RetryAsync(time, read) : read());
+            consumers = found is null ? null : await streams.UnlessAbsentAsync(found, known.Config is null ? () => LeaderCalls.RetryAsync(time, read) : read);
         }
-        catch (Exception exception) when (known.Config is not null && LeaderCalls.IsPassing(exception))
+        catch (Exception exception) when (known.Config is not null && LeaderCalls.IsPassing(exception) && !LeaderCalls.IsAbsent(exception))
         {
             // A silo is being replaced. The pull does not wait for that, and goes by the limits that were read last.
             return (known.Config, found!.Channel);

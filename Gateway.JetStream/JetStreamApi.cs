@@ -263,7 +263,12 @@ internal sealed partial class JetStreamApi
             return Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.StreamStopped));
         }
 
-        LogRequestFailed(exception, call.Subject);
+        // The log has said which servers are down, and clients of an absent stream ask again and again.
+        if (!LeaderCalls.IsAbsent(exception))
+        {
+            LogRequestFailed(exception, call.Subject);
+        }
+
         return Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail));
     }
 

@@ -28,6 +28,11 @@ internal sealed class JetStreamHealth(AccountTable accounts, IServerReplicas? re
             return [new("JETSTREAM", "JetStream has not established contact with a meta leader")];
         }
 
+        if (replicas is { HasCurrentMetadata: false })
+        {
+            return [new("JETSTREAM", "JetStream is not current with the meta leader")];
+        }
+
         if (isMetaOnly || replicas is null)
         {
             return [];
@@ -63,8 +68,13 @@ internal sealed class JetStreamHealth(AccountTable accounts, IServerReplicas? re
     private static HealthProblem Describe(ChannelKey stream, ReplicaTrouble trouble) => new(
         "STREAM",
         $"JetStream stream '{stream.Account} > {stream.Name}' is not current: "
-            + (trouble == ReplicaTrouble.Stopped ? "a fault has stopped it"
-                : trouble == ReplicaTrouble.NoQuorum ? "most of its servers are down" : "its replica here is damaged"),
+            + trouble switch
+            {
+                ReplicaTrouble.Stopped => "a fault has stopped it",
+                ReplicaTrouble.NoQuorum => "most of its servers are down",
+                ReplicaTrouble.Behind => "its replica here is still being copied",
+                _ => "its replica here is damaged",
+            },
         stream.Account,
         stream.Name);
 }

@@ -114,7 +114,11 @@ internal sealed record PageRequest
 
 internal sealed record StreamNames(int Total, int Offset, int Limit, IReadOnlyList<string> Streams);
 
-internal sealed record StreamList(int Total, int Offset, int Limit, IReadOnlyList<StreamInfo> Streams);
+internal sealed record StreamList(int Total, int Offset, int Limit, IReadOnlyList<StreamInfo> Streams)
+{
+    /// <summary>The streams of this page that did not answer.</summary>
+    public IReadOnlyList<string>? Missing { get; init; }
+}
 
 /// <summary><c>STREAM.PURGE</c>: removes all messages, or only those of a subject, those before a sequence, or all but the newest few.</summary>
 internal sealed record PurgeRequest

@@ -15,6 +15,9 @@ internal sealed class StreamRequests(
     /// <summary>How long the answer to a change waits for this gateway's catalog to show the change.</summary>
     private static readonly TimeSpan CatalogPatience = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>How long a list waits for a stream on another server: clients wait five seconds for the list.</summary>
+    private static readonly TimeSpan ListPatience = TimeSpan.FromSeconds(4);
+
     private static readonly StreamFigures NoMessages = new() { Messages = 0, Bytes = 0, FirstSequence = 0, LastSequence = 0 };
 
     public AccountStreams Account => account;
@@ -42,14 +45,22 @@ internal sealed class StreamRequests(
 
     private Task<object> HandleAsync(ApiOperation operation, StreamSettings stream, ReadOnlyMemory<byte> body) => operation switch
     {
+        ApiOperation.StreamDelete => DeleteAsync(stream, body),
+        ApiOperation.StreamRemovePeer or ApiOperation.StreamEvacuatePeer => RemovePeerAsync(stream, body),
+        _ => UnlessAbsentAsync(stream, () => AskLeaderAsync(operation, stream, body)),
+    };
+
+    /// <inheritdoc cref="ChannelClient.UnlessAbsentAsync"/>
+    public Task<T> UnlessAbsentAsync<T>(StreamSettings stream, Func<Task<T>> request) => channels.UnlessAbsentAsync(new ChannelName(stream.Channel), request);
+
+    private Task<object> AskLeaderAsync(ApiOperation operation, StreamSettings stream, ReadOnlyMemory<byte> body) => operation switch
+    {
         ApiOperation.StreamUpdate => UpdateAsync(stream, body),
         ApiOperation.StreamInfo => InspectAsync(stream, body),
-        ApiOperation.StreamDelete => DeleteAsync(stream, body),
         ApiOperation.StreamPurge => PurgeAsync(stream, body),
         ApiOperation.StreamMsgGet => GetAsync(stream, body),
         ApiOperation.StreamMsgDelete => EraseAsync(stream, body),
         ApiOperation.StreamLeaderStepdown => StepDownAsync(stream, body),
-        ApiOperation.StreamRemovePeer or ApiOperation.StreamEvacuatePeer => RemovePeerAsync(stream, body),
         _ => throw new NotSupportedException($"{operation} is no request about a stream."),
     };
 
@@ -94,7 +105,8 @@ internal sealed class StreamRequests(
         var change = await account.CreateAsync(SettingsCodec.ToSettings(config, ChannelWishes.ChannelOf(config), UnixTime.ToNanoseconds(Now)));
         if (change is { Outcome: StreamOutcome.Exists, Stream: { } existing })
         {
-            return StreamRules.Repeats(config, SettingsCodec.ConfigOf(existing)) ? await DescribeAsync(existing) with { DidCreate = true }
+            return StreamRules.Repeats(config, SettingsCodec.ConfigOf(existing))
+                    ? await UnlessAbsentAsync(existing, () => DescribeAsync(existing)) with { DidCreate = true }
                 : existing.IsCapturing && StreamRules.Repeats(config, ConfigOf(existing, config)) ? await UpdateAsync(existing, body)
                 : ApiErrors.StreamNameExist;
         }
@@ -293,13 +305,32 @@ internal sealed class StreamRequests(
         var streams = await MatchAsync(page);
         var shown = streams.Skip(page.Offset).Take(PageRequest.MaxDetails).ToList();
         var led = replicas is null ? null : await replicas.InspectAsync(shown);
-        var infos = await Task.WhenAll(shown.Select(async (stream, index) =>
-            led?[index] is { } figures ? Describe(stream, figures) : await DescribeAsync(stream)));
+        var answers = await Task.WhenAll(shown.Select(async (stream, index) =>
+            led?[index] is { } figures ? Describe(stream, figures) : await TryDescribeAsync(stream)));
+        var infos = answers.OfType<StreamInfo>().ToArray();
 
         // A single nats-server names no leader in lists, and tools would show it as a cluster.
         return new StreamList(
             streams.Count, page.Offset, PageRequest.MaxDetails,
-            account.ServerCount > 1 ? infos : Array.ConvertAll(infos, static info => info with { Cluster = null }));
+            account.ServerCount > 1 ? infos : Array.ConvertAll(infos, static info => info with { Cluster = null }))
+        {
+            Missing = infos.Length == shown.Count ? null : [.. shown.Where((_, index) => answers[index] is null).Select(static stream => stream.Name)],
+        };
+    }
+
+    /// <summary>Null for a stream that does not answer.</summary>
+    private async Task<StreamInfo?> TryDescribeAsync(StreamSettings stream)
+    {
+        var answer = UnlessAbsentAsync(stream, () => DescribeAsync(stream));
+        answer.Ignore();
+        try
+        {
+            return await (account.ServerCount > 1 ? answer.WaitAsync(ListPatience, time) : answer);
+        }
+        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        {
+            return null;
+        }
     }
 
     private async Task<List<StreamSettings>> MatchAsync(PageRequest page) =>

@@ -11,6 +11,9 @@ namespace Bayou.Grains.Interfaces;
 /// </summary>
 public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts locals, TimeProvider time, ILogger<ChannelClient> logger)
 {
+    /// <summary>How often a request under way checks whether its channel has become absent.</summary>
+    private static readonly TimeSpan WatchPause = TimeSpan.FromMilliseconds(250);
+
     /// <summary>Whether this process holds replicas of channels. A standalone gateway forwards everything.</summary>
     public bool HasReplicas => locals.HasReplicas;
 
@@ -47,7 +50,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
     public async Task<PublishResult> AppendAgainAsync(ChannelName channel, PublishResult result, Func<ValueTask<PublishResult>> again)
     {
         var search = new LeaderSearch(time);
-        while (result.Retry != PublishRetry.No && !search.IsOver(majorityIsAway: result.Retry == PublishRetry.NoQuorum))
+        while (result.Retry != PublishRetry.No && !search.IsOver(majorityIsAway: result.Retry == PublishRetry.NoQuorum || locals.IsAbsent(channel)))
         {
             await search.PauseAsync();
             try
@@ -73,24 +76,53 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
             return PublishResult.Lost;
         }
 
-        LogAppendFailed(exception, channel);
+        LogAppendFailed(exception, channel.Shown);
         return new PublishResult(0, Refusals.LeadershipLost);
+    }
+
+    /// <summary>
+    /// Runs a request that needs a channel's leader, and gives it up soon if the channel is absent. Orleans would wait for a silent server much longer.
+    /// </summary>
+    /// <exception cref="LeaderMovedException">The channel is absent. If it became so while the request ran, the request's outcome is unknown.</exception>
+    public async Task<T> UnlessAbsentAsync<T>(ChannelName channel, Func<Task<T>> request)
+    {
+        var search = new LeaderSearch(time);
+        while (locals.IsAbsent(channel))
+        {
+            await (search.IsOver(majorityIsAway: true) ? throw LeaderMovedException.Absent() : search.PauseAsync());
+        }
+
+        var answer = request();
+        while (!answer.IsCompleted)
+        {
+            if (search.IsOver(majorityIsAway: true) && locals.IsAbsent(channel))
+            {
+                answer.Ignore();
+                throw LeaderMovedException.Absent();
+            }
+
+            await ((Task)answer).WaitAsync(WatchPause, time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+
+        return await answer;
     }
 
     /// <summary>Reads a message from the current state; <see cref="StoredMessage.None"/> if none matches, null if the channel does not exist.</summary>
     public async ValueTask<StoredMessage?> ReadAsync(ChannelName channel, MessageQuery query) =>
         locals.Find(channel) is { } local && await local.TryReadAsync(query) is { } found
             ? found
-            : await LeaderCalls.RetryAsync(time, () => grains.GetStream(channel.Value).ReadAsync(query));
+            : await CallAsync(channel, () => grains.GetStream(channel.Value).ReadAsync(query));
 
     /// <summary>Passes acks to a consumer; false if the consumer does not exist or takes no acks.</summary>
     public Task<bool> AcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) => AskConsumerAsync(
+        channel,
         () => grains.GetStream(channel.Value).AcknowledgeAsync(consumer, acks, isConfirmed),
         () => locals.TryAcknowledgeAsync(channel, consumer, acks, isConfirmed));
 
     /// <summary>Passes a client's pull request to a consumer; false if the consumer does not exist.</summary>
     public Task<bool> PullAsync(ChannelName channel, string consumer, PullOrder order) =>
-        AskConsumerAsync(() => grains.GetStream(channel.Value).PullAsync(consumer, order), () => locals.TryPullAsync(channel, consumer, order));
+        AskConsumerAsync(channel, () => grains.GetStream(channel.Value).PullAsync(consumer, order), () => locals.TryPullAsync(channel, consumer, order));
 
     /// <inheritdoc cref="IChannelPorts.TryFollow"/>
     public bool TryFollow(SubscriptionId subscription, ulong sequence, Action next) => locals.TryFollow(subscription, sequence, next);
@@ -99,7 +131,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
     /// Pulls and acks go through the grain, so that they stay in order with the client's other requests, such as one for the consumer's figures. While a silo
     /// is being replaced they go over a link.
     /// </summary>
-    private Task<bool> AskConsumerAsync(Func<Task<bool?>> byGrain, Func<Task<bool>> byLink) => LeaderCalls.RetryAsync(time, async () =>
+    private Task<bool> AskConsumerAsync(ChannelName channel, Func<Task<bool?>> byGrain, Func<Task<bool>> byLink) => CallAsync(channel, async () =>
     {
         try
         {
@@ -116,9 +148,13 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
         }
     });
 
+    /// <summary>Retries a call that is too frequent to have a timer of its own. Each try checks first whether the channel is absent.</summary>
+    private Task<T> CallAsync<T>(ChannelName channel, Func<Task<T>> call) =>
+        LeaderCalls.RetryAsync(time, () => locals.IsAbsent(channel) ? throw LeaderMovedException.Absent() : call());
+
     [LoggerMessage(3102, LogLevel.Debug, "Publish to channel {Channel} is looking for another leader")]
     private partial void LogSiloLost(Exception exception, ChannelName channel);
 
     [LoggerMessage(3101, LogLevel.Error, "Publish to channel {Channel} failed without an answer")]
-    private partial void LogAppendFailed(Exception exception, ChannelName channel);
+    private partial void LogAppendFailed(Exception exception, string channel);
 }

@@ -62,6 +62,11 @@ public sealed class ChannelRoute
     /// <summary>Publishes through the channel's grain. While this silo or the leader's is being replaced, the batch goes over a link instead.</summary>
     private async Task<PublishResult> AskGrainAsync(BatchBytes batch)
     {
+        if (_locals.IsAbsent(_channel))
+        {
+            return PublishResult.Absent;
+        }
+
         try
         {
             var result = await _grains.GetChannel(_channel.Value).PublishAsync(batch);

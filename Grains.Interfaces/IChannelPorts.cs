@@ -17,6 +17,9 @@ public interface IChannelPorts
     /// <summary>The channel, or null where its grain has to be asked: it does not exist yet, or has no replica here.</summary>
     IChannelPort? Find(ChannelName channel);
 
+    /// <summary>Whether this process knows that too many of a channel's servers are down for it to have a leader.</summary>
+    bool IsAbsent(ChannelName channel) => false;
+
     /// <summary>
     /// Creates a channel if it does not exist. Consecutive calls are decided in order, so if a limit is reached, the last new channels are refused. Null if the
     /// channel exists, or if its grain has to find out; otherwise the refusal.

@@ -27,7 +27,7 @@ public static class LeaderCalls
                 asked?.Ignore();
                 throw;
             }
-            catch (Exception exception) when (IsPassing(exception) && !search.IsOver())
+            catch (Exception exception) when (IsPassing(exception) && !search.IsOver(majorityIsAway: IsAbsent(exception)))
             {
                 await search.PauseAsync(givenUp);
             }
@@ -43,6 +43,9 @@ public static class LeaderCalls
             return true;
         },
         givenUp);
+
+    /// <summary>Whether the call failed because too many of its channel's servers are down.</summary>
+    public static bool IsAbsent(Exception exception) => exception is LeaderMovedException { IsAbsent: true };
 
     /// <summary>
     /// Whether the call failed because its grain was not in its expected place, so that a retry may succeed. This includes a plain Orleans exception: silos
@@ -76,6 +79,12 @@ public sealed class LeaderMovedException : OrleansException
         : base(message, innerException)
     {
     }
+
+    /// <summary>Whether too many of the channel's servers are down for any leader, so that a caller should soon give up.</summary>
+    [Id(0)] public bool IsAbsent { get; init; }
+
+    /// <summary>The failure of a call to a channel that is absent.</summary>
+    public static LeaderMovedException Absent() => new("Most of the servers that have a copy are down.") { IsAbsent = true };
 }
 
 /// <summary>Times the retries of publishes, acks and all other requests while a channel's leader changes.</summary>
@@ -84,8 +93,8 @@ internal sealed class LeaderSearch(TimeProvider time)
     /// <summary>Longer than any failover should take, and shorter than any client waits.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>The shorter limit for when the majority is known to be unreachable: the client should be told.</summary>
-    private static readonly TimeSpan QuorumPatience = TimeSpan.FromSeconds(2);
+    /// <summary>The shorter limit for when the majority is known to be unreachable: the client is to be told within two seconds.</summary>
+    private static readonly TimeSpan QuorumPatience = TimeSpan.FromMilliseconds(1200);
 
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(100);
 

@@ -128,7 +128,7 @@ public sealed partial class RaftNode
         }
 
         _observer?.OnVoteCounted(this, response, granted, rejected);
-        return _members.Decide(_ballots);
+        return Deciders.Decide(_ballots);
     }
 
     private bool HasUnappliedConfChange()

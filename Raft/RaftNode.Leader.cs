@@ -155,7 +155,7 @@ public sealed partial class RaftNode
     /// <summary>§5.4.2: counting replicas commits only entries of the current term; earlier entries are committed with them.</summary>
     private bool TryCommit()
     {
-        var index = _members.CommittedIndex(_progress);
+        var index = Deciders.CommittedIndex(_progress);
         if (index <= _log.Committed || !_log.Matches(index, Term))
         {
             return false;
@@ -167,7 +167,7 @@ public sealed partial class RaftNode
 
     private void CheckQuorum()
     {
-        if (_members.Decide(new ProgressTable.Activity(_progress)) != Quorum.VoteResult.Won)
+        if (Deciders.Decide(new ProgressTable.Activity(_progress)) != Quorum.VoteResult.Won)
         {
             _observer?.OnQuorumLost(this);
             BecomeFollower(Term, leader: 0);

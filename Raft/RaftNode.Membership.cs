@@ -18,6 +18,26 @@ public sealed partial class RaftNode
     /// </summary>
     private ulong _membersIndex;
 
+    /// <summary>Voters that the driver has declared lost for good; null if there are none.</summary>
+    private ulong[]? _lost;
+
+    /// <summary>The voters whose answers count.</summary>
+    private MemberSet Deciders => _lost is null ? _members : _members.Without(_lost);
+
+    /// <summary>
+    /// Where the other voters are no majority, lets them elect and commit among themselves, so that a leader can remove the lost ones. The driver vouches that
+    /// those never take part again, and that no other member has a longer log. Entries that only lost voters had are gone, even if they were committed.
+    /// </summary>
+    public void DoWithout(IEnumerable<ulong> lost)
+    {
+        _lost = lost.ToArray() is { Length: > 0 } some ? some : null;
+        if (Role == RaftRole.Leader && TryCommit())
+        {
+            ReleaseDeferredReads();
+            BroadcastAppend();
+        }
+    }
+
     /// <summary>
     /// Puts a committed membership change into effect. Called for every entry that holds one, when it is applied and before
     /// the apply thread's response is stepped. Returns the membership that holds afterwards, to be stored. An entry that is covered by

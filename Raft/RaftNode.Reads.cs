@@ -70,7 +70,7 @@ public sealed partial class RaftNode
         }
 
         _reads.Acknowledge(follower, position);
-        var confirmed = _members.CommittedIndex(_reads);
+        var confirmed = Deciders.CommittedIndex(_reads);
         while (_reads.TryTake(confirmed, out var request, out var index))
         {
             AnswerRead(request, index);

@@ -26,6 +26,7 @@ internal sealed partial class AwakeReplica
     private readonly IdleClock _idle;
     private readonly SnapshotPull _pull;
     private readonly LogRecovery _recovery;
+    private readonly LostMajority _lost;
     private readonly SegmentRepair _repair;
     private readonly ReadBarriers _reads;
     private readonly LeaderDuties _duties;
@@ -52,6 +53,7 @@ internal sealed partial class AwakeReplica
         _idle = new IdleClock(services.Options.HibernateTicks);
         _pull = new SnapshotPull(replica, services);
         _recovery = new LogRecovery(replica, services);
+        _lost = new LostMajority(replica, services);
         _repair = new SegmentRepair(replica, services);
         _reads = new ReadBarriers(services);
         var options = OptionsFor(replica, services, position, memberships);
@@ -70,6 +72,9 @@ internal sealed partial class AwakeReplica
 
     /// <summary>Whether this replica leads and has applied all entries of earlier terms, so that it may propose.</summary>
     public bool IsLeading => _leadingTerm != 0 && _leadingTerm == _node.Term && _node.Role == RaftRole.Leader;
+
+    /// <summary>Whether the replica fetches the segments of its leader's snapshot.</summary>
+    public bool IsFetching => _pull.IsUnderWay;
 
     /// <summary>The name of the silo that leads, as far as it is known here.</summary>
     public string? LeaderName => _node.Leader == 0 ? null : _services.Peers.Current.NameOf(new ReplicaId(_node.Leader).Silo);
@@ -150,6 +155,7 @@ internal sealed partial class AwakeReplica
 
         _pull.Tick();
         _recovery.Tick(_node);
+        _lost.Tick(_node);
         _repair.Tick(_node, _pull.IsUnderWay);
         _reads.Tick(_node);
         _campaigns.Tick();
@@ -161,7 +167,7 @@ internal sealed partial class AwakeReplica
         if (IsLeading)
         {
             _replica.Guard(_machine, static machine => machine.OnTick());
-            _duties.Tick();
+            _duties.Tick(_lost.Dropped);
         }
     }
 
@@ -211,7 +217,11 @@ internal sealed partial class AwakeReplica
         }
     }
 
-    public void OnLogStatus(LogStatus status) => _recovery.OnAnswer(_node, status);
+    public void OnLogStatus(LogStatus status)
+    {
+        _recovery.OnAnswer(_node, status);
+        _lost.OnAnswer(status);
+    }
 
     public void OnDurable(JournalCompletion completion)
     {

@@ -79,7 +79,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
     }
 
     private Replica Local(GroupId group) =>
-        find(group) ?? throw new ReplicaUnavailableException("This silo has no replica of the group yet.") { Reason = ReplicaUnavailability.NoQuorum };
+        find(group) ?? throw new ReplicaUnavailableException("This server has no replica of the group yet.") { Reason = ReplicaUnavailability.NoQuorum };
 
     /// <summary>Sends a command to the presumed leader and returns the result; null if that silo is not alive, or does not lead after all.</summary>
     private async Task<ReadOnlyMemory<byte>?> TryAskAsync(string leader, GroupId group, ReadOnlyMemory<byte> command)
@@ -104,7 +104,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
         {
             if (!await asked.Task.EndsWithinAsync(services.Options.ProposalTimeout + Pause, services.Time))
             {
-                throw new ReplicaUnavailableException($"Silo {leader} was given a command and did not answer.");
+                throw new ReplicaUnavailableException($"Server {leader} was given a command and did not answer.");
             }
 
             var result = await asked.Task;

@@ -1,4 +1,5 @@
 using Bayou.Raft;
+using Bayou.Raft.Membership;
 using Bayou.Raft.Replication;
 using Bayou.Replication.Peers;
 
@@ -24,9 +25,18 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
     private long _lastMark = services.Now;
 
     /// <summary>Plans membership changes and digest marks. Only for a leader that may propose.</summary>
-    public void Tick()
+    /// <param name="dropped">Lost voters that the group does without. They go first: it takes no requests until its voters are a majority again.</param>
+    public void Tick(IReadOnlyList<ulong> dropped)
     {
-        PlanMembership();
+        if (dropped.Count == 0)
+        {
+            PlanMembership();
+        }
+        else if (node.ConfState.VotersOutgoing.Count == 0 && dropped.FirstOrDefault(node.ConfState.Voters.Contains) is var lost and not 0)
+        {
+            node.ProposeConfChange(new ConfChange { Steps = [new ConfChangeStep(ConfChangeKind.Remove, lost)] });
+        }
+
         MarkIfDue();
     }
 

@@ -101,6 +101,9 @@ internal sealed record WantedMembers(IReadOnlyList<ulong> Voters, IReadOnlyColle
     /// <summary>Former members; the metadata waits for a report that the group has removed them.</summary>
     public IReadOnlyList<ulong> Leaving { get; init; } = [];
 
+    /// <summary>Members that the metadata has let go of. One that still votes was on a lost silo that an operator has removed.</summary>
+    public IReadOnlyList<ulong> Former { get; init; } = [];
+
     /// <summary>Whether the group has exactly the wanted members.</summary>
     public bool AreMet(ConfState current) =>
         current.VotersOutgoing.Count == 0

@@ -89,5 +89,5 @@ internal sealed class ProposalQueue
         new("The store is out of reach.") { Reason = ReplicaUnavailability.Unknown };
 
     public static ReplicaUnavailableException NotLeader(string? leader) =>
-        new("Another silo leads the group.") { Reason = ReplicaUnavailability.NotLeader, Leader = leader };
+        new("Another server leads the group.") { Reason = ReplicaUnavailability.NotLeader, Leader = leader };
 }

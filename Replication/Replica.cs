@@ -85,6 +85,15 @@ internal sealed partial class Replica
     /// <summary>Called when the replica finds that it differs from its leader, and again until it is renewed.</summary>
     public Action<Replica> RenewalWanted { get; set; } = static _ => { };
 
+    /// <summary>Called, again and again, when no member of the group has a copy of it any more.</summary>
+    public Action<Replica> AllCopiesLost { get; set; } = static _ => { };
+
+    /// <summary>Called when the group goes on without lost voters; with true if committed entries may be lost with them.</summary>
+    public Action<Replica, bool> MajorityLost { get; set; } = static (_, _) => { };
+
+    /// <summary>Whether the replica has a vote, needs none of the voters that it replaces, and is not fetching a snapshot. Any thread.</summary>
+    public bool IsCurrent => Membership is { VotersOutgoing.Count: 0 } members && members.Voters.Contains(Id.Value) && _driver is not { IsFetching: true };
+
     public ulong AppliedIndex => _position.AppliedIndex;
 
     public ConfState Membership => _position.Membership;
@@ -499,8 +508,16 @@ internal sealed partial class Replica
             && (members.VotersOutgoing.Count == 0 || _services.Liveness.HaveMostHeard(members.VotersOutgoing, Id.Silo, since, now));
     }
 
-    private bool ReachesMost(IReadOnlyList<ulong> voters) =>
-        voters.Count(voter => new ReplicaId(voter).Silo is var silo && (silo == Id.Silo || _services.Liveness.IsAlive(silo))) > voters.Count / 2;
+    private bool ReachesMost(IReadOnlyList<ulong> voters)
+    {
+        var missing = (voters.Count / 2) + 1;
+        for (var i = 0; i < voters.Count && missing > 0; i++)
+        {
+            missing -= new ReplicaId(voters[i]).Silo is var silo && (silo == Id.Silo || _services.Liveness.IsAlive(silo)) ? 1 : 0;
+        }
+
+        return missing == 0;
+    }
 
     private void PublishLeader()
     {

@@ -24,6 +24,8 @@ internal sealed record GroupFilter(int Offset, int Limit, Func<GroupSummary, boo
         query.TryGetState(States, out var isOfState);
         var (offset, limit) = query.GetPage();
         return new GroupFilter(
-            offset, limit, group => (isOfState is null || isOfState(group)) && (string.IsNullOrEmpty(channel) || group.Channel == channel));
+            offset,
+            limit,
+            group => (isOfState is null || isOfState(group)) && (string.IsNullOrEmpty(channel) || group.Channel == channel || group.Stream == channel));
     }
 }

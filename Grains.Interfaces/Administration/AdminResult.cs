@@ -75,4 +75,8 @@ public sealed record ChannelEffect
 /// <param name="Channel">The channel; null for the metadata.</param>
 /// <param name="From">The old node; null if the group gains a replica.</param>
 /// <param name="To">The new node; null if the group loses a replica.</param>
-public sealed record ReplicaMove(ulong Group, string? Channel, string? From, string? To);
+public sealed record ReplicaMove(ulong Group, string? Channel, string? From, string? To)
+{
+    /// <summary>The stream, if the channel was created as one.</summary>
+    public string? Stream { get; init; }
+}

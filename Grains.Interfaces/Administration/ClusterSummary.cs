@@ -31,6 +31,9 @@ public sealed record GroupSummary
     /// <summary>The channel; null for the metadata.</summary>
     public string? Channel { get; init; }
 
+    /// <summary>The stream, if the channel was created as one.</summary>
+    public string? Stream { get; init; }
+
     /// <summary>The leader's node; null if there is no leader, or it did not answer.</summary>
     public string? Leader { get; init; }
 

@@ -4,5 +4,11 @@ namespace Bayou.Grains.Interfaces.Identity;
 [GenerateSerializer, Immutable, Alias("Bayou.ChannelName")]
 public readonly record struct ChannelName([property: Id(0)] string Value)
 {
+    /// <summary>Prefix of a stream's name in the name of its channel. No NATS Streaming channel contains it, since it is a wildcard there.</summary>
+    public const char StreamMark = '*';
+
+    /// <summary>The name that users know: that of the stream, for a channel that was created as one.</summary>
+    public string Shown => ChannelKey.Parse(Value) is { Name: [StreamMark, .. var stream] } key ? key.Beside(stream).ToString() : Value;
+
     public override string ToString() => Value;
 }

@@ -11,6 +11,9 @@ public readonly record struct PublishResult(
     /// <summary>The leader was lost before it answered, so the batch may be stored or not. The next leader recognises it.</summary>
     public static PublishResult Lost => new(0, Refusals.LeadershipLost, PublishRetry.Elsewhere);
 
+    /// <summary>Too many of the channel's servers are down; the batch was not proposed.</summary>
+    public static PublishResult Absent => new(0, Refusals.LeadershipLost, PublishRetry.NoQuorum);
+
     /// <summary>Records of a stream that were not stored, or were counted, in their order; null for none.</summary>
     [Id(3)] public PublishVerdict[]? Verdicts { get; init; }
 }

@@ -17,6 +17,12 @@ public interface IServerReplicas
     /// <summary>Free bytes on the disk of the store; null for a database.</summary>
     long? FreeBytes { get; }
 
+    /// <summary>Whether this server has the metadata, and its vote in them if it is to have one.</summary>
+    bool HasCurrentMetadata { get; }
+
+    /// <summary>Whether, at some time since its start, this server had no replica left that it could still copy from a leader.</summary>
+    bool HasCaughtUp { get; }
+
     /// <summary>The streams and channels that have a replica here, sorted by name.</summary>
     Task<IReadOnlyList<StreamReplica>> ListAsync();
 
@@ -48,6 +54,9 @@ public enum ReplicaTrouble
     Stopped,
 
     Damaged,
+
+    /// <summary>The replica is still being copied, or has no vote yet.</summary>
+    Behind,
 }
 
 /// <summary>A Raft group as one of its replicas sees it. Only the leader knows the lags.</summary>

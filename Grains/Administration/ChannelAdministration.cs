@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
@@ -148,7 +149,22 @@ public sealed partial class ChannelAdministration(
             return ChannelAnswers.Deleted(channel, ChannelChange.None);
         }
 
-        var change = await CallAsync(channel, grain => grain.DeleteAsync(group.Value, force, dryRun));
+        ChannelChange change;
+        try
+        {
+            change = await CallAsync(channel, grain => grain.DeleteAsync(group.Value, force, dryRun));
+        }
+        catch (OrleansException) when (host.ReachesMajority)
+        {
+            if (force && !dryRun)
+            {
+                LogDeleted(channel);
+                await ChannelDeletion.DeleteAsync(host, grains, new ChannelName(channel), group);
+            }
+
+            return ChannelAnswers.DeletedUnseen(channel, force);
+        }
+
         if (!dryRun && change.Outcome == ChannelChangeOutcome.Done)
         {
             // The channel's leader reports the deletion to the metadata, too; doing it here ensures that the next request to this silo does not find the

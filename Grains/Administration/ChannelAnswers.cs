@@ -81,6 +81,22 @@ internal static class ChannelAnswers
         };
     }
 
+    /// <summary>The messages and subscribers of a channel without a leader are unknown, so only force deletes it.</summary>
+    public static AdminResult DeletedUnseen(string channel, bool force) => force
+        ? new AdminResult
+        {
+            Outcome = AdminOutcome.Done,
+            Message = $"Channel {channel} goes.",
+            Effect = new ChannelEffect { Channel = channel },
+            Warnings = [$"Channel {channel} does not answer. All its messages and durables are lost, also if its servers come back."],
+        }
+        : new AdminResult
+        {
+            Outcome = AdminOutcome.Unavailable,
+            Message = $"Channel {channel} does not answer. With force it goes all the same, with all its messages and durables.",
+            Allowed = [Force],
+        };
+
     public static AdminResult DurableMoved(string channel, DurableKey durable, ulong next, ChannelChange change)
     {
         if (change.Outcome != ChannelChangeOutcome.Done)

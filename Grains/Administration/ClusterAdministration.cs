@@ -9,11 +9,13 @@ using Bayou.Grains.Replicas;
 using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
+using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Administration;
 
 /// <summary>Carries out operator actions on the cluster: queries the silos, lets the pure planners decide, and proposes the metadata commands.</summary>
-public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replicas, SiloCalls silos, SiloDirectory addresses) : IClusterAdministration
+public sealed partial class ClusterAdministration(
+    ReplicaHost host, ReplicaReader replicas, SiloCalls silos, SiloDirectory addresses, ILogger<ClusterAdministration> logger) : IClusterAdministration
 {
     public string? Absent => host.IsFormed && host.AbsentPeers.Count > 0 ? host.DescribeAbsent() : null;
 
@@ -44,7 +46,7 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
             };
     });
 
-    public Task<AdminResult> DrainAsync(string node, bool dryRun) => ChangeAsync(node, dryRun, (known, silo) =>
+    public Task<AdminResult> DrainAsync(string node, bool dryRun) => ChangeAsync(node, dryRun, (known, _, silo) =>
     {
         var entry = known.Metadata.Silos.All[silo];
         var staying = ClusterPicture.CountOnlyReplicas(known, silo) is > 0 and var count
@@ -57,7 +59,7 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
                 $"{node} gives up what it leads, and leads nothing until it is added again.{staying}");
     });
 
-    public Task<AdminResult> AddAsync(string node, bool dryRun) => ChangeAsync(node, dryRun, (known, silo) =>
+    public Task<AdminResult> AddAsync(string node, bool dryRun) => ChangeAsync(node, dryRun, (known, summary, silo) =>
     {
         var command = new MetadataCommand { AdmitSilo = new AdmitSilo { Silo = silo.Value } };
         var entry = known.Metadata.Silos.All[silo];
@@ -68,22 +70,8 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
             : Change.None($"{node} takes part in full already.");
     });
 
-    public Task<AdminResult> RemoveAsync(string node, bool dryRun) => ChangeAsync(node, dryRun, (known, silo) =>
-    {
-        if (known.Metadata.Silos.All[silo].IsLeaving)
-        {
-            return Change.None($"{node} is being removed already.");
-        }
-
-        var command = new MetadataCommand { RemoveSilo = new RemoveSilo { Silo = silo.Value } };
-        var after = known.Metadata.Preview(command, out var result);
-        return result.Error is null && RemovalCheck.Obstacle(silo, after, known) is { } obstacle
-            ? Change.Refuse(obstacle)
-            : new Change(command, $"{node} is removed as soon as others have what it has.") { Warnings = RemovalCheck.Warnings(known.Metadata, after) };
-    });
-
     /// <summary>Plans and proposes one metadata command that concerns a node.</summary>
-    private Task<AdminResult> ChangeAsync(string node, bool dryRun, Func<ClusterKnowledge, SiloNumber, Change> plan) => DecideAsync(async (known, _) =>
+    private Task<AdminResult> ChangeAsync(string node, bool dryRun, Planner plan) => DecideAsync(async (known, summary) =>
     {
         var silo = known.Metadata.Silos.Present.FirstOrDefault(present => known.NameOf(present) == node);
         if (silo == SiloNumber.None)
@@ -91,7 +79,7 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
             return NotFound(node, known);
         }
 
-        var change = plan(known, silo);
+        var change = plan(known, summary, silo);
         if (change.Command is not { } command)
         {
             return new AdminResult { Outcome = change.IsRefused ? AdminOutcome.Refused : AdminOutcome.Unchanged, Message = change.Message };
@@ -105,6 +93,7 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
 
             // Wait until the change is applied here, so that the next request to this silo sees it.
             await host.Metadata.PassBarrierAsync();
+            await (result.Error is null ? change.Finish() : Task.CompletedTask);
         }
 
         return result.Error is { } error
@@ -169,12 +158,17 @@ public sealed class ClusterAdministration(ReplicaHost host, ReplicaReader replic
         : host.Services.Liveness.IsDead(silo) ? SiloState.Dead
         : SiloState.Unknown;
 
+    private delegate Change Planner(ClusterKnowledge known, ClusterSummary summary, SiloNumber silo);
+
     /// <summary>A planned change: a command, or the reason why there is none.</summary>
     private sealed record Change(MetadataCommand? Command, string Message)
     {
         public bool IsRefused { get; private init; }
 
         public IReadOnlyList<string> Warnings { get; init; } = [];
+
+        /// <summary>Runs once the command is applied here.</summary>
+        public Func<Task> Finish { get; init; } = static () => Task.CompletedTask;
 
         public static Change None(string message) => new(Command: null, message);
 
@@ -189,12 +183,21 @@ internal sealed record ClusterKnowledge(
     Func<SiloNumber, SiloState> StateOf,
     IReadOnlyDictionary<SiloNumber, IReadOnlyList<ReplicaFigures>> Answers)
 {
+    private Dictionary<(ulong Group, ulong Replica), ReplicaFigures>? _replicas;
+
     /// <summary>The newest format level that a silo knows; null if it has not reported one.</summary>
     public Func<SiloNumber, int?> LevelOf { get; init; } = static _ => null;
 
-    public string NameOf(SiloNumber silo) => Metadata.Silos.All.TryGetValue(silo, out var entry) ? entry.Identity.Name : $"silo {silo}";
+    public string NameOf(SiloNumber silo) => Metadata.Silos.All.TryGetValue(silo, out var entry) ? entry.Identity.Name : $"server {silo}";
 
     public bool IsAlive(SiloNumber silo) => StateOf(silo) == SiloState.Alive;
+
+    /// <summary>A replica as its silo has described it; null if it has not.</summary>
+    public ReplicaFigures? Find(ulong group, ulong replica) =>
+        (_replicas ??= Answers.Values.SelectMany(static all => all).ToDictionary(static one => (one.Group, one.Replica))).GetValueOrDefault((group, replica));
+
+    /// <summary>Whether a replica was added to its group, and has got nothing of it yet.</summary>
+    public bool IsBlank(ulong group, ulong replica) => Find(group, replica) is { AppliedIndex: 0, Term: 0 } figures && !figures.Voters.Contains(replica);
 
     /// <summary>Whether more than half of these voters are alive; also true if there are no voters.</summary>
     public bool HasMajority(IReadOnlyCollection<ulong> voters) =>

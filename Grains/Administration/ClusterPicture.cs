@@ -10,18 +10,14 @@ namespace Bayou.Grains.Administration;
 internal sealed class ClusterPicture
 {
     private readonly ClusterKnowledge _known;
-    private readonly Dictionary<(ulong Group, SiloNumber Silo), ReplicaFigures> _replicas;
     private readonly Dictionary<ulong, ReplicaFigures> _leaders;
 
     private ClusterPicture(ClusterKnowledge known)
     {
         _known = known;
-        _replicas = known.Answers
-            .SelectMany(answer => answer.Value.Select(replica => (Key: (replica.Group, answer.Key), Replica: replica)))
-            .ToDictionary(pair => pair.Key, pair => pair.Replica);
 
         // A deposed leader that has not noticed yet also claims to lead, so the higher term wins.
-        _leaders = _replicas.Values
+        _leaders = known.Answers.Values.SelectMany(replicas => replicas)
             .Where(replica => replica.Role == ReplicaRole.Leader)
             .GroupBy(replica => replica.Group)
             .ToDictionary(leaders => leaders.Key, leaders => leaders.MaxBy(leader => leader.Term)!);
@@ -82,8 +78,12 @@ internal sealed class ClusterPicture
         ulong group, string? channel, IReadOnlyList<ulong> voters, IReadOnlyList<ulong> learners, IReadOnlyList<ulong> leaving, int wanted)
     {
         var leader = _leaders.GetValueOrDefault(group);
-        var current = leader?.Voters ?? voters;
-        var outgoing = leader?.VotersOutgoing ?? [];
+
+        // Without a leader, the replica that is furthest knows best who votes. One that has got nothing yet knows only the founders.
+        var witness = leader ?? voters.Concat(leaving).Where(replica => !_known.IsBlank(group, replica)).Select(replica => _known.Find(group, replica))
+            .Where(figures => figures is { Voters.Count: > 0 }).MaxBy(figures => figures!.AppliedIndex);
+        var current = witness?.Voters ?? [.. voters.Concat(leaving).Where(replica => !_known.IsBlank(group, replica))];
+        var outgoing = witness?.VotersOutgoing ?? [];
         var replicas = voters.Concat(learners).Concat(leaving).Concat(current).Concat(outgoing).Distinct()
             .Select(replica => DescribeReplica(group, replica, leader, current, outgoing, voters, learners))
             .ToList();
@@ -91,10 +91,11 @@ internal sealed class ClusterPicture
         {
             Group = group,
             Channel = channel,
+            Stream = StreamChannels.FindStream(channel),
             Leader = leader is null ? null : _known.NameOf(new ReplicaId(leader.Replica).Silo),
             Term = leader?.Term,
             Quorum = _known.HasMajority(current) && _known.HasMajority(outgoing)
-                && 2 * replicas.Count(replica => replica is { Voter: true, State: ReplicaState.Stopped }) < Math.Max(1, current.Count),
+                && 2 * replicas.Count(replica => replica is { Voter: true, State: ReplicaState.Stopped }) < current.Count,
             Wanted = wanted,
             UnderReplicated = replicas.Count(replica => replica is { Voter: true, State: ReplicaState.Ok }) < wanted,
             Moving = outgoing.Count > 0 || leaving.Count > 0 || replicas.Exists(replica => replica.State is ReplicaState.Learning or ReplicaState.Leaving),
@@ -109,13 +110,13 @@ internal sealed class ClusterPicture
         IReadOnlyList<ulong> voters, IReadOnlyList<ulong> learners)
     {
         var silo = new ReplicaId(replica).Silo;
-        var figures = _replicas.GetValueOrDefault((group, silo)) is { } found && found.Replica == replica ? found : null;
+        var figures = _known.Find(group, replica);
         var match = leader?.Members.Where(member => member.Replica == replica).Select(member => (ulong?)member.MatchIndex).FirstOrDefault();
         return new ReplicaSummary
         {
             NodeId = _known.NameOf(silo),
             State = StateOf(silo, figures, isWanted: voters.Contains(replica) || learners.Contains(replica),
-                isLearning: voters.Contains(replica) && leader is not null && !current.Contains(replica)),
+                isLearning: voters.Contains(replica) && !current.Contains(replica)),
             Leader = leader?.Replica == replica,
             Voter = current.Contains(replica) || outgoing.Contains(replica),
             Match = match,

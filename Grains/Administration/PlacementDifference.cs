@@ -25,7 +25,10 @@ internal static class PlacementDifference
         var coming = Names(after.Except(before), names);
         for (var i = 0; i < Math.Max(leaving.Count, coming.Count); i++)
         {
-            yield return new ReplicaMove(group, channel, leaving.ElementAtOrDefault(i), coming.ElementAtOrDefault(i));
+            yield return new ReplicaMove(group, channel, leaving.ElementAtOrDefault(i), coming.ElementAtOrDefault(i))
+            {
+                Stream = StreamChannels.FindStream(channel),
+            };
         }
     }
 

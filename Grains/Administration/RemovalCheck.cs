@@ -1,17 +1,21 @@
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Metadata;
 using Bayou.Replication.Peers;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>Whether a silo can be removed without a group being lost. Pure.</summary>
+/// <summary>Whether a silo can be removed, and what that costs. Pure.</summary>
 internal static class RemovalCheck
 {
     /// <summary>Maximum number of channels named in a refusal; there may be thousands.</summary>
     private const int MaxNamed = 5;
 
+    /// <summary>The same for a warning of losses. The log names each channel when it begins empty, or goes on with fewer copies.</summary>
+    private const int MaxNamedLosses = 100;
+
     /// <summary>
     /// Why the silo cannot be removed, for the operator; null if it can. To change its members, a group needs a live majority of both the old and the new
-    /// membership.
+    /// membership. No channel stands in the way of a lost silo.
     /// </summary>
     /// <param name="silo">The silo that is to leave.</param>
     /// <param name="after">The metadata as it would be after the removal.</param>
@@ -23,6 +27,11 @@ internal static class RemovalCheck
         if (!known.HasMajority([.. before.Voters]) || !known.HasMajority([.. after.Voters]))
         {
             return $"Without {name} the metadata would have no majority of live voters.";
+        }
+
+        if (!known.IsAlive(silo))
+        {
+            return null;
         }
 
         var stranded = after.Channels.Values.FirstOrDefault(placement => placement is { Stream.Tags: { } tags, Replicas: [var only] }
@@ -38,10 +47,7 @@ internal static class RemovalCheck
                 && !(known.HasMajority([.. placement.Replicas]) && known.HasMajority([.. channel.Value.Replicas])))
             .Select(channel => channel.Key)
             .ToList();
-        return lost.Count == 0
-            ? null
-            : $"Without {name} there would be no majority of live replicas of {lost.Count} channels: "
-                + $"{string.Join(", ", lost.Take(MaxNamed))}{(lost.Count > MaxNamed ? ", ..." : "")}.";
+        return lost.Count == 0 ? null : $"Without {name} there would be no majority of live replicas of {Name(lost, MaxNamed)}.";
     }
 
     /// <summary>Consequences of a removal that the operator has to decide on.</summary>
@@ -49,6 +55,57 @@ internal static class RemovalCheck
     {
         var fewer = after.Channels.Count(channel =>
             before.Find(channel.Value.Group) is { } placement && channel.Value.Replicas.Count < placement.Replicas.Count);
-        return fewer == 0 ? [] : [$"{fewer} channels will have one replica less: there is no silo left that could take it."];
+        return fewer == 0 ? [] : [$"Streams and channels that will have one replica less, since no server is left that could take it: {fewer}."];
     }
+
+    /// <summary>Finds the effect of a lost silo's removal on the channels that cannot replace its replicas by themselves.</summary>
+    public static Losses LossesOf(SiloNumber silo, MetadataStateMachine after, ClusterKnowledge known, ClusterSummary summary)
+    {
+        var losses = new Losses([], [], []);
+        var withoutQuorum = summary.Groups.Where(static group => !group.Quorum).Select(static group => group.Group).ToHashSet();
+        var (name, doubtful) = (known.NameOf(silo), new List<string>());
+        foreach (var (channel, placement) in known.Metadata.Channels.Where(channel => channel.Value.On(silo) is not null))
+        {
+            var holders = placement.Replicas.Concat(placement.Leaving).Distinct().ToList();
+            if (holders.TrueForAll(replica => new ReplicaId(replica).Silo == silo || known.IsBlank(placement.Group.Value, replica)))
+            {
+                losses.Emptied.Add(channel);
+            }
+            else if (withoutQuorum.Contains(placement.Group.Value))
+            {
+                losses.Released.Add(channel);
+
+                // Of two voters, each has everything that was committed.
+                doubtful.AddRange(placement is { Replicas.Count: 2, Leaving.Count: 0 } && holders.Exists(IsAlive) ? [] : [channel]);
+            }
+            else if (!after.Channels[channel].Replicas.All(IsAlive))
+            {
+                losses.Released.Add(channel);
+            }
+        }
+
+        if (losses.Emptied.Count > 0)
+        {
+            losses.Warnings.Add($"{name} has the only copy of {Name(losses.Emptied, MaxNamedLosses)}. Each begins empty: its messages and consumers are "
+                + $"lost, also if {name} comes back.");
+        }
+
+        if (doubtful.Count > 0)
+        {
+            losses.Warnings.Add($"Most copies of {Name(doubtful, MaxNamedLosses)} are away. Once all its lost servers are removed, each goes on with the "
+                + "copies that are left, which may lack the newest messages, or begins empty.");
+        }
+
+        return losses;
+
+        bool IsAlive(ulong replica) => known.IsAlive(new ReplicaId(replica).Silo);
+    }
+
+    private static string Name(List<string> channels, int limit) =>
+        string.Join(", ", channels.Take(limit).Select(StreamChannels.Describe)) + (channels.Count > limit ? $" and {channels.Count - limit} more" : "");
+
+    /// <param name="Emptied">Channels of which no other silo has a copy.</param>
+    /// <param name="Released">Channels that would keep the removal waiting for other lost silos, or for a majority.</param>
+    /// <param name="Warnings">The same for the operator.</param>
+    internal sealed record Losses(List<string> Emptied, List<string> Released, List<string> Warnings);
 }

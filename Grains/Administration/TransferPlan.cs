@@ -22,6 +22,7 @@ internal sealed record TransferPlan(ulong Group, string From, string To)
     {
         // A channel's name may look like a number; names take precedence over group numbers.
         var found = cluster.Groups.FirstOrDefault(candidate => candidate.Channel == group)
+            ?? cluster.Groups.FirstOrDefault(candidate => candidate.Stream == group)
             ?? (ulong.TryParse(group, NumberStyles.AllowLeadingWhite, CultureInfo.InvariantCulture, out var number)
                 ? cluster.Groups.FirstOrDefault(candidate => candidate.Group == number)
                 : null);

@@ -91,6 +91,9 @@ internal sealed class ChannelRegistry(
         }
     }
 
+    /// <inheritdoc cref="MetadataReports.BeginEmptyAsync"/>
+    public Task BeginEmptyAsync(string channel, ChannelPlacement placement) => reports.BeginEmptyAsync(channel, placement);
+
     /// <summary>Where a channel is; null as long as this silo has not heard of it.</summary>
     public ChannelPlacement? PlacementOf(ChannelName name) => _placements.GetValueOrDefault(name);
 
@@ -154,7 +157,7 @@ internal sealed class ChannelRegistry(
             var rest = TimeSpan.FromTicks(deadline - services.Now);
             if (rest <= TimeSpan.Zero)
             {
-                throw new ReplicaUnavailableException($"Channel {name.Value} was created, and this silo has not heard of it yet.");
+                throw new ReplicaUnavailableException($"This server has not heard of the new {StreamChannels.Describe(name.Value)} yet.");
             }
 
             await changed.EndsWithinAsync(rest, services.Time);
@@ -348,7 +351,11 @@ internal sealed class ChannelRegistry(
             TellCopiers(channel);
         }
 
-        channel.Replica.WantedMembers = () => PlacementOf(name) is { } wanted ? new WantedMembers(wanted.Replicas, []) { Leaving = wanted.Leaving } : null;
+        var group = placement.Group;
+        channel.Replica.WantedMembers = () =>
+            PlacementOf(group) is { } wanted ? new WantedMembers(wanted.Replicas, []) { Leaving = wanted.Leaving, Former = wanted.Former } : null;
+        channel.Replica.AllCopiesLost = OnAllCopiesLost;
+        channel.Replica.MajorityLost = (_, mayLackEntries) => reports.GoOn(name.Value, mayLackEntries);
         channel.Replica.RenewalWanted = reports.Renew;
         channel.Replica.Settled = reports.Settle;
         channel.Led = onLed;
@@ -359,6 +366,15 @@ internal sealed class ChannelRegistry(
         _byName[name] = channel;
         worker.Add(channel.Replica);
         SignalChange();
+    }
+
+    /// <summary>Waits until this silo has started: only then do the metadata know its tags, by which the new channel is placed.</summary>
+    private void OnAllCopiesLost(Replica replica)
+    {
+        if (services.SettingsKnown.Task.IsCompleted && Find(replica.Group) is { } channel && PlacementOf(replica.Group) is { } placement)
+        {
+            _ = BeginEmptyAsync(channel.Name.Value, placement);
+        }
     }
 
     private void TellCopiers(ChannelReplica channel)

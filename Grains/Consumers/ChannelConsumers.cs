@@ -246,7 +246,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
             }
             catch (Exception exception)
             {
-                LogNotResumed(exception, channel.Name.Value);
+                LogNotResumed(exception, channel.Name.Shown);
                 Fail(exception);
                 return;
             }
@@ -465,7 +465,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
 
         void OnFailed(Exception exception)
         {
-            LogFailed(exception, settings.Name, channel.Name.Value);
+            LogFailed(exception, settings.Name, channel.Name.Shown);
             Fail(exception);
         }
     }

@@ -2,6 +2,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
 using Bayou.Replication;
@@ -46,7 +47,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         catch (ReplicaUnavailableException exception)
         {
             Follow(exception.Leader);
-            return PublishResult.Lost;
+            return host.Registry.IsAbsent(Name) ? PublishResult.Absent : PublishResult.Lost;
         }
 
         var result = await AppendAsync(channel, batch);
@@ -124,6 +125,11 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
     /// <summary>Runs a request that only the channel's leader may serve. On any other silo, moves the grain to the leader and makes the caller retry.</summary>
     private async Task<T> LeadAsync<T>(Func<Task<T>> request)
     {
+        if (host.Registry.IsAbsent(Name))
+        {
+            throw LeaderMovedException.Absent();
+        }
+
         try
         {
             return await request();
@@ -135,7 +141,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         catch (ReplicaUnavailableException exception)
         {
             Follow(exception.Leader ?? host.FindChannel(Name)?.LeaderName);
-            throw new LeaderMovedException($"Channel {Name.Value} is led elsewhere, or by nobody now.", exception);
+            throw new LeaderMovedException($"Another server leads {StreamChannels.Describe(Name.Value)}, or none does now.", exception);
         }
     }
 

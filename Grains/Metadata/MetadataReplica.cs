@@ -24,6 +24,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     private readonly Dictionary<SiloNumber, Task> _noting = [];
     private ulong _seenVersion;
     private int _ticks;
+    private volatile bool _isLearner;
 
     /// <summary>
     /// Begins with <paramref name="initial"/>, which is empty on a newly admitted silo that has yet to learn the metadata. <paramref name="onPlacement"/> is
@@ -47,6 +48,9 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     internal Action? Led { get; init; }
 
     internal Replica Replica => _replica;
+
+    /// <summary>Whether this silo has its vote in the metadata, or is to have none. Any thread.</summary>
+    internal bool IsCurrent => _isLearner || _replica.IsCurrent;
 
     /// <summary>This silo leads the metadata group, as far as it knows. Any thread.</summary>
     public bool IsLeading => _replica.IsLeading;
@@ -156,6 +160,42 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     internal Task<MetadataResult> DeleteChannelAsync(GroupId group) =>
         ProposeAsync(new MetadataCommand { DeleteChannel = new DeleteChannel { Group = group.Value } });
 
+    /// <summary>
+    /// Replaces a channel by an empty one with the same settings. It takes two commands that every version knows, since no format level can be raised while a
+    /// server is lost. They are sent together, so that they share one write.
+    /// </summary>
+    internal async Task RecreateAsync(string name, ChannelPlacement lost)
+    {
+        var now = UnixTime.ToNanoseconds(_services.Time.GetUtcNow());
+        var create = new MetadataCommand
+        {
+            CreateChannel = new CreateChannel
+            {
+                Name = name,
+                Replicas = lost.Wanted,
+                Stream = lost.Stream is { } stream ? StreamCodec.ToRecord(stream with { Created = now }) : null,
+                Absent = { Absent() },
+            },
+        };
+        while (true)
+        {
+            var (deleting, creating) = (DeleteChannelAsync(lost.Group), ProposeAsync(create));
+            try
+            {
+                // After a change of leader the two may have arrived in the other order.
+                if ((await Task.WhenAll(deleting, creating))[1].Group != lost.Group)
+                {
+                    return;
+                }
+            }
+            catch (ReplicaUnavailableException)
+            {
+                // Both can be repeated, and must be: once the deletion is applied, only this call has the settings.
+                await Task.Delay(_services.Options.Tick, _services.Time);
+            }
+        }
+    }
+
     /// <summary>Writes a row if it has <paramref name="expectedVersion"/>; 0 for a row that is not there.</summary>
     public Task<MetadataResult> PutRowAsync(string key, ulong expectedVersion, ReadOnlyMemory<byte> value) =>
         ProposeAsync(new MetadataCommand
@@ -252,6 +292,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
         if (_machine.PlacementVersion != _seenVersion)
         {
             _seenVersion = _machine.PlacementVersion;
+            _isLearner = _machine.Learners.Contains(_replica.Id.Value);
             _onPlacement(_machine);
         }
     }

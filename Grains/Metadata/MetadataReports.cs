@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
@@ -8,6 +9,48 @@ namespace Bayou.Grains.Metadata;
 /// <summary>Sends reports of replicas to the metadata. If a report is lost because the metadata has no leader, the replica repeats it.</summary>
 internal sealed partial class MetadataReports(Func<MetadataReplica> metadata, ILogger logger)
 {
+    private readonly ConcurrentDictionary<GroupId, bool> _restarting = new();
+
+    /// <summary>Reports that no copy of a channel is left, so that it begins empty. Nothing happens if the channel's replicas have changed meanwhile.</summary>
+    public async Task BeginEmptyAsync(string channel, ChannelPlacement placement)
+    {
+        if (!_restarting.TryAdd(placement.Group, value: true))
+        {
+            return;
+        }
+
+        try
+        {
+            await SayAsync(async () =>
+            {
+                await metadata().PassBarrierAsync();
+                if (await metadata().QueryAsync(machine => machine.Find(placement.Group)) is { } now
+                    && now.Replicas.SequenceEqual(placement.Replicas) && now.Leaving.SequenceEqual(placement.Leaving))
+                {
+                    LogBegunEmpty(StreamChannels.Describe(channel));
+                    await metadata().RecreateAsync(channel, now);
+                }
+            });
+        }
+        finally
+        {
+            _restarting.TryRemove(placement.Group, out _);
+        }
+    }
+
+    /// <summary>Logs that a channel goes on with the replicas that are left.</summary>
+    public void GoOn(string channel, bool mayLackEntries)
+    {
+        if (mayLackEntries)
+        {
+            LogMinorityLeft(StreamChannels.Describe(channel));
+        }
+        else
+        {
+            LogHalfLeft(StreamChannels.Describe(channel));
+        }
+    }
+
     /// <summary>Reports that a replica differs from its leader, so that it starts over under another id.</summary>
     public void Renew(Replica replica)
     {
@@ -32,6 +75,15 @@ internal sealed partial class MetadataReports(Func<MetadataReplica> metadata, IL
             // The metadata have no leader, or it is unknown whether the report was applied.
         }
     }
+
+    [LoggerMessage(2264, LogLevel.Warning, "No copy of {Name} is left: its messages and consumers are lost, and it begins empty")]
+    private partial void LogBegunEmpty(string name);
+
+    [LoggerMessage(2261, LogLevel.Warning, "Most copies of {Name} are lost: it goes on with those left, which may lack its newest messages and acks")]
+    private partial void LogMinorityLeft(string name);
+
+    [LoggerMessage(2262, LogLevel.Warning, "Half of the copies of {Name} are gone: it goes on with the others, which have all its messages")]
+    private partial void LogHalfLeft(string name);
 
     [LoggerMessage(2202, LogLevel.Error,
         "Replica {Replica} of group {Group} differs from its leader; its files are moved to quarantine, and it is copied again")]

@@ -248,7 +248,7 @@ public sealed class MetadataStateMachine
         var silo = new SiloNumber(number);
         return _silos.All.TryGetValue(silo, out var entry)
             ? change(silo, entry)
-            : MetadataResult.Refused($"There is no silo {silo}.");
+            : MetadataResult.Refused($"There is no server {silo}.");
     }
 
     /// <summary>Starts to remove a silo. Only one at a time: the groups of a leaving silo must not rely on another leaving silo.</summary>
@@ -261,12 +261,12 @@ public sealed class MetadataStateMachine
 
         if (_silos.Leaving.FirstOrDefault() is var other && other != SiloNumber.None)
         {
-            return MetadataResult.Refused($"Silo {_silos.All[other].Identity.Name} is being removed; only one at a time can be.");
+            return MetadataResult.Refused($"Server {_silos.All[other].Identity.Name} is being removed; only one at a time can be.");
         }
 
         if (_silos.Active.All(active => active == silo))
         {
-            return MetadataResult.Refused($"Silo {entry.Identity.Name} is the last one.");
+            return MetadataResult.Refused($"Server {entry.Identity.Name} is the last one.");
         }
 
         _silos.Change(silo, known => known with { IsLeaving = true });
@@ -280,7 +280,7 @@ public sealed class MetadataStateMachine
     {
         if (entry.IsGone)
         {
-            return MetadataResult.Refused($"Silo {silo} was removed, or replaced. Start the server with an empty data directory, and it joins anew.");
+            return MetadataResult.Refused($"Server {silo} was removed, or replaced. Start the server with an empty data directory, and it joins anew.");
         }
 
         _silos.Change(silo, known => known with { IsLeaving = false, IsDrained = false });
@@ -293,7 +293,7 @@ public sealed class MetadataStateMachine
     {
         if (entry.IsGone)
         {
-            return MetadataResult.Refused($"Silo {silo} was removed, or replaced.");
+            return MetadataResult.Refused($"Server {silo} was removed, or replaced.");
         }
 
         _silos.Change(silo, known => known with { IsDrained = true });

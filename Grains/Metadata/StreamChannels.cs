@@ -10,24 +10,23 @@ namespace Bayou.Grains.Metadata;
 /// </summary>
 internal static class StreamChannels
 {
-    /// <summary>Prefix of a stream's name in its channel key. No NATS Streaming channel contains it, since it is a wildcard there.</summary>
-    private const char StreamMark = '*';
-
     /// <summary>Whether the channel with this key was created as a stream.</summary>
-    public static bool IsStream(string channel) => ChannelKey.Parse(channel).Name is [StreamMark, ..];
+    public static bool IsStream(string channel) => ChannelKey.Parse(channel).Name is [ChannelName.StreamMark, ..];
 
     public static string ChannelOf(string stream)
     {
         var key = ChannelKey.Parse(stream);
-        return key.Beside(StreamMark + key.Name).ToString();
+        return key.Beside(ChannelName.StreamMark + key.Name).ToString();
     }
 
     /// <summary>The stream's name for a channel that was created as a stream.</summary>
-    public static string StreamOf(string channel)
-    {
-        var key = ChannelKey.Parse(channel);
-        return key.Beside(key.Name[1..]).ToString();
-    }
+    public static string StreamOf(string channel) => new ChannelName(channel).Shown;
+
+    /// <summary>The name of a channel's stream if it was created as one; else null.</summary>
+    public static string? FindStream(string? channel) => channel is not null && IsStream(channel) ? StreamOf(channel) : null;
+
+    /// <summary>Names a channel in a sentence as its users know it.</summary>
+    public static string Describe(string channel) => IsStream(channel) ? $"stream {StreamOf(channel)}" : $"channel {channel}";
 
     /// <summary>The channel of a stream, which may be one that clients of NATS Streaming know.</summary>
     public static string ChannelOf(StreamSettings stream) => stream.Channel.Length > 0 ? stream.Channel : ChannelOf(stream.Name);

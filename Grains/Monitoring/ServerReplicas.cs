@@ -15,6 +15,7 @@ internal sealed class ServerReplicas : IServerReplicas
     private readonly ReplicaHost _host;
     private readonly Func<SiloDeliveries> _deliveries;
     private readonly StreamingOptions _options;
+    private volatile bool _hasCaughtUp;
 
     /// <param name="host">Has the replicas.</param>
     /// <param name="deliveries">Asked late, since the deliveries are built on the protocols that use this class.</param>
@@ -40,6 +41,10 @@ internal sealed class ServerReplicas : IServerReplicas
 
     public long? FreeBytes => _host.Services.Store.Files?.FreeBytes;
 
+    public bool HasCurrentMetadata => _host.IsFormed && _host.Metadata.IsCurrent;
+
+    public bool HasCaughtUp => _hasCaughtUp = _hasCaughtUp || (HasCurrentMetadata && FindTroubles().All(static one => one.Trouble != ReplicaTrouble.Behind));
+
     public async Task<IReadOnlyList<StreamReplica>> ListAsync() =>
         [.. (await Task.WhenAll(_host.Channels.Select(ReadAsync))).OrderBy(static replica => replica.Stream.Name, StringComparer.Ordinal)];
 
@@ -53,7 +58,7 @@ internal sealed class ServerReplicas : IServerReplicas
             // A server alone leads every stream as soon as it is asked.
             var isAlone = _host.Services.Peers.Current.Silos.Count == 1;
             var led = streams.Select((stream, place) => (Channel: _host.FindChannel(new ChannelName(stream.Channel))!, Place: place))
-                .Where(stream => stream.Channel is { } channel && (isAlone || channel.IsLeading));
+                .Where(stream => stream.Channel is { } channel && (isAlone || channel.IsLeading) && !_host.Registry.IsAbsent(channel.Name));
             await Task.WhenAll(led.GroupBy(static stream => stream.Channel.Replica.Worker).Select(async turn =>
             {
                 var found = await InspectOnOneWorkerAsync([.. turn.Select(static stream => stream.Channel)]);
@@ -69,13 +74,10 @@ internal sealed class ServerReplicas : IServerReplicas
 
     public IReadOnlyList<(StreamSettings Stream, ReplicaTrouble Trouble)> FindTroubles() =>
     [
-        .. _host.Channels.Where(static channel => channel.Replica is { IsStopped: true } or { IsGroupStopped: true })
-            .Select(channel => (StreamOf(channel), ReplicaTrouble.Stopped)),
-
-        // A replica that is being added knows no voters yet.
-        .. _host.Channels.Where(static channel => channel.Replica is { IsRetired: false, Membership.Voters.Count: > 0 }
-                and ({ ReachesMajority: false } or { IsDamaged: true }))
-            .Select(channel => (StreamOf(channel), channel.Replica.ReachesMajority ? ReplicaTrouble.Damaged : ReplicaTrouble.NoQuorum)),
+        .. from channel in _host.Registry.Placements
+           let trouble = TroubleOf(channel.Key, channel.Value)
+           where trouble is not null
+           select (StreamOf(channel.Key, channel.Value), trouble.Value),
     ];
 
     public async Task<GroupFigures?> DescribeAsync(string? channel) =>
@@ -120,10 +122,23 @@ internal sealed class ServerReplicas : IServerReplicas
         },
         channel.IsLeading));
 
-    private StreamSettings StreamOf(ChannelReplica channel)
+    private ReplicaTrouble? TroubleOf(ChannelName name, ChannelPlacement placement)
     {
-        var placement = _host.Registry.PlacementOf(channel.Group);
-        return placement?.Stream ?? StreamChannels.Of(
-            channel.Name.Value, ChannelLimitsResolver.Resolve(_options, channel.Name.Value), placement?.Replicas.Count ?? 1, version: 0);
+        var isKept = placement.IsKeptOn(_host.Services.Peers.Current.Own);
+        return _host.FindChannel(placement.Group)?.Replica switch
+        {
+            null => isKept ? ReplicaTrouble.Behind : null,
+            { IsStopped: true } or { IsGroupStopped: true } => ReplicaTrouble.Stopped,
+            { IsRetired: true } => isKept ? ReplicaTrouble.Damaged : null,
+            { ReachesMajority: false } when _host.Registry.IsAbsent(name) => ReplicaTrouble.NoQuorum,
+            { IsDamaged: true } => ReplicaTrouble.Damaged,
+            { IsCurrent: false } when isKept => ReplicaTrouble.Behind,
+            _ => null,
+        };
     }
+
+    private StreamSettings StreamOf(ChannelReplica channel) => StreamOf(channel.Name, _host.Registry.PlacementOf(channel.Group));
+
+    private StreamSettings StreamOf(ChannelName name, ChannelPlacement? placement) =>
+        placement?.Stream ?? StreamChannels.Of(name.Value, ChannelLimitsResolver.Resolve(_options, name.Value), placement?.Replicas.Count ?? 1, version: 0);
 }

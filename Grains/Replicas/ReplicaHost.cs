@@ -107,7 +107,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     /// <summary>The metadata group. Only once the silo belongs to a cluster, which <see cref="ReadyAsync"/> waits for.</summary>
     public MetadataReplica Metadata => IsFormed
         ? _formed.Task.Result
-        : throw new ReplicaUnavailableException("This silo does not belong to a cluster yet.") { Reason = ReplicaUnavailability.NoQuorum };
+        : throw new ReplicaUnavailableException("This server does not belong to a cluster yet.") { Reason = ReplicaUnavailability.NoQuorum };
 
     /// <summary>The silo belongs to a cluster, and knows of its metadata.</summary>
     public bool IsFormed => _formed.Task.IsCompletedSuccessfully;
@@ -187,6 +187,8 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     internal ChannelRegistry Registry => _channels;
 
     IChannelPort? IChannelPorts.Find(ChannelName channel) => FindChannel(channel);
+
+    bool IChannelPorts.IsAbsent(ChannelName channel) => _channels.IsAbsent(channel);
 
     Task<PublishResult?> IChannelPorts.CreateAsync(ChannelName channel) => _channels.PlacementOf(channel) is null ? OpenForPublishAsync(channel) : Existing;
 
@@ -395,7 +397,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     private bool IsOutdated => Volatile.Read(ref _isOutdated) != 0;
 
     private ReplicaUnavailableException NotHere(ChannelName name, ChannelPlacement placement) =>
-        new($"This silo has no replica of channel {name.Value}.")
+        new($"This server has no replica of {StreamChannels.Describe(name.Value)}.")
         {
             Reason = ReplicaUnavailability.NotLeader,
             Leader = _channels.LeaderCandidates(placement).FirstOrDefault(),

@@ -1,5 +1,6 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Stan;
+using Bayou.Grains.Interfaces.Streams;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Diagnostics.HealthChecks;
 using Microsoft.AspNetCore.Routing;
@@ -37,15 +38,20 @@ internal static class HealthPages
     }
 }
 
-/// <summary>New clients are welcome: the streaming side serves, and the server is not on its way out.</summary>
-internal sealed class ReadinessCheck(StanGateway gateway, LameDuck lameDuck, IHostApplicationLifetime application) : IHealthCheck
+/// <summary>
+/// New clients are welcome: the streaming side serves, and the server is not on its way out. After a start it also has its copies, since an orchestrator goes
+/// on to the next server once this one is ready.
+/// </summary>
+internal sealed class ReadinessCheck(StanGateway gateway, LameDuck lameDuck, IHostApplicationLifetime application, IServerReplicas? replicas = null)
+    : IHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
         Task.FromResult(
             lameDuck.IsActive || application.ApplicationStopping.IsCancellationRequested ? HealthCheckResult.Unhealthy("The server is on its way out.")
             : !gateway.ReachesClients ? HealthCheckResult.Unhealthy("The NATS system is out of reach.")
-            : gateway.IsServing ? HealthCheckResult.Healthy()
-            : HealthCheckResult.Unhealthy("Streaming is not available."));
+            : !gateway.IsServing ? HealthCheckResult.Unhealthy("Streaming is not available.")
+            : replicas is { HasCaughtUp: false } ? HealthCheckResult.Unhealthy("The server is still copying its replicas.")
+            : HealthCheckResult.Healthy());
 }
 
 /// <summary>The server has come up: its channels are there, and clients have been served.</summary>

@@ -48,6 +48,15 @@ internal sealed class MemberSet
 
     public bool HasVoter(ulong id) => AllVoters.Contains(id);
 
+    /// <summary>The voters who decide if those of <paramref name="lost"/> never answer again. A list that still has its majority stays as it is.</summary>
+    public MemberSet Without(IReadOnlyCollection<ulong> lost)
+    {
+        return new MemberSet(Rest(_voters), Rest(_outgoing), [], [], isAutoLeave: false);
+
+        ulong[] Rest(ulong[] voters) =>
+            Array.FindAll(voters, voter => !lost.Contains(voter)) is var rest && rest.Length < MajorityQuorum.SizeOf(voters.Length) ? rest : voters;
+    }
+
     public ulong CommittedIndex<T>(T acknowledged)
         where T : IAcknowledgedIndexes =>
         JointQuorum.CommittedIndex(_voters, _outgoing, acknowledged);

@@ -35,6 +35,9 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
 
         public string? NameOf(SiloNumber silo) => Silos.TryGetValue(silo, out var identity) ? identity.Name : null;
 
+        /// <summary>Whether a silo was removed or replaced, and so never takes part again.</summary>
+        public bool IsGone(SiloNumber silo) => !Silos.ContainsKey(silo) && silo.CompareTo(Newest) <= 0;
+
         /// <summary>
         /// The first request number of this start, so that an answer to a request of an earlier start matches no new request. The lower bits of the start (the
         /// last 16 of its epoch, and all random bits) keep starts apart for as long as an answer may take.

@@ -40,7 +40,7 @@ internal static class AdminTables
         {
             table.Add(
                 Text(group, "group"),
-                group.TryGetProperty("channel", out _) ? Text(group, "channel") : "(metadata)",
+                NameOf(group),
                 Text(group, "leader"),
                 Text(group, "term"),
                 group.GetProperty("quorum").GetBoolean() ? "yes" : "NO",
@@ -79,7 +79,7 @@ internal static class AdminTables
         var moves = new TextTable("GROUP", "CHANNEL", "FROM", "TO");
         foreach (var move in replicas.EnumerateArray())
         {
-            moves.Add(Text(move, "group"), move.TryGetProperty("channel", out _) ? Text(move, "channel") : "(metadata)", Text(move, "from"), Text(move, "to"));
+            moves.Add(Text(move, "group"), NameOf(move), Text(move, "from"), Text(move, "to"));
         }
 
         return text.Append('\n').Append(moves).ToString();
@@ -95,6 +95,9 @@ internal static class AdminTables
         "queue_group" => "--queue-group",
         _ => property,
     };
+
+    private static string NameOf(JsonElement group) =>
+        group.TryGetProperty("stream", out var name) || group.TryGetProperty("channel", out name) ? TextOf(name) : "(metadata)";
 
     private static string MetadataRole(JsonElement silo) =>
         silo.GetProperty("metadata_leader").GetBoolean() ? "leader" : silo.GetProperty("metadata_voter").GetBoolean() ? "voter" : "learner";

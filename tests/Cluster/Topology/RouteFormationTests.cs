@@ -53,7 +53,7 @@ public sealed class RouteFormationTests : IAsyncDisposable
         await Task.WhenAll(a.ReadyAsync(), b.ReadyAsync());
         var c = Begin(2);
         await c.ReadyAsync();
-        Assert.NotNull(await c.Process.TryGetPageAsync("healthz"));
+        await c.Process.WaitForPageAsync("/healthz", static page => page.GetProperty("status").ValueEquals("ok"));
         await using (var connection = await ServerCluster.ConnectAsync(c))
         {
             await StreamApi.CreateAsync(connection, "NEW", replicas: 3);

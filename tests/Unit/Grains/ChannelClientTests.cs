@@ -42,7 +42,7 @@ public sealed class ChannelClientTests
         Assert.InRange(patience.TotalSeconds, 5, 5.2);
         (var alone, patience) = await AppendAgainAsync(Alone, static () => Alone);
         Assert.Equal(Alone, alone);
-        Assert.InRange(patience.TotalSeconds, 2, 2.2);
+        Assert.InRange(patience.TotalSeconds, 1.2, 1.4);
     }
 
     /// <summary>A failure without a change of the leader would happen again the next time.</summary>

@@ -91,6 +91,10 @@ public sealed class ReplicaAdvisoriesTests : IDisposable
 
         public long? FreeBytes => null;
 
+        public bool HasCurrentMetadata => true;
+
+        public bool HasCaughtUp => true;
+
         public Task<IReadOnlyList<StreamReplica>> ListAsync() => throw new NotSupportedException();
 
         public Task<StreamFigures?[]> InspectAsync(IReadOnlyList<StreamSettings> streams) => throw new NotSupportedException();

@@ -35,6 +35,24 @@ public sealed class ClusterPictureTests
         Assert.All(Describe(new TestCluster(3).With("orders").Kill(2).Kill(3)).Groups, group => Assert.False(group.Quorum));
 
     [Fact]
+    public void ReplacedSilos_LeaveTheirGroupUnderReplicatedAndThenWithoutQuorum()
+    {
+        var cluster = new TestCluster(3).With("orders").Replace(3);
+        Assert.Equal((true, true), (Describe(cluster).Groups[1].UnderReplicated, Describe(cluster).Groups[1].Quorum));
+
+        var orders = Describe(cluster.Replace(2)).Groups[1];
+        Assert.Equal((true, false), (orders.UnderReplicated, orders.Quorum));
+        Assert.Equal(2, orders.Replicas.Count(replica => replica.State == ReplicaState.Learning));
+    }
+
+    [Fact]
+    public void StreamWhoseOnlySiloWasReplaced_HasNoQuorumAndIsNamedAsAStream()
+    {
+        var orders = Describe(new TestCluster(3).With("EAST/*ORDERS", replicas: 1).Replace(1)).Groups[1];
+        Assert.Equal(("EAST/ORDERS", false), (orders.Stream, orders.Quorum));
+    }
+
+    [Fact]
     public void ReplicaThatLags_SaysByHowMuch()
     {
         var cluster = new TestCluster(3).With("orders");

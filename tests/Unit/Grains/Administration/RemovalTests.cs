@@ -30,10 +30,38 @@ public sealed class RemovalTests
     }
 
     [Fact]
+    public void LostSiloWithTheOnlyCopy_MayGoAfterAWarningThatNamesTheStream()
+    {
+        var cluster = new TestCluster(3).With("*ONE", replicas: 1).With("orders").Kill(1);
+        Assert.Null(Obstacle(cluster, 1));
+        var losses = Losses(cluster, 1);
+        Assert.Equal(["*ONE"], losses.Emptied);
+        Assert.Empty(losses.Released);
+        Assert.StartsWith("silo1 has the only copy of stream ONE. ", Assert.Single(losses.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void LostSiloWithOneOfTwoCopies_LosesNothing()
+    {
+        var losses = Losses(new TestCluster(3).With("orders", replicas: 2).Kill(1), 1);
+        Assert.Equal(["orders"], losses.Released);
+        Assert.Empty(losses.Warnings);
+    }
+
+    [Fact]
+    public void LostSiloOfAChannelWithoutMajority_MayGoAfterAWarning()
+    {
+        var cluster = new TestCluster(5).With("orders").Kill(1).Kill(2);
+        Assert.Null(Obstacle(cluster, 1));
+        Assert.Equal(["orders"], Losses(cluster, 1).Released);
+        Assert.StartsWith("Most copies of channel orders are away", Assert.Single(Losses(cluster, 1).Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void ChannelsThatGetFewerReplicas_AreWarnedOf()
     {
         var cluster = new TestCluster(3).With("orders").With("invoices");
-        Assert.Equal(["2 channels will have one replica less: there is no silo left that could take it."],
+        Assert.Equal(["Streams and channels that will have one replica less, since no server is left that could take it: 2."],
             RemovalCheck.Warnings(cluster.Metadata, After(cluster, 1)));
         Assert.Empty(RemovalCheck.Warnings(cluster.Metadata, cluster.Metadata));
     }
@@ -48,6 +76,9 @@ public sealed class RemovalTests
     }
 
     private static string? Obstacle(TestCluster cluster, ulong silo) => RemovalCheck.Obstacle(new SiloNumber(silo), After(cluster, silo), cluster.Known);
+
+    private static RemovalCheck.Losses Losses(TestCluster cluster, ulong silo) =>
+        RemovalCheck.LossesOf(new SiloNumber(silo), After(cluster, silo), cluster.Known, ClusterPicture.Of(cluster.Known, static _ => null, []));
 
     private static MetadataStateMachine After(TestCluster cluster, ulong silo) =>
         cluster.Metadata.Preview(new MetadataCommand { RemoveSilo = new RemoveSilo { Silo = silo } }, out _);

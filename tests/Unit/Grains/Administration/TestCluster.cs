@@ -3,8 +3,10 @@ using Bayou.Grains.Administration;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata;
+using Bayou.Grains.Metadata.Log;
 using Bayou.Replication.Peers;
 using Bayou.Unit.Grains.Metadata;
+using Google.Protobuf;
 
 namespace Bayou.Unit.Grains.Administration;
 
@@ -36,9 +38,9 @@ internal sealed class TestCluster
             pair => pair.Key,
             pair => (IReadOnlyList<ReplicaFigures>)[.. _replicas.Where(replica => replica.Key.Silo == pair.Key.Value).Select(replica => replica.Value)]));
 
-    public TestCluster With(string channel)
+    public TestCluster With(string channel, int replicas = 3)
     {
-        var group = SiloChangeTests.Create(Metadata, channel);
+        var group = Metadata.Apply(new MetadataCommand { CreateChannel = new CreateChannel { Name = channel, Replicas = replicas } }).Group;
         Put(group.Value, Metadata.Find(group)!.Replicas, leader: 2);
         return this;
     }
@@ -47,6 +49,30 @@ internal sealed class TestCluster
     {
         _states[new SiloNumber(silo)] = SiloState.Dead;
         return this;
+    }
+
+    /// <summary>A silo comes back with an empty disk, as the newest silo. Its replicas have got nothing yet.</summary>
+    public TestCluster Replace(ulong silo)
+    {
+        var directory = new Guid(100 + (int)silo, 0, 0, new byte[8]);
+        var register = new RegisterSilo { Name = $"silo{silo}", Silo = ByteString.CopyFrom(directory.ToByteArray()), Replaced = silo };
+        var successor = Metadata.Apply(new MetadataCommand { RegisterSilo = register }).Silo;
+        _states[successor] = SiloState.Alive;
+        foreach (var placement in Metadata.Channels.Values.Where(placement => placement.IsKeptOn(successor)))
+        {
+            _replicas[(placement.Group.Value, successor.Value)] = new ReplicaFigures
+            {
+                Group = placement.Group.Value,
+                Replica = new ReplicaId(successor).Value,
+                Role = ReplicaRole.Follower,
+                Term = 0,
+                CommitIndex = 0,
+                AppliedIndex = 0,
+                Voters = placement.Founders,
+            };
+        }
+
+        return Kill(silo);
     }
 
     public TestCluster Mute(ulong silo)

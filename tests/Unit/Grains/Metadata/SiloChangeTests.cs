@@ -64,7 +64,7 @@ public sealed class SiloChangeTests
 
     [Theory]
     [InlineData(1, "last")]
-    [InlineData(9, "no silo")]
+    [InlineData(9, "no server")]
     public void SiloThatCannotBeRemoved_IsRefused(ulong silo, string reason) =>
         Assert.Contains(reason, Remove(Founded(1), silo).Error, StringComparison.Ordinal);
 

@@ -1,0 +1,90 @@
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Metadata;
+using Bayou.Grains.Metadata.Log;
+using Bayou.Replication;
+using Bayou.Replication.Peers;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Grains.Administration;
+
+/// <summary>The removal of a server. A live one hands everything over. A lost one is given up, with whatever only it has.</summary>
+public sealed partial class ClusterAdministration
+{
+    /// <summary>A server must be silent for this long before its copies are given up: a busy one is taken for dead much sooner.</summary>
+    private static readonly TimeSpan LostAfter = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long the removal of a lost server waits for that of the one before it.</summary>
+    private static readonly TimeSpan TurnPatience = TimeSpan.FromSeconds(3);
+
+    public async Task<AdminResult> RemoveAsync(string node, bool dryRun)
+    {
+        if (!dryRun && host.IsFormed && host.AbsentPeers.Contains(node))
+        {
+            var silence = host.Services.Liveness.SilenceOf(host.Services.Peers.Current.NumberOf(node), host.Services.Now) ?? TimeSpan.Zero;
+            await Task.Delay(silence < LostAfter ? LostAfter - silence : TimeSpan.Zero, host.Services.Time);
+            if (await DecideAsync((known, summary) => MakeWayAsync(node, known, summary)) is { Outcome: AdminOutcome.Unavailable } failure)
+            {
+                return failure;
+            }
+        }
+
+        return await ChangeAsync(node, dryRun, PlanRemoval);
+    }
+
+    private Change PlanRemoval(ClusterKnowledge known, ClusterSummary summary, SiloNumber silo)
+    {
+        var (node, isLost) = (known.NameOf(silo), !known.IsAlive(silo));
+        var command = new MetadataCommand { RemoveSilo = new RemoveSilo { Silo = silo.Value } };
+        var after = known.Metadata.Preview(command, out var result);
+        var losses = isLost ? RemovalCheck.LossesOf(silo, after, known, summary) : new([], [], []);
+        if (known.Metadata.Silos.All[silo].IsLeaving && losses is { Emptied: [], Released: [] })
+        {
+            return Change.None($"{node} is being removed already.");
+        }
+
+        return result.Error is null && RemovalCheck.Obstacle(silo, after, known) is { } obstacle
+            ? Change.Refuse(obstacle)
+            : new Change(command, isLost ? $"{node} is down, and is removed for good." : $"{node} is removed as soon as others have what it has.")
+            {
+                Warnings = [.. losses.Warnings, .. RemovalCheck.Warnings(known.Metadata, after)],
+                Finish = () => GiveUpAsync(silo, losses),
+            };
+    }
+
+    /// <summary>Only one server leaves at a time. If the one before is lost too, it goes at once, without waiting for new copies.</summary>
+    private async Task<AdminResult> MakeWayAsync(string node, ClusterKnowledge known, ClusterSummary summary)
+    {
+        foreach (var silo in known.Metadata.Silos.Leaving.Where(silo => !known.IsAlive(silo) && known.NameOf(silo) != node))
+        {
+            // What only that server has stays until the operator asks for its removal again, and is warned.
+            var kept = RemovalCheck.LossesOf(silo, known.Metadata, known, summary).Emptied;
+            await GiveUpAsync(silo, new([], [.. known.Metadata.Channels.Keys.Except(kept)], []));
+            var deadline = host.Services.Now + TurnPatience.Ticks;
+            while (host.Registry.Changed is var changed && !host.Services.Peers.Current.IsGone(silo) && host.Services.Now < deadline)
+            {
+                await changed.EndsWithinAsync(new TimeSpan(Math.Max(0, deadline - host.Services.Now)), host.Services.Time);
+            }
+        }
+
+        return new AdminResult { Outcome = AdminOutcome.Done, Message = "" };
+    }
+
+    /// <summary>Takes the replicas of a lost silo out of the metadata, where their groups cannot report that they are rid of them.</summary>
+    private async Task GiveUpAsync(SiloNumber silo, RemovalCheck.Losses losses)
+    {
+        losses.Warnings.ForEach(LogLoss);
+        var (emptied, released) = await host.Metadata.QueryAsync(machine => (Find(machine, losses.Emptied), Find(machine, losses.Released)));
+        await Task.WhenAll(
+        [
+            .. emptied.Select(channel => host.Registry.BeginEmptyAsync(channel.Name, channel.Placement)),
+            .. released.Select(channel => host.Metadata.SettleGroupAsync(channel.Placement.Group, [channel.Placement.On(silo)!.Value.Value])),
+        ]);
+        await host.Metadata.PassBarrierAsync();
+
+        List<(string Name, ChannelPlacement Placement)> Find(MetadataStateMachine machine, List<string> names) =>
+            [.. names.Where(name => machine.Channels.GetValueOrDefault(name)?.On(silo) is not null).Select(name => (name, machine.Channels[name]))];
+    }
+
+    [LoggerMessage(2263, LogLevel.Warning, "Removing a lost server. {Warning}")]
+    private partial void LogLoss(string warning);
+}
