@@ -54,10 +54,16 @@ internal sealed class DirectGets(
     private static string Progress(ulong pending, ulong previous) =>
         string.Create(CultureInfo.InvariantCulture, $"Nats-Num-Pending: {pending}\r\nNats-Last-Sequence: {previous}");
 
+    private static ApiReply End(MessageScan scan, ulong pending, ulong previous)
+    {
+        var upTo = scan.IsNewestOnly ? string.Create(CultureInfo.InvariantCulture, $"\r\nNats-UpTo-Sequence: {scan.UpTo}") : "";
+        return ApiReply.Status($"204 EOB\r\n{Progress(pending, previous)}{upTo}");
+    }
+
     private async Task<ApiReply> SendBatchAsync(StreamSettings stream, MessageGetRequest request, byte[] inbox)
     {
-        var scan = request.ToScan();
-        var (room, previous) = (request.MaxBytes > 0 ? request.MaxBytes : settings.Options.MaxPendingBytes, 0UL);
+        var (room, previous, pending) = (request.MaxBytes > 0 ? request.MaxBytes : settings.Options.MaxPendingBytes, 0UL, 0UL);
+        var scan = request.ToScan() with { MaxBytes = room };
         while (true)
         {
             var page = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ScanAsync(scan)) ?? new ScanPage([], 0);
@@ -66,7 +72,14 @@ internal sealed class DirectGets(
                 return ApiReply.Status(page.AreTooMany ? "413 Too Many Results" : scan.IsNewestOnly ? "404 No Results" : "404 Message Not Found");
             }
 
-            var (pending, outcome) = (page.PendingCount + (ulong)page.Messages.Length, default(PublishOutcome));
+            var (found, outcome) = (page.PendingCount + (ulong)page.Messages.Length, default(PublishOutcome));
+            if (previous > 0 && scan.IsNewestOnly && found != pending)
+            {
+                // Some were replaced since the last page. The answer must not look complete without them.
+                return End(scan, pending, previous);
+            }
+
+            pending = found;
             var publisher = replies.Rent();
             foreach (var message in page.Messages.Select(stored.Open).TakeWhile(_ => room > 0))
             {
@@ -80,8 +93,7 @@ internal sealed class DirectGets(
             scan = scan with { From = previous + 1, Since = 0, UpTo = page.UpTo, Before = 0, Count = scan.Count - page.Messages.Length };
             if (pending == 0 || room <= 0 || scan.Count <= 0 || outcome.ReceiverCount == 0 || !await HasRoomAsync(outcome.MostPending))
             {
-                var upTo = scan.IsNewestOnly ? string.Create(CultureInfo.InvariantCulture, $"\r\nNats-UpTo-Sequence: {page.UpTo}") : "";
-                return ApiReply.Status($"204 EOB\r\n{Progress(pending, previous)}{upTo}");
+                return End(scan, pending, previous);
             }
         }
     }

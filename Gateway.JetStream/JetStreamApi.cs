@@ -32,6 +32,7 @@ internal sealed partial class JetStreamApi
     private readonly StreamingConnection _server = new();
     private readonly bool _isStrict;
     private readonly DirectGets _gets;
+    private readonly PullQueues _pulls;
     private readonly StreamSnapshots _snapshots;
     private readonly StreamRestores _restores;
     private InternalSubscription[] _refusals = [];
@@ -59,6 +60,7 @@ internal sealed partial class JetStreamApi
             new AccountStreams(account, catalog, grains, time), grains, channels, stored, options.JetStream, identity.Name, options.Cluster?.Name, time,
             Advisories, Counts, replicas);
         Consumers = new ConsumerRequests(Streams, grains, channels, time, Advisories);
+        _pulls = new PullQueues(time);
         _gets = new DirectGets(Streams, grains, stored, Replies, settings, time);
         _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, Advisories, time);
         _restores = new StreamRestores(Streams, grains, stored, Replies, Advisories, time, logger);
@@ -83,7 +85,7 @@ internal sealed partial class JetStreamApi
     /// <summary>Refuses requests as nats-server does while it has no cluster, until <see cref="Offer"/> is called.</summary>
     /// <param name="hold">Holds a request of the given size until the server has started; false if the request is to be refused.</param>
     public void Refuse(Func<int, Task<bool>> hold) => _refusals = Array.ConvertAll(Prefixes, prefix => _router.Subscribe(
-        Encoding.UTF8.GetBytes(prefix + ">"), new Requests(this, prefix.Length, hold), Streams.Account.TakeRequests, InterestScope.OwnClients));
+        Encoding.UTF8.GetBytes(prefix + ">"), new Requests(this, prefix.Length, hold), RequestsUnder(prefix), InterestScope.OwnClients));
 
     /// <summary>Starts to take acks, and to take requests whenever the streaming side is available.</summary>
     public void Offer(StreamingService service, InterestScope scope)
@@ -91,7 +93,7 @@ internal sealed partial class JetStreamApi
         Array.ForEach(Interlocked.Exchange(ref _refusals, []), _router.Unsubscribe);
         foreach (var prefix in Prefixes)
         {
-            service.Offer(prefix + ">", new Requests(this, prefix.Length), Streams.Account.TakeRequests, scope, router: _router);
+            service.Offer(prefix + ">", new Requests(this, prefix.Length), RequestsUnder(prefix), scope, router: _router);
         }
 
         service.Keep("$JS.ACK.>", new Acks(this), scope: scope, router: _router);
@@ -133,6 +135,14 @@ internal sealed partial class JetStreamApi
         var isRead = subject.Split('.') is [_, "INFO" or "NAMES", ..];
         return (await HandleAsync(new ApiCall(ApiSubject.Prefix + subject, body, static () => null) { IsAudited = !isRead }, replyTo: ""))!.Value.Body;
     }
+
+    /// <summary>
+    /// The subjects that the API takes. An unknown one must not be answered here: an import of the whole API also brings what is meant for a stream, which
+    /// answers itself. If nobody else takes it, its client gets "no responders" as for any subject.
+    /// </summary>
+    private SubjectPredicate RequestsUnder(string prefix) => subject => Streams.Account.TakeRequests(subject)
+        && (subject[prefix.Length..].StartsWith("DIRECT.GET."u8)
+            || ApiSubject.Parse(ApiSubject.Prefix + Encoding.UTF8.GetString(subject[prefix.Length..])) is not null);
 
     private ApiCall CallOf(in PublishedMessage message, int prefixLength)
     {
@@ -198,8 +208,10 @@ internal sealed partial class JetStreamApi
                 case ApiOperation.ConsumerMsgNext:
                     return await Consumers.PullAsync(request.Stream, request.Consumer, body, replyTo) is { } status ? new ApiReply(status, []) : null;
                 case ApiOperation.StreamSnapshot:
-                    await _snapshots.HandleAsync(request.Stream, call, answer => Replies.SendWithHeaders(replyTo, headers: [], Conclude(call, answer).Body));
+                    await SendSnapshotAsync(request.Stream, call, replyTo);
                     return null;
+                case ApiOperation.StreamMsgGet:
+                    return Conclude(call, await Streams.HandleAsync(request, body), hasMessage: true);
                 case ApiOperation.StreamRestore:
                     return Conclude(call, await _restores.HandleAsync(request.Stream, call));
                 case ApiOperation.DirectGet:
@@ -213,6 +225,24 @@ internal sealed partial class JetStreamApi
         catch (Exception exception)
         {
             return Fail(call, request.Operation, exception);
+        }
+    }
+
+    private async Task SendSnapshotAsync(string stream, ApiCall call, string replyTo)
+    {
+        var isAnswered = false;
+        try
+        {
+            await _snapshots.HandleAsync(stream, call, answer =>
+            {
+                isAnswered = true;
+                Replies.SendWithHeaders(replyTo, headers: [], Conclude(call, answer).Body);
+            });
+        }
+        catch (Exception exception) when (isAnswered)
+        {
+            // The receiver of the backup has been told. The request gets no second answer.
+            LogRequestFailed(exception, call.Subject);
         }
     }
 
@@ -237,13 +267,19 @@ internal sealed partial class JetStreamApi
 
     private ConsumerAckCollector CollectAcks(string stream, string consumer) => new(() => Streams.FindAsync(stream), consumer, _channels, _logger);
 
-    /// <summary>Counts and audits a request. A deletion of streams is logged too, since its audit event may have had no subscriber.</summary>
-    private ApiReply Conclude(ApiCall call, byte[] answer)
+    /// <summary>
+    /// Counts and audits a request. An answer with a stored message gets no event, whose readers need not be allowed to read the stream. A deletion of streams
+    /// is logged too, since its audit event may have had no subscriber.
+    /// </summary>
+    private ApiReply Conclude(ApiCall call, byte[] answer, bool hasMessage = false)
     {
         if (call.IsAudited)
         {
             Counts.Count(answer);
-            Advisories.Audit(call, answer, _serverName);
+            if (!hasMessage || ApiAnswer.IsRefusal(answer))
+            {
+                Advisories.Audit(call, answer, _serverName);
+            }
         }
 
         if (!ApiAnswer.IsRefusal(answer) && Array.Exists(Deletions, prefix => call.Subject.StartsWith(prefix, StringComparison.Ordinal)))
@@ -286,14 +322,14 @@ internal sealed partial class JetStreamApi
             if (!message.ReplyTo.IsEmpty)
             {
                 var (call, replyTo) = (api.CallOf(message, prefixLength), Encoding.UTF8.GetString(message.ReplyTo));
-                if (message.Publisher is ClientConnection client && call.Subject.StartsWith(PullPrefix, StringComparison.Ordinal))
+                var (sender, isPull) = (api.ClientOf(message), call.Subject.StartsWith(PullPrefix, StringComparison.Ordinal));
+                if (isPull && message.Publisher is ClientConnection client)
                 {
                     client.NotePull(api._account, call.Subject.AsSpan(PullPrefix.Length), api._time);
                 }
 
-                _ = api.AnswerAsync(api.ClientOf(message), replyTo, () => hold is null
-                    ? api.HandleAsync(call, replyTo)
-                    : api.HandleEarlyAsync(hold(call.Body.Length), call, replyTo));
+                var handle = () => hold is null ? api.HandleAsync(call, replyTo) : api.HandleEarlyAsync(hold(call.Body.Length), call, replyTo);
+                _ = api.AnswerAsync(sender, replyTo, isPull ? () => api._pulls.RunAsync(sender, call.Subject, handle) : handle);
             }
         }
 
@@ -373,8 +409,8 @@ internal sealed partial class JetStreamApi
         {
             var subject = $"{PullPrefix}{Encoding.UTF8.GetString(target.Stream)}.{Encoding.UTF8.GetString(target.Consumer)}";
             var call = new ApiCall(subject, request, static () => null);
-            return target.Collector.Add(
-                ack, client, isTaken => _ = !isOwn && isTaken != true ? null : api.AnswerAsync(client, replyTo, () => api.HandleAsync(call, replyTo)));
+            var pull = () => api._pulls.RunAsync(client, subject, () => api.HandleAsync(call, replyTo));
+            return target.Collector.Add(ack, client, isTaken => _ = !isOwn && isTaken != true ? null : api.AnswerAsync(client, replyTo, pull));
         }
 
         private bool AddAndConfirm(Target target, in ConsumerAck ack, StreamingConnection client, string? replyTo, bool isOwn, Action? advise)

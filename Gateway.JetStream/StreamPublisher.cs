@@ -30,6 +30,19 @@ internal sealed class StreamPublisher(
 
     public void OnMessage(in PublishedMessage message)
     {
+        if (message.Headers.IndexOf("\r\nNats-Request-Info:"u8) < 0)
+        {
+            Take(message);
+            return;
+        }
+
+        // A service import has added who sent the message. That is neither stored nor counted against a limit.
+        var headers = HeaderBlock.Rewrite(message.Headers, "", "Nats-Request-Info:");
+        Take(message with { Headers = headers.AsSpan().SequenceEqual("NATS/1.0\r\n\r\n"u8) ? [] : headers });
+    }
+
+    private void Take(in PublishedMessage message)
+    {
         var rules = _rules;
         var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
         if (headers.Features.HasFlag(PublishFeatures.Batch))

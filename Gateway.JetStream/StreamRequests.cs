@@ -209,7 +209,7 @@ internal sealed class StreamRequests(
         }
 
         advisories.Tell(AdvisoryAction.Modify, stream.Name);
-        return await DescribeAsync(change.Stream!);
+        return await DescribeAsync(change.Stream!, new StreamQuestion(FollowsChange: true));
     }
 
     public async Task<object> DeleteAsync(StreamSettings stream, ReadOnlyMemory<byte> body)

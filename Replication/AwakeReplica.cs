@@ -23,6 +23,9 @@ internal sealed partial class AwakeReplica
     private readonly ProposalQueue _proposals = new();
     private readonly JournalFeed _journal;
     private readonly EntryApplier _applier;
+
+    /// <summary>Answers for the proposers of the entries that are being applied.</summary>
+    private readonly List<object?> _results = [];
     private readonly IdleClock _idle;
     private readonly SnapshotPull _pull;
     private readonly LogRecovery _recovery;
@@ -462,9 +465,6 @@ internal sealed partial class AwakeReplica
         catch (Exception exception) when (_replica.Survives(exception))
         {
             _replica.Stop(exception);
-
-            // The entries before the one that failed are acknowledged, so a backup must see them.
-            _replica.Guard(_machine, static machine => machine.OnApplied());
         }
 
         return !_replica.IsStopped;
@@ -474,21 +474,28 @@ internal sealed partial class AwakeReplica
     {
         var bytes = 0ul;
         var hasMembers = false;
-        foreach (ref readonly var entry in entries)
+        try
         {
-            if (_replica.IsStopped)
+            foreach (ref readonly var entry in entries)
             {
-                break;
-            }
+                if (_replica.IsStopped)
+                {
+                    break;
+                }
 
-            var result = _applier.Apply(_node, entry);
-            bytes += entry.SizeBytes;
-            hasMembers |= entry.Kind != EntryKind.Normal;
-            _proposals.OnApplied(entry, result);
-            if (entry.Term == _node.Term && _node.Role == RaftRole.Leader && _leadingTerm != _node.Term)
-            {
-                BeginLeading();
+                _results.Add(_applier.Apply(_node, entry));
+                bytes += entry.SizeBytes;
+                hasMembers |= entry.Kind != EntryKind.Normal;
+                if (entry.Term == _node.Term && _node.Role == RaftRole.Leader && _leadingTerm != _node.Term)
+                {
+                    BeginLeading();
+                }
             }
+        }
+        finally
+        {
+            // Also where an entry has failed: those before it are stored.
+            Answer(entries);
         }
 
         if (hasMembers)
@@ -498,7 +505,18 @@ internal sealed partial class AwakeReplica
 
         // Messages are in the segments from here on, and the journal has what a restart needs.
         _log.Compact(_position.AppliedIndex, bytes, _node.ConfState.Voters.Count > 1 ? _services.Options.RetainedLogBytes : 0);
-        _machine.OnApplied();
+    }
+
+    /// <summary>Shows the applied entries to readers on other threads. Only then are their proposers answered, whose clients may read at once.</summary>
+    private void Answer(ReadOnlySpan<Entry> entries)
+    {
+        _replica.Guard(_machine, static machine => machine.OnApplied());
+        for (var i = 0; i < _results.Count; i++)
+        {
+            _proposals.OnApplied(entries[i], _results[i]);
+        }
+
+        _results.Clear();
     }
 
     private void BeginLeading()

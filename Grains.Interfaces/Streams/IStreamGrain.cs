@@ -97,11 +97,12 @@ public interface IStreamGrain : IGrainWithStringKey
 /// </param>
 /// <param name="ConsumerOffset">Number of consumers to skip, in name order.</param>
 /// <param name="ConsumerLimit">Maximum number of consumers to describe.</param>
+/// <param name="FollowsChange">Whether the figures answer a change of the settings, and so wait for the removals that it causes.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamQuestion")]
 public sealed record StreamQuestion(
     [property: Id(0)] string? SubjectFilter = null, [property: Id(1)] int Offset = 0, [property: Id(2)] bool ListsRemoved = false,
     [property: Id(3)] string? Behind = null, [property: Id(4)] int Limit = 0, [property: Id(5)] int ConsumerOffset = 0,
-    [property: Id(6)] int ConsumerLimit = 0);
+    [property: Id(6)] int ConsumerLimit = 0, [property: Id(20)] bool FollowsChange = false);
 
 /// <summary>Figures of a stream. Times in Unix nanoseconds, 0 for none.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamFigures")]
@@ -187,6 +188,9 @@ public sealed record MessageScan
 
     /// <summary>Most messages that are wanted. A page may have fewer, since its size is limited.</summary>
     [Id(6)] public required long Count { get; init; }
+
+    /// <summary>Bytes that the reader takes of the newest messages. They come in one page if they can, since the next one may find them replaced.</summary>
+    [Id(7)] public long MaxBytes { get; init; }
 }
 
 /// <summary>One page of selected messages.</summary>

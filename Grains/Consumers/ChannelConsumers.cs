@@ -505,7 +505,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
             ConsumerStart.Last => newest?.Sequences is [.., var latest] ? latest - 1 : last,
             ConsumerStart.LastPerSubject => newest?.Sequences is [var oldest, ..] ? oldest - 1 : last,
             ConsumerStart.Time => channel.TryFindByTime(settings.StartTime, out var found) ? found - 1 : last,
-            _ => Math.Min(settings.StartAfter, last),
+            _ => Math.Min(settings.StartAfter, ConsumerPlan.MaxPosition),
         };
         return new ConsumerOrigin(Math.Max(after, first - 1), State: null, settings.Start == ConsumerStart.LastPerSubject ? newest : null, matches);
     }

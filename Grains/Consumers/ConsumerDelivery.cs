@@ -242,7 +242,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         RequireRunning();
 
         // Where acks remove messages, the floor lies before those that were given up: the reset must not count as their ack.
-        var after = sequence > 0 ? Math.Min(sequence - 1, Channel.LastSequence)
+        var after = sequence > 0 ? Math.Min(sequence - 1, ConsumerPlan.MaxPosition)
             : Channel.RemovesAcknowledged && _plan.FirstUnacknowledged is { } first ? first - 1
             : _plan.AckFloor.Sequence;
         if (_number is { } number)

@@ -13,6 +13,9 @@ namespace Bayou.Grains.Consumers;
 /// </summary>
 internal sealed class ConsumerPlan : IDeliveryProgress
 {
+    /// <summary>A consumer may wait beyond the end of its stream, up to here. No stream gets that far, and sums with it do not overflow.</summary>
+    public const ulong MaxPosition = 1UL << 62;
+
     private readonly PendingMessages<Sent> _pending = new();
 
     /// <summary>Messages due for redelivery, ordered by the end of their wait, so that a message that is always refused does not hold up the others.</summary>
@@ -101,7 +104,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
 
     /// <summary>
     /// Applies new settings. Given-up messages are redelivered if the new delivery limit allows it. A changed ack wait or backoff also applies to pending
-    /// messages, counted from the start of their wait.
+    /// messages, counted from the start of their wait. At a new address they are due at once, unless their last delivery is made.
     /// </summary>
     public void Change(ConsumerSettings settings)
     {
@@ -110,11 +113,27 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             ? _pending.Sequences.Where(sequence => _pending[sequence] is { IsCounted: false, DueAt: not DeliveryPump.Never })
                 .Select(sequence => (sequence, Begun: _pending[sequence].DueAt - WaitAfter(_pending[sequence].Deliveries))).ToList()
             : [];
+        var hasMoved = settings.Address != _settings.Address;
         (_settings, _policy) = (settings, PolicyOf(settings));
         foreach (var (sequence, begun) in waiting)
         {
             ref var sent = ref _pending[sequence];
             _pending.Schedule(sequence, ref sent, begun + WaitAfter(sent.Deliveries));
+        }
+
+        foreach (var sequence in hasMoved ? _pending.Sequences.ToList() : [])
+        {
+            ref var sent = ref _pending[sequence];
+            if (_again.Remove((sent.Since, sequence)))
+            {
+                // Already due. Under the same time as the others, all come in the order of their sequences.
+                sent.Since = 0;
+                _again.Add((0, sequence));
+            }
+            else if (settings.MaxDeliveries <= 0 || sent.Deliveries < settings.MaxDeliveries)
+            {
+                _pending.Schedule(sequence, ref sent, 0);
+            }
         }
 
         foreach (var sequence in Failed.Change(_policy))

@@ -17,6 +17,11 @@ internal static class StreamInspection
     /// <summary>The caller has made sure that this silo leads the channel and knows its newest settings.</summary>
     public static async Task<StreamFigures> ReadAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, StreamQuestion question)
     {
+        if (question.FollowsChange)
+        {
+            await channel.EnforceLimitsAsync();
+        }
+
         await channel.WhenRemovedAsync();
         await channel.FinishPromotionAsync();
         var figures = WithFirstTime(await channel.QueryAsync(machine => Read(host, deliveries, channel, machine, question)), channel);
