@@ -36,6 +36,8 @@ namespace Bayou.Gateway.JetStream;
 [JsonSerializable(typeof(RestoreResult))]
 [JsonSerializable(typeof(CreationTime))]
 [JsonSerializable(typeof(ArchivedChannel))]
+[JsonSerializable(typeof(ArchivedMemory))]
+[JsonSerializable(typeof(ArchivedIds))]
 [JsonSerializable(typeof(StreamState))]
 [JsonSerializable(typeof(ArchiveConsumer))]
 [JsonSerializable(typeof(ConsumerConfig))]

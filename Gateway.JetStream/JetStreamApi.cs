@@ -138,7 +138,7 @@ internal sealed partial class JetStreamApi
 
     /// <summary>
     /// The subjects that the API takes. An unknown one must not be answered here: an import of the whole API also brings what is meant for a stream, which
-    /// answers itself. If nobody else takes it, its client gets "no responders" as for any subject.
+    /// answers itself. Without another subscriber, its client gets "no responders" as for any subject.
     /// </summary>
     private SubjectPredicate RequestsUnder(string prefix) => subject => Streams.Account.TakeRequests(subject)
         && (subject[prefix.Length..].StartsWith("DIRECT.GET."u8)

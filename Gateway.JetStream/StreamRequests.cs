@@ -160,6 +160,9 @@ internal sealed class StreamRequests(
                 config, options, all.Where(stream => stream.IsCapturing && stream.Name != key).Select(SettingsCodec.ConfigOf), account.ServerCount > 1);
     }
 
+    /// <summary>The server's limit for streams of a storage type; null for none.</summary>
+    public long? ServerLimitOf(StorageType storage) => storage == StorageType.Memory ? options.MaxMemoryBytes : options.MaxFileBytes;
+
     private async Task<ApiError?> CheckOthersAsync(StreamConfig config)
     {
         if (config is { Mirror: null, Sources: null })

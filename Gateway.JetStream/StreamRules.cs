@@ -207,7 +207,7 @@ internal static class StreamRules
             ">" when !config.NoAck => "capturing all subjects requires no-ack to be true",
             ">" when config.Replicas != 1 => "capturing all subjects requires replicas of 1",
             _ when config.NoAck => null,
-            _ when IsWithin("$JSC.>") || (IsWithin("$JS.>") && !IsWithin("$JS.EVENT.>")) =>
+            _ when IsWithin("$JSC.>") || (IsWithin("$JS.>") && !IsWithin("$JS.EVENT.>")) || SubjectNames.Overlap([subject], [ApiSubject.Prefix + ">"]) =>
                 "subjects that overlap with jetstream api require no-ack to be true",
             _ when IsWithin("$SYS.>") && !IsWithin("$SYS.ACCOUNT.>") => "subjects that overlap with system api require no-ack to be true",
             _ => null,

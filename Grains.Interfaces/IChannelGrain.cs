@@ -82,8 +82,9 @@ public interface IChannelGrain : IGrainWithStringKey
     /// Reads concatenated record batches with the messages between two sequences, starting at the first remaining one, as many as fit in one call. Empty if
     /// there are none; null if the channel has ended.
     /// </summary>
+    /// <remarks>With <paramref name="withIds"/> a stream also returns the trimmed messages that it keeps for their ids.</remarks>
     [AlwaysInterleave, Alias("ReadMessages")]
-    Task<BatchBytes?> ReadMessagesAsync(ulong group, ulong first, ulong last);
+    Task<BatchBytes?> ReadMessagesAsync(ulong group, ulong first, ulong last, bool withIds = false);
 
     /// <summary>
     /// The sequences that the channel holds and, if a time is given in Unix nanoseconds, the first message from that time on; null if the channel has ended.

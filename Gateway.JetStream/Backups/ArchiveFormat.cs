@@ -17,17 +17,21 @@ internal static class ArchiveFormat
 
     private static ReadOnlySpan<byte> Start => "NATSARC1"u8;
 
+    /// <summary>Reads the first bytes of a file, and tells whether they are those of an archive.</summary>
     public static bool IsOne(Stream file)
     {
         Span<byte> start = stackalloc byte[Start.Length];
-        file.Position = 0;
         return file.ReadAtLeast(start, start.Length, throwOnEndOfStream: false) == start.Length && start.SequenceEqual(Start);
     }
 
     /// <exception cref="InvalidDataException">The archive is damaged, or breaks off before its last entry.</exception>
-    public static IEnumerable<ArchiveEntry> Read(Stream file)
+    public static IEnumerable<ArchiveEntry> Read(UnpackedBackup file)
     {
-        file.Position = Start.Length;
+        if (!IsOne(file))
+        {
+            throw Damaged();
+        }
+
         while (true)
         {
             var (nameLength, time, sequence) = (ReadNumber(file), ReadNumber(file), ReadNumber(file));
@@ -43,11 +47,10 @@ internal static class ArchiveFormat
         }
     }
 
-    private static byte[] ReadPart(Stream file, ulong length, int limit)
+    private static byte[] ReadPart(UnpackedBackup file, ulong length, int limit)
     {
-        var part = new byte[length <= (ulong)Math.Min(limit, file.Length - file.Position) ? length : throw Damaged()];
-        file.ReadExactly(part);
-        return part;
+        var part = new byte[length <= (ulong)limit ? file.Allow((long)length) : throw Damaged()];
+        return file.ReadAtLeast(part, part.Length, throwOnEndOfStream: false) == part.Length ? part : throw Damaged();
     }
 
     private static ulong ReadNumber(Stream file)

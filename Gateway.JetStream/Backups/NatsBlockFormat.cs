@@ -25,6 +25,10 @@ internal static class NatsBlockFormat
     /// <summary>Key for the hashes of a stream's n-th block.</summary>
     public static HighwayHash HashOf(string stream, int block) => new(string.Create(CultureInfo.InvariantCulture, $"{stream}-{block}"));
 
+    /// <summary>Bytes of a message in a block, which are also what it counts against limits.</summary>
+    public static int SizeOf(StoredMessage message) => HeadBytes + Encoding.UTF8.GetByteCount(message.Subject)
+        + (message.Headers.Length == 0 ? 0 : sizeof(int) + message.Headers.Length) + message.Payload.Length + HighwayHash.Size;
+
     public static void Write(Stream target, StoredMessage message, HighwayHash hash) =>
         Write(target, message.Sequence, message.Timestamp, Encoding.UTF8.GetBytes(message.Subject), message.Headers, message.Payload, hash);
 

@@ -38,12 +38,11 @@ internal static class S2Format
         }
     }
 
-    /// <summary>Decompresses a file into the target.</summary>
+    /// <summary>Decompresses a file block by block. A block is valid until the next one is read.</summary>
     /// <exception cref="InvalidDataException">The file is not S2, or is damaged.</exception>
-    public static void Read(Stream source, Stream target)
+    public static IEnumerable<ReadOnlyMemory<byte>> Read(Stream source)
     {
-        Span<byte> head = stackalloc byte[4];
-        var block = new byte[MaxBlock];
+        var (head, block) = (new byte[4], new byte[MaxBlock]);
         while (source.ReadAtLeast(head, head.Length, throwOnEndOfStream: false) is > 0 and var length)
         {
             if (length < head.Length)
@@ -56,13 +55,8 @@ internal static class S2Format
             source.ReadExactly(content);
             if (kind is Compressed or Uncompressed && content.Length >= sizeof(uint))
             {
-                var data = kind == Uncompressed ? content.AsSpan(4) : block.AsSpan(0, Decode(content.AsSpan(4), block));
-                if (BinaryPrimitives.ReadUInt32LittleEndian(content) != ChecksumOf(data))
-                {
-                    throw Damaged();
-                }
-
-                target.Write(data);
+                var data = kind == Uncompressed ? content.AsMemory(4) : block.AsMemory(0, Decode(content.AsSpan(4), block));
+                yield return BinaryPrimitives.ReadUInt32LittleEndian(content) == ChecksumOf(data.Span) ? data : throw Damaged();
             }
             else if (kind < FirstSkippable)
             {

@@ -11,20 +11,32 @@ namespace Bayou.Gateway.JetStream.Backups;
 /// Reads a backup made by Bayou or by nats-server: a tar file of its store, or from 2.15 on an archive. The backup is read twice, so that a damaged one is
 /// refused before anything is restored, and because the store records a deletion after the message that it deletes.
 /// </summary>
-internal sealed class StreamBackupReader : IDisposable
+internal sealed class StreamBackupReader
 {
     /// <summary>A generous limit: real message files have a few MiB.</summary>
     private const int MaxFileBytes = 256 * 1024 * 1024;
 
-    private readonly FileStream _files = TemporaryFile.Create();
+    /// <summary>Beside its messages a backup has descriptions, and nats-server's has deleted messages: up to as many as are left, and this much more.</summary>
+    private const long OverheadBytes = 16 * 1024 * 1024;
+
+    private readonly Stream _backup;
+    private readonly long _maxBytes;
     private readonly HashSet<ulong> _erased = [];
     private readonly bool _isArchive;
 
+    /// <param name="backup">The backup as it was sent, which must stay open.</param>
+    /// <param name="room">Bytes that its messages may take.</param>
     /// <exception cref="InvalidDataException">The data is not a valid backup.</exception>
-    public StreamBackupReader(Stream backup)
+    /// <exception cref="NoRoomException">It expands to far more than <paramref name="room"/>.</exception>
+    public StreamBackupReader(Stream backup, long room = long.MaxValue)
     {
-        S2Format.Read(backup, _files);
-        if (_isArchive = ArchiveFormat.IsOne(_files))
+        (_backup, _maxBytes) = (backup, long.CreateSaturating((2 * (Int128)room) + OverheadBytes));
+        using (var start = Unpack())
+        {
+            _isArchive = ArchiveFormat.IsOne(start);
+        }
+
+        if (_isArchive)
         {
             LastSequence = ReadArchive();
             return;
@@ -40,6 +52,10 @@ internal sealed class StreamBackupReader : IDisposable
             else if (name == ArchivedChannel.File)
             {
                 Channel = ApiJson.TryRead<ArchivedChannel>(content, out var channel) ? channel : throw new InvalidDataException("the channel is damaged");
+            }
+            else if (name == ArchivedMemory.File)
+            {
+                Memory = ApiJson.TryRead<ArchivedMemory>(content, out var memory) && memory.IsValid ? memory : throw ArchivedMemory.Damaged();
             }
             else if (name.StartsWith("obs/", StringComparison.Ordinal))
             {
@@ -70,6 +86,9 @@ internal sealed class StreamBackupReader : IDisposable
     /// <summary>The stream's NATS Streaming channel; null if the stream is not such a channel.</summary>
     public ArchivedChannel? Channel { get; }
 
+    /// <summary>The state of the stream beside its messages; null for a backup of nats-server, or of an earlier version.</summary>
+    public ArchivedMemory? Memory { get; }
+
     /// <summary>The highest sequence that the stream ever had, as far as the backup knows.</summary>
     public ulong LastSequence { get; }
 
@@ -80,12 +99,18 @@ internal sealed class StreamBackupReader : IDisposable
 
     /// <summary>Reads the messages from a sequence on, in order.</summary>
     public IEnumerable<StoredMessage> ReadMessages(ulong first) => (_isArchive
-        ? ArchiveFormat.Read(_files).Where(static entry => entry.Sequence > 0)
+        ? Entries().Where(static entry => entry.Sequence > 0)
             .Select(static entry => new StoredMessage(entry.Sequence, entry.Timestamp, entry.Name, entry.Headers, entry.Payload))
         : Files().Where(static file => IsBlock(file.Name)).SelectMany(static file => NatsBlockFormat.Read(file.Content, [])))
         .Where(message => message.Sequence >= first && !_erased.Contains(message.Sequence));
 
-    public void Dispose() => _files.Dispose();
+    /// <summary>Bytes that the messages from a sequence on count against limits.</summary>
+    public long Measure(ulong first) => ReadMessages(first).Sum(static message => (long)NatsBlockFormat.SizeOf(message));
+
+    /// <summary>Reads the ids of the messages that were gone when the backup was made, in order.</summary>
+    public IEnumerable<GoneId> ReadGoneIds() => Memory is null ? []
+        : Files().Where(static file => file.Name.StartsWith(ArchivedIds.Folder, StringComparison.Ordinal)).SelectMany(
+            static file => ApiJson.TryRead<ArchivedIds>(file.Content, out var read) && read.IsValid ? read.Ids : throw ArchivedMemory.Damaged());
 
     private static bool IsBlock(string name) => name.StartsWith("msgs/", StringComparison.Ordinal) && name.EndsWith(".blk", StringComparison.Ordinal);
 
@@ -115,7 +140,7 @@ internal sealed class StreamBackupReader : IDisposable
     private ulong ReadArchive()
     {
         var (last, newest) = (0UL, 0UL);
-        foreach (var entry in ArchiveFormat.Read(_files))
+        foreach (var entry in Entries())
         {
             if (entry.Sequence > 0)
             {
@@ -147,13 +172,24 @@ internal sealed class StreamBackupReader : IDisposable
         };
     }
 
+    private UnpackedBackup Unpack() => new(_backup, _maxBytes);
+
+    private IEnumerable<ArchiveEntry> Entries()
+    {
+        using var content = Unpack();
+        foreach (var entry in ArchiveFormat.Read(content))
+        {
+            yield return entry;
+        }
+    }
+
     private IEnumerable<(string Name, byte[] Content)> Files()
     {
-        _files.Position = 0;
-        using var tar = new TarReader(_files, leaveOpen: true);
+        using var files = Unpack();
+        using var tar = new TarReader(files, leaveOpen: true);
         while (tar.GetNextEntry() is { } entry)
         {
-            var content = new byte[entry.Length <= MaxFileBytes ? entry.Length : throw new InvalidDataException($"{entry.Name} is too large")];
+            var content = new byte[files.Allow(entry.Length) <= MaxFileBytes ? entry.Length : throw new InvalidDataException($"{entry.Name} is too large")];
             entry.DataStream?.ReadExactly(content);
             yield return (entry.Name, content);
         }

@@ -21,6 +21,7 @@ internal sealed class StreamBackupWriter : IDisposable
     private readonly TarWriter _tar;
     private readonly MemoryStream _block = new();
     private int _blockCount = 1;
+    private int _idsCount;
     private HighwayHash _hash;
 
     public StreamBackupWriter(StreamInfo stream)
@@ -68,6 +69,10 @@ internal sealed class StreamBackupWriter : IDisposable
     }
 
     public void Add(ArchivedChannel channel) => Add(ArchivedChannel.File, ApiJson.Write(channel));
+
+    public void Add(ArchivedMemory memory) => Add(ArchivedMemory.File, ApiJson.Write(memory));
+
+    public void Add(ArchivedIds ids) => Add(string.Create(CultureInfo.InvariantCulture, $"{ArchivedIds.Folder}{++_idsCount}.json"), ApiJson.Write(ids));
 
     public void End()
     {

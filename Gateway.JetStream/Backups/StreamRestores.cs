@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.JetStream.Backups;
 
 /// <summary>
-/// Restores streams from backups that clients send chunk by chunk. A backup is read once it is complete. The stream gets its subjects and all its automatic
-/// behaviour only after its messages are restored, so that no new message comes between them.
+/// Restores streams from backups that clients send chunk by chunk. A backup is read once it is complete, and counts against the limits from its first chunk on.
+/// The stream gets its subjects and all its automatic behaviour only after its messages are restored, so that no new message comes between them.
 /// </summary>
 internal sealed partial class StreamRestores(
     StreamRequests streams, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, Advisories advisories, TimeProvider time, ILogger logger)
@@ -19,7 +19,7 @@ internal sealed partial class StreamRestores(
 {
     private const string Prefix = "$JS.SNAPSHOT.RESTORE.";
 
-    /// <summary>Most backups that may be uploaded at a time.</summary>
+    /// <summary>Most backups that may be uploaded or restored at a time.</summary>
     private const int MaxUnderWay = 16;
 
     /// <summary>Bytes of messages to restore in one call.</summary>
@@ -28,7 +28,10 @@ internal sealed partial class StreamRestores(
     /// <summary>An upload is abandoned after this long without a chunk.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
+    /// <summary>The restores by the subjects of their chunks, from the request to the last answer.</summary>
     private readonly ConcurrentDictionary<string, Restore> _restores = new(StringComparer.Ordinal);
+
+    private readonly Lock _gate = new();
 
     /// <summary>The subjects on which clients send their chunks.</summary>
     public static string ChunkSubjects => Prefix + ">";
@@ -43,36 +46,32 @@ internal sealed partial class StreamRestores(
         }
 
         var subject = $"{Prefix}{name}.{Guid.NewGuid():N}";
-        var restore = new Restore(request.State, config, TemporaryFile.Create()) { TellEnd = advisories.TellTransfer(name, call, state: null) };
-        restore.Deadline = time.CreateTimer(_ => Take(subject)?.Dispose(), state: null, Patience, Timeout.InfiniteTimeSpan);
+        var room = await FindRoomAsync(config);
+        var restore = new Restore(request.State, config, room, TemporaryFile.Create()) { TellEnd = advisories.TellTransfer(name, call, state: null) };
         _restores[subject] = restore;
+        restore.Deadline = time.CreateTimer(_ => Abandon(subject, restore), state: null, Patience, Timeout.InfiniteTimeSpan);
         return ApiAnswer.Write(ApiOperation.StreamRestore, new RestoreResult(subject));
     }
 
     public void OnMessage(in PublishedMessage message)
     {
         var subject = Encoding.UTF8.GetString(message.Subject);
-        if (message.Payload.IsEmpty)
-        {
-            if (Take(subject) is { } complete)
-            {
-                _ = AnswerAsync(complete, Encoding.UTF8.GetString(message.ReplyTo));
-            }
-        }
-        else if (_restores.TryGetValue(subject, out var restore))
+        if (_restores.TryGetValue(subject, out var restore))
         {
             lock (restore)
             {
-                if (!restore.File.CanWrite)
+                if (!restore.IsClosed)
                 {
+                    OnChunk(subject, restore, message);
                     return;
                 }
-
-                restore.File.Write(message.Payload);
             }
+        }
 
-            restore.Deadline?.Change(Patience, Timeout.InfiniteTimeSpan);
-            replies.Send(message.ReplyTo, replyTo: [], payload: []);
+        // If the account imports the subject, the restore may be one of another account, which answers itself.
+        if (!message.ReplyTo.IsEmpty && streams.Account.TakeRequests(message.Subject))
+        {
+            replies.SendStatus(Encoding.UTF8.GetString(message.ReplyTo), "503");
         }
     }
 
@@ -88,12 +87,80 @@ internal sealed partial class StreamRestores(
         Replicas = stream.Replicas,
         Tags = stream.Tags,
         MaxMessagesPerSubject = stream.MaxMessagesPerSubject,
+        DuplicateWindow = stream.DuplicateWindow,
         Created = stream.Created,
         Config = stream.Config,
         IsCapturing = stream.IsCapturing,
     };
 
-    private Restore? Take(string subject) => _restores.TryRemove(subject, out var restore) ? restore : null;
+    /// <summary>Under the restore's lock. After a refusal every chunk gets the same error, since some clients read only the last answer.</summary>
+    private void OnChunk(string subject, Restore restore, in PublishedMessage chunk)
+    {
+        if (chunk.Payload.IsEmpty)
+        {
+            restore.IsClosed = true;
+            var replyTo = chunk.ReplyTo.ToArray();
+            _ = Task.Run(() => AnswerAsync(subject, restore, replyTo));
+            return;
+        }
+
+        restore.Refusal ??= Append(restore, chunk.Payload);
+        restore.Deadline?.Change(Patience, Timeout.InfiniteTimeSpan);
+        replies.Send(chunk.ReplyTo, replyTo: [], restore.Refusal is { } error ? ApiAnswer.Refuse(ApiOperation.StreamCreate, error) : []);
+    }
+
+    private ApiError? Append(Restore restore, ReadOnlySpan<byte> chunk)
+    {
+        var room = restore.Room.Without(TakenBeside(restore));
+        try
+        {
+            if (chunk.Length <= room.ForUpload - restore.Bytes)
+            {
+                restore.File.Write(chunk);
+                restore.Bytes += chunk.Length;
+                return null;
+            }
+
+            restore.Bytes = 0;
+            restore.File.SetLength(0);
+            return room.ErrorOf(restore.Config);
+        }
+        catch (IOException exception)
+        {
+            LogNotRestored(exception, restore.Config.Name);
+            return ApiErrors.InsufficientResources;
+        }
+    }
+
+    private long TakenBeside(Restore restore) => _restores.Sum(other => ReferenceEquals(other.Value, restore) ? 0 : other.Value.Bytes);
+
+    private void Abandon(string subject, Restore restore)
+    {
+        lock (restore)
+        {
+            if (!restore.IsClosed)
+            {
+                restore.IsClosed = true;
+                End(subject, restore);
+            }
+        }
+    }
+
+    private void End(string subject, Restore restore)
+    {
+        _restores.TryRemove(subject, out _);
+        restore.Deadline?.Dispose();
+        restore.File.Dispose();
+    }
+
+    /// <summary>The room for a stream. In a cluster its servers are not known yet, so their limit counts whole.</summary>
+    private async Task<RestoreRoom> FindRoomAsync(StreamConfig config)
+    {
+        var (account, serverLimit) = (streams.Account, streams.ServerLimitOf(config.Storage));
+        var serverBytes = serverLimit is null || account.ServerCount > 1 || config.Storage == StorageType.Memory ? 0 : await account.SumAllAsync();
+        var limits = account.FindLimits(config.Replicas);
+        return RestoreRoom.Of(config, serverLimit, serverBytes, limits, limits is null ? [] : await account.SumAsync());
+    }
 
     private async Task<(RestoreRequest Request, StreamConfig Config, ApiError? Error)> CheckAsync(string name, ReadOnlyMemory<byte> body)
     {
@@ -117,21 +184,22 @@ internal sealed partial class StreamRestores(
         return (request, config, error);
     }
 
-    private async Task AnswerAsync(Restore restore, string replyTo)
+    private async Task AnswerAsync(string subject, Restore restore, byte[] replyTo)
     {
         byte[] answer;
+        var (bytes, room) = (restore.Bytes, restore.Room);
         try
         {
-            using (restore)
-            {
-                var bytes = restore.File.Length;
-                restore.File.Position = 0;
-                using var backup = await Task.Run(() => new StreamBackupReader(restore.File));
-                answer = await RestoreAsync(restore, backup) is { } error
-                    ? ApiAnswer.Refuse(ApiOperation.StreamCreate, error)
-                    : ApiAnswer.Write(ApiOperation.StreamCreate, await streams.DescribeAsync((await streams.FindAsync(restore.Config.Name))!));
-                restore.TellEnd(bytes);
-            }
+            room = await FindRoomAsync(restore.Config);
+            answer = (restore.Refusal ?? await RestoreAsync(restore, Read(restore, room))) is { } error
+                ? ApiAnswer.Refuse(ApiOperation.StreamCreate, error)
+                : ApiAnswer.Write(ApiOperation.StreamCreate, await streams.DescribeAsync(
+                    (await streams.FindAsync(restore.Config.Name))!, new StreamQuestion(FollowsChange: true)));
+            restore.TellEnd(bytes);
+        }
+        catch (NoRoomException)
+        {
+            answer = ApiAnswer.Refuse(ApiOperation.StreamCreate, room.ErrorOf(restore.Config));
         }
         catch (Exception exception) when (exception is InvalidDataException or EndOfStreamException)
         {
@@ -143,7 +211,24 @@ internal sealed partial class StreamRestores(
             answer = ApiAnswer.Refuse(ApiOperation.StreamCreate, ApiErrors.StreamRestore(exception.Message));
         }
 
-        replies.Send(Encoding.UTF8.GetBytes(replyTo), replyTo: [], answer);
+        End(subject, restore);
+        replies.Send(replyTo, replyTo: [], answer);
+    }
+
+    /// <summary>Checks a backup, and takes the room for its messages before the first of them is stored.</summary>
+    private StreamBackupReader Read(Restore restore, RestoreRoom room)
+    {
+        var backup = new StreamBackupReader(restore.File, room.ForMessages);
+        if (room.ForMessages < long.MaxValue)
+        {
+            var bytes = backup.Measure(restore.State.FirstSequence);
+            lock (_gate)
+            {
+                restore.Bytes = bytes <= room.Without(TakenBeside(restore)).ForMessages ? bytes : throw new NoRoomException();
+            }
+        }
+
+        return backup;
     }
 
     private async Task<ApiError?> RestoreAsync(Restore restore, StreamBackupReader backup)
@@ -200,18 +285,35 @@ internal sealed partial class StreamRestores(
     private async Task FillAsync(Restore restore, StreamBackupReader backup, StreamSettings stream)
     {
         var grain = () => grains.GetStream(stream.Channel);
-        foreach (var messages in Split(backup.ReadMessages(restore.State.FirstSequence)))
+        var (last, lastTime) = (Math.Max(restore.State.LastSequence, backup.LastSequence), UnixTime.ToNanoseconds(restore.State.LastTime));
+
+        // A mirror goes on after its last sequence, whether or not that message is still there.
+        var gone = !stream.IsCapturing ? [] : backup.ReadGoneIds().Where(id => id.Sequence <= last);
+        gone = restore.Config.Mirror is null ? gone : gone.Append(new GoneId(last, lastTime, []));
+        var firings = (restore.Config.AllowSchedules ? backup.Memory?.Schedules ?? [] : []).ToLookup(static firing => firing.Sequence);
+        var standIns = new StandIns();
+        foreach (var messages in Split(standIns.Mix(backup.ReadMessages(restore.State.FirstSequence), gone)))
         {
             StoredMessage[] part = [.. messages.Select(stored.Seal)];
-            await LeaderCalls.RetryAsync(time, () => grain().RestoreAsync(part));
+            NextFiring[] schedules = [.. messages.SelectMany(message => firings[message.Sequence])];
+            await LeaderCalls.RetryAsync(time, () => grain().RestoreAsync(part, schedules));
             restore.HasBegun = true;
         }
 
-        var (last, lastTime) = (Math.Max(restore.State.LastSequence, backup.LastSequence), UnixTime.ToNanoseconds(restore.State.LastTime));
+        if (standIns.AreUsed)
+        {
+            await LeaderCalls.RetryAsync(time, () => grain().PurgeAsync(new StreamPurge(standIns.Subject)));
+        }
+
+        if (stream.IsCapturing && backup.Memory?.Sources is { Length: > 0 } sources)
+        {
+            await LeaderCalls.RetryAsync(time, () => grain().RestoreSourcesAsync(sources));
+        }
+
         if (backup.Channel is { } channel)
         {
             // A channel may retain only messages that a consumer has yet to read, so all consumers are restored before it starts to drop any.
-            await PutConsumersAsync(backup, stream, restore.Config.Retention);
+            await PutConsumersAsync(backup, stream, restore.Config.Retention, last);
             await LeaderCalls.RetryAsync(time, () => grain().EndChannelRestoreAsync(last, lastTime, channel.Durables));
             return;
         }
@@ -221,17 +323,19 @@ internal sealed partial class StreamRestores(
             await LeaderCalls.RetryAsync(time, () => grain().EndRestoreAsync(last, lastTime));
         }
 
-        await PutConsumersAsync(backup, stream, restore.Config.Retention);
+        await PutConsumersAsync(backup, stream, restore.Config.Retention, last);
     }
 
-    private async Task PutConsumersAsync(StreamBackupReader backup, StreamSettings stream, RetentionPolicy retention)
+    private async Task PutConsumersAsync(StreamBackupReader backup, StreamSettings stream, RetentionPolicy retention, ulong last)
     {
         foreach (var (name, consumer) in backup.Consumers)
         {
+            // nats-server saves its consumers after the messages, so that they can be ahead by mistake. Those of Bayou are ahead only where they wait there.
+            var furthest = backup.Memory is null ? Math.Max(last, Math.Max(1, consumer.Config.StartSequence) - 1) : ulong.MaxValue;
             var settings = SettingsCodec.ToSettings(consumer.Config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(consumer.Created)) with
             {
                 Start = ConsumerStart.Sequence,
-                StartAfter = retention == RetentionPolicy.Limits ? consumer.Position.Sequence : consumer.Position.BeforeGivenUp,
+                StartAfter = Math.Min(retention == RetentionPolicy.Limits ? consumer.Position.Sequence : consumer.Position.BeforeGivenUp, furthest),
                 StartDeliveries = consumer.Position.Deliveries,
                 TakesOver = string.Empty,
                 IsVolatile = false,
@@ -268,25 +372,25 @@ internal sealed partial class StreamRestores(
     [LoggerMessage(3204, LogLevel.Warning, "Restoring stream {Stream} failed")]
     private partial void LogNotRestored(Exception exception, string stream);
 
-    /// <summary>A backup that is being received.</summary>
-    private sealed record Restore(StreamState State, StreamConfig Config, FileStream File) : IDisposable
+    /// <summary>A backup that is being received or restored.</summary>
+    private sealed record Restore(StreamState State, StreamConfig Config, RestoreRoom Room, FileStream File)
     {
         /// <summary>Announces the end of the restore, with the bytes of the backup.</summary>
         public required Action<long?> TellEnd { get; init; }
 
         public ITimer? Deadline { get; set; }
 
+        /// <summary>The room that it has taken: for its chunks, and then for its messages.</summary>
+        public long Bytes { get; set; }
+
+        /// <summary>Why a chunk was refused; null if none was.</summary>
+        public ApiError? Refusal { get; set; }
+
+        /// <summary>Whether it takes no more chunks, because it is complete or abandoned.</summary>
+        public bool IsClosed { get; set; }
+
         /// <summary>Whether restored messages are in the new stream or channel, which then takes no others until the restore is complete.</summary>
         public bool HasBegun { get; set; }
-
-        public void Dispose()
-        {
-            Deadline?.Dispose();
-            lock (this)
-            {
-                File.Dispose();
-            }
-        }
     }
 }
 

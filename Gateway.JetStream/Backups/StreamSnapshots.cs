@@ -47,10 +47,11 @@ internal sealed class StreamSnapshots(
         // Consumers are read first: a consumer that is ahead of the backup's messages would miss messages published after a restore.
         var places = request.NoConsumers ? [] : await consumers.DescribeAllAsync(stream!);
         var channel = await FindChannelAsync(stream!);
-        var info = await streams.DescribeAsync(stream!);
+        var figures = await InspectAsync(stream!, new StreamQuestion(WantsMemory: true));
+        var info = streams.Describe(stream!, figures);
         answer(ApiAnswer.Write(ApiOperation.StreamSnapshot, new SnapshotResult(info.Config, info.State)));
         var tellEnd = advisories.TellTransfer(name, call, info.State);
-        await SendAsync(request, stream!, info, places, channel);
+        await SendAsync(request, stream!, info, places, channel, figures?.Memory);
         tellEnd(null);
     }
 
@@ -82,12 +83,13 @@ internal sealed class StreamSnapshots(
         }
 
         return !ApiJson.TryRead<SnapshotRequest>(body.Span, out var request) ? (new(), null, ApiErrors.InvalidJson)
-            : !SubjectNames.IsSubject(request.DeliverSubject) ? (request, null, ApiErrors.SnapshotDeliverSubjectInvalid)
+            : !SubjectNames.IsSubject(request.DeliverSubject) || !SubjectNames.IsLiteral(request.DeliverSubject)
+                ? (request, null, ApiErrors.SnapshotDeliverSubjectInvalid)
             : (request, stream, null);
     }
 
     private async Task SendAsync(
-        SnapshotRequest request, StreamSettings stream, StreamInfo info, IEnumerable<ConsumerInfo> places, ArchivedChannel? channel)
+        SnapshotRequest request, StreamSettings stream, StreamInfo info, IEnumerable<ConsumerInfo> places, ArchivedChannel? channel, StreamMemory? memory)
     {
         var id = Guid.NewGuid().ToString("N");
         var flow = _flows.GetOrAdd(id, _ => new Flow(request.WindowSize > 0 ? Math.Min(request.WindowSize, LargestWindowBytes) : DefaultWindowBytes, time));
@@ -132,6 +134,12 @@ internal sealed class StreamSnapshots(
                 backup.Add(channel);
             }
 
+            if (memory is not null)
+            {
+                backup.Add(new ArchivedMemory { Sources = memory.Sources, Schedules = memory.Schedules });
+                await SendGoneIdsAsync(stream, last, backup, chunks);
+            }
+
             backup.End();
             await chunks.SendAsync(backup.Output, isLast: true);
             replies.SendStatus(request.DeliverSubject, "204");
@@ -151,6 +159,25 @@ internal sealed class StreamSnapshots(
             _flows.TryRemove(id, out _);
         }
     }
+
+    /// <summary>Called after the messages are read, so that one that went meanwhile leaves its id.</summary>
+    private async Task SendGoneIdsAsync(StreamSettings stream, ulong last, StreamBackupWriter backup, Chunks chunks)
+    {
+        var after = 0UL;
+        while (after < last && await InspectAsync(stream, new StreamQuestion(GoneIdsAfter: after)) is { GoneIds: { } page })
+        {
+            if (Array.FindAll(page.Ids, gone => gone.Sequence <= last) is { Length: > 0 } ids)
+            {
+                backup.Add(new ArchivedIds { Ids = ids });
+                await chunks.SendAsync(backup.Output, isLast: false);
+            }
+
+            after = page.Last;
+        }
+    }
+
+    private Task<StreamFigures?> InspectAsync(StreamSettings stream, StreamQuestion question) =>
+        LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectAsync(question));
 
     private async Task<ArchivedChannel?> FindChannelAsync(StreamSettings stream) => !ChannelWishes.HasChannel(stream) ? null : new ArchivedChannel
     {

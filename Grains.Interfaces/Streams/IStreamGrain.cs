@@ -38,9 +38,14 @@ public interface IStreamGrain : IGrainWithStringKey
 
     /// <summary>
     /// Appends messages of a backup under their sequences, with their times. Until <see cref="EndRestoreAsync"/> clients cannot publish to the stream.
+    /// <paramref name="schedules"/> has the next times of those among them that are schedules and have fired.
     /// </summary>
     [Alias("Restore")]
-    Task<bool?> RestoreAsync(StoredMessage[] messages);
+    Task<bool?> RestoreAsync(StoredMessage[] messages, NextFiring[]? schedules = null);
+
+    /// <summary>Sets the positions in other streams, after the messages of a backup.</summary>
+    [Alias("RestoreSources")]
+    Task<bool?> RestoreSourcesAsync(SourcePlace[] sources);
 
     /// <summary>Ends a restore. New messages follow the given last sequence, which gets the given time if the backup had no message for it.</summary>
     [Alias("EndRestore")]
@@ -98,11 +103,14 @@ public interface IStreamGrain : IGrainWithStringKey
 /// <param name="ConsumerOffset">Number of consumers to skip, in name order.</param>
 /// <param name="ConsumerLimit">Maximum number of consumers to describe.</param>
 /// <param name="FollowsChange">Whether the figures answer a change of the settings, and so wait for the removals that it causes.</param>
+/// <param name="WantsMemory">Whether to add what the stream knows beside its messages.</param>
+/// <param name="GoneIdsAfter">Adds a page of the ids whose messages are gone, which begins after this sequence; null for none.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamQuestion")]
 public sealed record StreamQuestion(
     [property: Id(0)] string? SubjectFilter = null, [property: Id(1)] int Offset = 0, [property: Id(2)] bool ListsRemoved = false,
     [property: Id(3)] string? Behind = null, [property: Id(4)] int Limit = 0, [property: Id(5)] int ConsumerOffset = 0,
-    [property: Id(6)] int ConsumerLimit = 0, [property: Id(20)] bool FollowsChange = false);
+    [property: Id(6)] int ConsumerLimit = 0, [property: Id(20)] bool FollowsChange = false, [property: Id(21)] bool WantsMemory = false,
+    [property: Id(22)] ulong? GoneIdsAfter = null);
 
 /// <summary>Figures of a stream. Times in Unix nanoseconds, 0 for none.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamFigures")]
@@ -151,6 +159,12 @@ public sealed record StreamFigures
 
     /// <summary>The requested consumers; null if none were requested, or if the answer comes from an older server, which does not include them.</summary>
     [Id(16)] public ConsumerFigures[]? Consumers { get; init; }
+
+    /// <summary>Null unless it was requested, and from an older server. No position in it is ahead of <see cref="LastSequence"/>.</summary>
+    [Id(30)] public StreamMemory? Memory { get; init; }
+
+    /// <summary>Null unless they were requested, if the stream knows no ids, and from an older server.</summary>
+    [Id(31)] public GoneIdPage? GoneIds { get; init; }
 }
 
 /// <summary>

@@ -94,10 +94,12 @@ public sealed class BackupAdministration(
         while (true)
         {
             var state = ChannelStateMachine.Restore(captured.Bytes.Span);
-            next = Math.Max(next, state.FirstSequence);
+
+            // A stream begins with the trimmed messages that it keeps for their ids.
+            next = next == 0 && channel.Placement.Stream is { DuplicateWindow.Ticks: > 0 } ? 1 : Math.Max(next, state.FirstSequence);
             while (next <= state.LastSequence)
             {
-                var messages = await CallAsync(name, grain => grain.ReadMessagesAsync(group, next, state.LastSequence));
+                var messages = await CallAsync(name, grain => grain.ReadMessagesAsync(group, next, state.LastSequence, withIds: true));
                 if (messages is not { Bytes.IsEmpty: false })
                 {
                     gaps.Add(new SequenceRange(next, state.LastSequence));

@@ -14,8 +14,16 @@ public sealed partial class ChannelGrain
     public Task<BatchBytes?> CaptureAsync(ulong group) => LeadAsync(async () =>
         await FindAsync(group) is { } channel ? new BatchBytes(await channel.QueryAsync(static machine => machine.Save())) : null);
 
-    public Task<BatchBytes?> ReadMessagesAsync(ulong group, ulong first, ulong last) => LeadAsync(async () =>
-        await FindAsync(group) is { } channel ? new BatchBytes(await ReadAsync(() => Read(channel.OpenReader(), first, last))) : null);
+    public Task<BatchBytes?> ReadMessagesAsync(ulong group, ulong first, ulong last, bool withIds = false) => LeadAsync(async () =>
+    {
+        if (await FindAsync(group) is not { } channel)
+        {
+            return null;
+        }
+
+        var withTrimmed = withIds && first < channel.FirstSequence && await channel.HasIdsBeforeAsync(channel.FirstSequence);
+        return (BatchBytes?)new BatchBytes(await ReadAsync(() => Read(channel.OpenAt(first, withTrimmed), last)));
+    });
 
     public Task<HeldMessages?> FindMessagesAsync(ulong group, long? since) => LeadAsync(async () =>
     {
@@ -67,12 +75,11 @@ public sealed partial class ChannelGrain
         return result.Task;
     }
 
-    private static byte[] Read(IBatchReader reader, ulong first, ulong last)
+    private static byte[] Read(IBatchReader reader, ulong last)
     {
         using (reader)
         {
             var messages = new ArrayBufferWriter<byte>(BackupReadBytes);
-            reader.Seek(first);
             while (messages.WrittenCount < BackupReadBytes && reader.TryRead(out var batch) && batch.BaseSequence <= last)
             {
                 messages.Write(batch.Bytes.Span);

@@ -29,7 +29,10 @@ public sealed partial class ChannelGrain : IStreamGrain
 
         // A change of settings is answered with these figures. By then no message may still be removed under the former settings.
         await host.Metadata.PassBarrierAsync();
-        return (StreamFigures?)await StreamInspection.ReadAsync(host, deliveries, channel, question);
+        var figures = await StreamInspection.ReadAsync(host, deliveries, channel, question);
+        return (StreamFigures?)(question.GoneIdsAfter is { } after && await channel.HasIdsBeforeAsync(ulong.MaxValue)
+            ? figures with { GoneIds = await ReadAsync(() => channel.ReadGoneIds(after)) }
+            : figures);
     });
 
     public Task<StoredMessage?> ReadAsync(MessageQuery query) =>
@@ -62,11 +65,24 @@ public sealed partial class ChannelGrain : IStreamGrain
     public Task<bool?> RemoveAsync(ulong sequence, bool isErasure) =>
         AskStreamAsync(async channel => (bool?)await RemoveFromStreamAsync(channel, sequence, isErasure));
 
-    public Task<bool?> RestoreAsync(StoredMessage[] messages) => AskStreamAsync(async channel =>
+    public Task<bool?> RestoreAsync(StoredMessage[] messages, NextFiring[]? schedules = null) => AskStreamAsync(async channel =>
     {
         var copy = CopyOf(channel);
         await copy.BeginAsync();
-        await copy.AppendAsync(messages);
+
+        // A call that is repeated after a change of leader finds some of its messages stored.
+        if (Array.FindAll(messages, message => message.Sequence > copy.Last) is { Length: > 0 } missing)
+        {
+            await channel.RestoreSchedulesAsync(schedules ?? []);
+            await copy.AppendAsync(missing);
+        }
+
+        return (bool?)true;
+    });
+
+    public Task<bool?> RestoreSourcesAsync(SourcePlace[] sources) => AskStreamAsync(async channel =>
+    {
+        await channel.RestoreSourcesAsync(sources);
         return (bool?)true;
     });
 

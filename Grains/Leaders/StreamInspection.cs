@@ -24,7 +24,12 @@ internal static class StreamInspection
 
         await channel.WhenRemovedAsync();
         await channel.FinishPromotionAsync();
-        var figures = WithFirstTime(await channel.QueryAsync(machine => Read(host, deliveries, channel, machine, question)), channel);
+        var sources = question.WantsMemory && channel.Stream is not null ? await channel.ReadSourcesAsync() : null;
+        var figures = await channel.QueryAsync(machine => Read(host, deliveries, channel, machine, question) with
+        {
+            Memory = sources is null ? null : new(sources, [.. machine.Schedules.ToRecords().Select(static time => new NextFiring(time.Sequence, time.Next))]),
+        });
+        figures = WithFirstTime(figures, channel);
         if (question.ConsumerLimit > 0)
         {
             var (count, page) = await deliveries.ConsumersOf(channel.Group)!.InspectAsync(question.ConsumerOffset, question.ConsumerLimit);

@@ -102,11 +102,16 @@ public sealed partial class ImportWriter
 
         if (machine.CountMessages(log.LastSequence + 1, machine.LastSequence) == 0)
         {
-            log.SkipTo(machine.FirstSequence);
+            if (command.Stream is null || log.LastSequence == 0)
+            {
+                log.SkipTo(machine.FirstSequence);
+            }
+
             Fill(machine.LastSequence + 1, machine.LastTimestamp);
         }
 
-        log.TrimTo(machine.FirstSequence);
+        // A stream keeps its trimmed messages for their ids. Its leader gives them up when the duplicate window has passed.
+        log.TrimTo(machine.FirstSequence, kept: command.Stream is null ? 0UL : 1);
         if (log.LastSequence != machine.LastSequence)
         {
             throw new IOException($"The backup has messages of channel {name} up to {log.LastSequence}, and should have them up to {machine.LastSequence}.");

@@ -21,7 +21,7 @@ internal sealed class Inventory(NatsConnection connection, string user)
         Ask("STREAM.CREATE.ORDERS", """
             {"name":"ORDERS","description":"All orders","subjects":["orders.*.*","returns"],"max_consumers":9,"max_msgs":1000,"max_bytes":1000000,
              "max_age":86400000000000,"max_msgs_per_subject":50,"max_msg_size":9999,"discard":"new","discard_new_per_subject":true,
-             "duplicate_window":60000000000,"first_seq":100,"allow_direct":true,"allow_rollup_hdrs":true,"metadata":{"team":"shop"},
+             "duplicate_window":3600000000000,"first_seq":100,"allow_direct":true,"allow_rollup_hdrs":true,"metadata":{"team":"shop"},
              "republish":{"src":"orders.*.*","dest":"seen.{{wildcard(1)}}"},
              "consumer_limits":{"inactive_threshold":3600000000000,"max_ack_pending":500}}
             """),
@@ -53,6 +53,9 @@ internal sealed class Inventory(NatsConnection connection, string user)
         Ask("STREAM.CREATE.NEWS", """{"name":"NEWS","subjects":["news"],"retention":"interest"}"""),
         Ask("CONSUMER.DURABLE.CREATE.NEWS.reader", """{"stream_name":"NEWS","config":{"durable_name":"reader","ack_policy":"explicit"}}"""),
         ("news", "a", ""), ("news", "b", ""),
+        Ask("STREAM.CREATE.EMPTIED", """{"name":"EMPTIED","subjects":["emptied"],"duplicate_window":3600000000000}"""),
+        ("emptied", "", "Nats-Msg-Id: gone"), ("emptied", "", ""),
+        Ask("STREAM.PURGE.EMPTIED", ""),
         Ask("STREAM.CREATE.ARCHIVE", """{"name":"ARCHIVE","subjects":["archive"]}"""),
         ("archive", "kept", ""),
         Ask("STREAM.UPDATE.ARCHIVE", """{"name":"ARCHIVE","subjects":["archive"],"sealed":true}"""),
@@ -137,7 +140,7 @@ internal sealed class Inventory(NatsConnection connection, string user)
     }
 
     /// <summary>Recreates the streams from their saved snapshots.</summary>
-    public async Task RestoreStreamsAsync(List<(JsonNode Request, List<byte[]> Chunks)> saved)
+    public async Task RestoreStreamsAsync(List<(JsonNode Request, List<byte[]> Chunks)> saved, string[]? copies = null)
     {
         foreach (var (request, chunks) in saved)
         {
@@ -152,7 +155,7 @@ internal sealed class Inventory(NatsConnection connection, string user)
         }
 
         // Those that came before their origins look for them from time to time.
-        foreach (var copy in (string[])["COPY", "GATHERED"])
+        foreach (var copy in copies ?? ["COPY", "GATHERED"])
         {
             await WaitAsync(copy, static info => !info.ToJsonString().Contains("\"error\"", StringComparison.Ordinal));
         }
@@ -161,6 +164,9 @@ internal sealed class Inventory(NatsConnection connection, string user)
     /// <summary>Publishes what several streams take, and waits until all have it.</summary>
     public async Task GoOnAsync()
     {
+        // Messages that are gone, from the beginning of a stream and with all others, have left their ids.
+        Assert.True((bool?)(await AskAsync("orders.eu.1", "one", "Nats-Msg-Id: 1"))["duplicate"]);
+        Assert.True((bool?)(await AskAsync("emptied", "", "Nats-Msg-Id: gone"))["duplicate"]);
         Assert.Equal(105, (int)(await AskAsync("orders.us.6", "six"))["seq"]!);
         await ReachAsync("COPY", messages: 4);
         await ReachAsync("GATHERED", messages: 3);

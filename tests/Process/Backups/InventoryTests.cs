@@ -88,6 +88,36 @@ public sealed class InventoryTests
     }
 
     [Fact]
+    public async Task Stream_is_restored_only_where_its_messages_have_room()
+    {
+        using var directory = new TemporaryDirectory();
+        await File.WriteAllTextAsync(directory.File("server.conf"), """
+            jetstream { max_file: 1000000 }
+            accounts {
+              WIDE { jetstream: enabled, users: [ { user: wide, password: wide } ] }
+              OPEN { jetstream: enabled, users: [ { user: open, password: open } ] }
+              NARROW { jetstream { max_file: 300000 }, users: [ { user: narrow, password: narrow } ] }
+              EXACT { jetstream { max_file: 400031 }, users: [ { user: exact, password: exact } ] }
+            }
+            """, TestContext.Current.CancellationToken);
+        await using var server = await StartAsync(directory, "data");
+        await using var wide = await NatsConnection.ConnectAsync(server.Port, user: "wide");
+        await wide.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S"}""");
+        await wide.RequestAsync("S", new byte[400_000]);
+        var saved = await new Inventory(wide, "wide").SaveStreamsAsync();
+
+        Assert.Contains("10002", (await Assert.ThrowsAnyAsync<Exception>(() => RestoreAsync("narrow"))).Message, StringComparison.Ordinal);
+        await RestoreAsync("exact");
+        Assert.Contains("10047", (await Assert.ThrowsAnyAsync<Exception>(() => RestoreAsync("open"))).Message, StringComparison.Ordinal);
+
+        async Task RestoreAsync(string user)
+        {
+            await using var connection = await NatsConnection.ConnectAsync(server.Port, user: user);
+            await new Inventory(connection, user).RestoreStreamsAsync(saved, copies: []);
+        }
+    }
+
+    [Fact]
     public async Task Stream_whose_consumers_do_not_fit_the_account_is_not_restored()
     {
         using var directory = new TemporaryDirectory();

@@ -9,6 +9,7 @@ public sealed class JetStreamTests(StreamingServer server, NodePrograms programs
 {
     [Theory]
     [InlineData("answers")]
+    [InlineData("answered")]
     [InlineData("streams")]
     [InlineData("publishing")]
     [InlineData("pull")]

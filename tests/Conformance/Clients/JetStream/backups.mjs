@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { range, unique } from "../support.mjs";
-import { AckPolicy, check, milliseconds, refused, sequences, stream, take, texts } from "./shared.mjs";
+import { AckPolicy, check, milliseconds, refused, sequences, stream, take, texts, until, withHeaders } from "./shared.mjs";
 
 const ask = async (nc, subject, body) => (await nc.request(subject, JSON.stringify(body), { timeout: 30_000 })).json();
 
@@ -32,7 +32,54 @@ export async function restore(nc, name, { answer: { config, state }, chunks }) {
   return (await nc.request(begun.deliver_subject, "", { timeout: 30_000 })).json();
 }
 
+async function deleteAndRestore({ nc, jsm }, name) {
+  const archive = await backup(nc, name);
+  await jsm.streams.delete(name);
+  const restored = await restore(nc, name, archive);
+  assert.equal(restored.error, undefined);
+  return restored;
+}
+
 await check({
+  async ids_come_back_also_of_messages_that_are_gone({ nc, js, jsm }) {
+    const name = await stream({ js, jsm }, 0, { max_msgs_per_subject: 1 });
+    const publishAll = () => Promise.all([..."abbcd"].map((key, i) => js.publish(`${name}.${key}`, key, { msgID: `id${i}` })));
+    await publishAll();
+    for (const key of "ad") await jsm.streams.purge(name, { filter: `${name}.${key}` });
+    const { state } = await deleteAndRestore({ nc, jsm }, name);
+    assert.deepEqual([state.messages, state.num_subjects, state.first_seq, state.last_seq], [2, 2, 3, 5]);
+    assert.deepEqual((await publishAll()).map((ack) => [ack.seq, ack.duplicate]), range(1, 5).map((seq) => [seq, true]));
+  },
+
+  async emptied_copies_go_on_where_they_were({ nc, js, jsm }) {
+    for (const kind of ["sources", "mirror"]) {
+      const [origin, name] = [await stream({ js, jsm }, 3), unique("S")];
+      await jsm.streams.add({ name, [kind]: kind === "mirror" ? { name: origin } : [{ name: origin }] });
+      await until(async () => (await jsm.streams.info(name)).state.messages === 3, "all is copied");
+      await jsm.streams.purge(name);
+      await deleteAndRestore({ nc, jsm }, name);
+      await js.publish(`${origin}.new`, "4");
+      await until(async () => await jsm.streams.getMessage(name, { last_by_subj: `${origin}.new` }), "the new message is copied");
+      assert.equal((await jsm.streams.info(name)).state.messages, 1, kind);
+    }
+  },
+
+  async schedules_go_on_at_their_next_times({ nc, js, jsm }) {
+    const name = await stream({ js, jsm }, 0, { allow_msg_schedules: true });
+    await js.publish(`${name}.plan`, "", withHeaders({ "Nats-Schedule": "@every 2s", "Nats-Schedule-Target": `${name}.due` }));
+    const copyAfter = async (seq) => {
+      let copy;
+      await until(async () => (copy = await jsm.streams.getMessage(name, { seq: seq + 1 })), "the schedule fires");
+      return copy;
+    };
+    await copyAfter(1);
+    const archive = await backup(nc, name);
+    await jsm.streams.delete(name);
+    assert.equal((await restore(nc, name, archive)).error, undefined);
+    const [before, after] = [await copyAfter(archive.answer.state.last_seq - 1), await copyAfter(archive.answer.state.last_seq)];
+    assert.ok(after.time >= new Date(before.header.get("Nats-Schedule-Next")));
+  },
+
   async a_stream_comes_back_as_it_was({ nc, js, jsm }) {
     const name = await stream({ js, jsm }, 10, { max_msgs_per_subject: 9 });
     await js.publish(`${name}.a`, "x".repeat(100_000), { msgID: "once" });
@@ -70,6 +117,7 @@ await check({
   async what_is_refused({ nc, js, jsm }) {
     const name = await stream({ js, jsm }, 1);
     assert.equal((await backup(nc, name, { deliver_subject: "" })).answer.error.err_code, 10015);
+    assert.equal((await ask(nc, `$JS.API.STREAM.SNAPSHOT.${name}`, { deliver_subject: "a.*" })).error.err_code, 10015);
     assert.equal((await backup(nc, "no-such-stream")).answer.error.err_code, 10059);
     const archive = await backup(nc, name);
     await jsm.streams.delete(name);

@@ -31,7 +31,7 @@ public sealed class BackupTests
     [Fact]
     public void ABackupOfNatsServer_IsRead()
     {
-        using var backup = new StreamBackupReader(new MemoryStream(Bytes(OfNatsServer)));
+        var backup = new StreamBackupReader(new MemoryStream(Bytes(OfNatsServer)));
         Assert.Equal(("OLD", 4UL), (backup.Stream!.Name, backup.LastSequence));
         Assert.Equal(2026, backup.Created?.Year);
         Assert.Equal(new ConsumerPosition(1, 1), Assert.Single(backup.Consumers).Value.Position);
@@ -51,7 +51,7 @@ public sealed class BackupTests
             .. Entry("consumers/c", 0, "", """{"config":{"durable_name":"c"},"state":{"ack_floor":{"consumer_seq":1,"stream_seq":3}}}"""),
             .. Entry("s.a", 3, "NATS/1.0\r\n\r\n", "three"), .. Entry("s.b", 7, "", "seven"),
         ];
-        using var backup = new StreamBackupReader(Packed([.. entries, .. Entry("", 0, "", "")]));
+        var backup = new StreamBackupReader(Packed([.. entries, .. Entry("", 0, "", "")]));
         Assert.Equal((9UL, new ConsumerPosition(1, 3)), (backup.LastSequence, backup.Consumers["c"].Position));
         Assert.Equal(["3 s.a three", "7 s.b seven"], backup.ReadMessages(first: 1).Select(Describe));
         Assert.Throws<InvalidDataException>(() => new StreamBackupReader(Packed(entries)));
@@ -83,7 +83,7 @@ public sealed class BackupTests
     public void AMessage_IsWrittenAsNatsServerDoes()
     {
         var files = Unpack(Bytes(OfNatsServer));
-        using var backup = new StreamBackupReader(new MemoryStream(Bytes(OfNatsServer)));
+        var backup = new StreamBackupReader(new MemoryStream(Bytes(OfNatsServer)));
         var hash = NatsBlockFormat.HashOf("OLD", block: 1);
         foreach (var message in backup.ReadMessages(first: 1))
         {
@@ -107,9 +107,32 @@ public sealed class BackupTests
         backup.EndMessages(last: 500, lastTime: 1, isLastThere: false);
         backup.End();
         backup.Output.Position = 0;
-        using var read = new StreamBackupReader(backup.Output);
+        var read = new StreamBackupReader(backup.Output);
         Assert.Equal(("S", Noon, 500UL), (read.Stream!.Name, read.Created, read.LastSequence));
         Assert.Equal(messages.Select(Describe), read.ReadMessages(first: 1).Select(Describe));
+    }
+
+    [Fact]
+    public void ABackupThatExpandsFarBeyondTheRoom_IsRefusedBeforeItsEnd()
+    {
+        using var packed = new MemoryStream();
+        packed.Write(S2Format.Start);
+
+        // An archive whose first message claims 128 MiB, and breaks off.
+        S2Format.Write(packed, [.. "NATSARC1"u8, 1, 2, 1, 0, 0x80, 0x80, 0x80, 0x40, (byte)'s']);
+        Assert.Throws<NoRoomException>(() => new StreamBackupReader(packed, room: 1_000_000));
+    }
+
+    [Fact]
+    public void StandIns_TakeThePlacesOfMessagesThatAreGone()
+    {
+        var standIns = new StandIns();
+        StoredMessage[] mixed = [.. standIns.Mix([new(2, 0, "s", [], []), new(4, 0, "s", [], [])], [Gone(1), Gone(2), Gone(3), Gone(5), Gone(5)])];
+        Assert.Equal([1UL, 2, 3, 4, 5], mixed.Select(static message => message.Sequence));
+        Assert.Equal([standIns.Subject, "s", standIns.Subject, "s", standIns.Subject], mixed.Select(static message => message.Subject));
+        Assert.Equal("id", HeaderBlock.FindText(mixed[0].Headers, "Nats-Msg-Id"u8));
+
+        static GoneId Gone(ulong sequence) => new(sequence, 0, [.. "id"u8]);
     }
 
     /// <summary>Damage in data that the file has twice may change nothing.</summary>
@@ -140,7 +163,8 @@ public sealed class BackupTests
     private static byte[] Unpack(byte[] backup)
     {
         using var files = new MemoryStream();
-        S2Format.Read(new MemoryStream(backup), files);
+        using var content = new UnpackedBackup(new MemoryStream(backup), long.MaxValue);
+        content.CopyTo(files);
         return files.ToArray();
     }
 

@@ -75,6 +75,7 @@ public sealed class StreamRulesTests
     [InlineData("""["$JS.API.>"]""", "subjects that overlap with jetstream api require no-ack to be true")]
     [InlineData("""["$JS.>"]""", "subjects that overlap with jetstream api require no-ack to be true")]
     [InlineData("""["$JS.*.x"]""", "subjects that overlap with jetstream api require no-ack to be true")]
+    [InlineData("""["*.>"]""", "subjects that overlap with jetstream api require no-ack to be true")]
     [InlineData("""["$JSC.x"]""", "subjects that overlap with jetstream api require no-ack to be true")]
     [InlineData("""["$SYS.x"]""", "subjects that overlap with system api require no-ack to be true")]
     public void Subjects_AreValidAndDoNotOverlap(string subjects, string reason) =>
