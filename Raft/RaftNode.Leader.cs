@@ -5,7 +5,7 @@ namespace Bayou.Raft;
 // §5.3 and §5.4.2 from the leader's side: learn how far the followers are, commit, and send them what they lack.
 public sealed partial class RaftNode
 {
-    private void TickLeader()
+    private void TickLeader(ulong renewal)
     {
         _heartbeatElapsed++;
         _electionElapsed++;
@@ -24,7 +24,14 @@ public sealed partial class RaftNode
         if (Role == RaftRole.Leader && _heartbeatElapsed >= _options.HeartbeatTicks)
         {
             _heartbeatElapsed = 0;
-            BroadcastHeartbeat();
+            if (renewal != 0 && _log.Matches(_log.Committed, Term) && !_members.IsSingleVoter)
+            {
+                ConfirmRead(new ReadRequest(Id, renewal));
+            }
+            else
+            {
+                BroadcastHeartbeat();
+            }
         }
     }
 

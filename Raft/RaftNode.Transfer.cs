@@ -55,6 +55,16 @@ public sealed partial class RaftNode
         return successor != 0;
     }
 
+    /// <summary>On a leader: steps down and campaigns as its own successor, so that what it has sent in this term cannot take effect any more.</summary>
+    public void SucceedItself()
+    {
+        if (Role == RaftRole.Leader)
+        {
+            BecomeFollower(Term, leader: 0);
+            StartElection(CampaignKind.Transfer);
+        }
+    }
+
     private void HandOver(ulong successor)
     {
         if (successor == Id || successor == TransferTarget || _progress.Find(successor) is not { IsLearner: false } follower)

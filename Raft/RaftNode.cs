@@ -118,11 +118,12 @@ public sealed partial class RaftNode
     internal RaftLog Log => _log;
 
     /// <summary>Advances the node's timers by one tick.</summary>
-    public void Tick()
+    /// <param name="renewal">Unless it is 0, the heartbeats that a leader sends with this tick confirm a read with this context.</param>
+    public void Tick(ulong renewal = 0)
     {
         if (Role == RaftRole.Leader)
         {
-            TickLeader();
+            TickLeader(renewal);
         }
         else
         {

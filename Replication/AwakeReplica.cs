@@ -62,7 +62,7 @@ internal sealed partial class AwakeReplica
         var options = OptionsFor(replica, services, position, memberships);
         _node = asleep is { } state ? RaftNode.Wake(state, options, _log) : new RaftNode(options, _log);
         _voters = new VoterWatch(_node, replica, services);
-        _campaigns = new Campaigns(_node, services);
+        _campaigns = new Campaigns(_node, replica, services);
         _duties = new LeaderDuties(replica, services, position, _node);
         if (_node.Role == RaftRole.Leader)
         {
@@ -124,12 +124,22 @@ internal sealed partial class AwakeReplica
     /// <summary>Queues a linearizable read.</summary>
     public void Admit(ReadBarrier barrier)
     {
+        _replica.Lease.IsWanted |= barrier.KeepsLease;
         _reads.Add(barrier, _node);
         _campaigns.OnDemand();
     }
 
     public void Step(in RaftMessage message)
     {
+        if (message is { Kind: MessageKind.Heartbeat, Context: not 0 } && message.Term >= _node.Term)
+        {
+            _replica.Promise.Renew(_services.Now + _services.Options.SuspectAfter.Ticks);
+        }
+        else if (message.Kind is MessageKind.Vote or MessageKind.PreVote && _replica.Promise.TryHold(message, _services.Now))
+        {
+            return;
+        }
+
         if (message.Kind == MessageKind.Snapshot && message.Term >= _node.Term && message.Snapshot!.Index > _node.CommitIndex)
         {
             // The Raft node gets the snapshot only after all its segments have been fetched.
@@ -144,7 +154,7 @@ internal sealed partial class AwakeReplica
 
     public void Tick()
     {
-        _node.Tick();
+        TickNode();
         if (!IsSureOfALeader)
         {
             _proposals.Expire(_services.Now);
@@ -179,7 +189,7 @@ internal sealed partial class AwakeReplica
     {
         (asleep, due) = (default, null);
         var isBusy = !_proposals.IsEmpty || !_reads.IsEmpty || !_journal.IsIdle || _pull.IsUnderWay || _repair.IsNeeded || _campaigns.IsPending
-            || (IsLeading && (_replica.NeedsMembers || _machine.IsGettingReady));
+            || _replica.Promise.HasHeld || (IsLeading && (_replica.NeedsMembers || _machine.IsGettingReady));
         if (!_idle.Tick(_node, isBusy) || !_node.TryHibernate(out asleep))
         {
             return false;
@@ -306,6 +316,31 @@ internal sealed partial class AwakeReplica
 
     private bool CanPropose => IsLeading && _node.TransferTarget == 0 && !_replica.IsStopped;
 
+    private void TickNode()
+    {
+        var now = _services.Now;
+        if (_replica.Promise.Release(now) is { } requests)
+        {
+            requests.ForEach(request => _node.Step(request));
+        }
+
+        _node.Tick(renewal: _replica.Lease.IsWanted && IsLeading ? LeaderLease.RenewalAt(now) : 0);
+        if (_node is { Role: RaftRole.Leader, TransferTarget: 0 } && _replica.Lease.IsSurrendered(_node.Term))
+        {
+            // The successor has not taken over, and may still do so. Only a new term makes its order void.
+            _node.SucceedItself();
+            NoticeRole();
+        }
+    }
+
+    private void OnConfirmed(in ReadState read)
+    {
+        if ((LeaderLease.TimeOf(read.Context) ?? _reads.OnConfirmed(read)) is { } asked && _node.Role == RaftRole.Leader)
+        {
+            _replica.Lease.Extend(_node.Term, asked + _services.Liveness.Lease.Ticks);
+        }
+    }
+
     private void ProposeWaiting()
     {
         if (_proposals.HasWaiting && CanPropose && _services.Store.IsNearlyFull)
@@ -421,7 +456,7 @@ internal sealed partial class AwakeReplica
     {
         foreach (ref readonly var read in ready.ReadStates)
         {
-            _reads.OnConfirmed(read);
+            OnConfirmed(read);
         }
 
         foreach (ref readonly var message in ready.Messages)
@@ -437,6 +472,10 @@ internal sealed partial class AwakeReplica
                         Deliver(message.Responses);
                     }
 
+                    break;
+                case MessageKind.TimeoutNow:
+                    _replica.Lease.Surrender(message.Term);
+                    _replica.Send(message);
                     break;
                 default:
                     _replica.Send(message);
@@ -500,6 +539,8 @@ internal sealed partial class AwakeReplica
 
         if (hasMembers)
         {
+            // The promises were those of a quorum of the former members.
+            _replica.Lease.End();
             _journal.WriteCommit();
         }
 

@@ -4,7 +4,7 @@ using Bayou.Replication.Peers;
 namespace Bayou.Replication;
 
 /// <summary>Starts elections without waiting for the election timeout: when a request needs a leader, or the leader's silo is dead.</summary>
-internal sealed class Campaigns(RaftNode node, ReplicaServices services)
+internal sealed class Campaigns(RaftNode node, Replica replica, ReplicaServices services)
 {
     private int _ticks;
 
@@ -21,7 +21,7 @@ internal sealed class Campaigns(RaftNode node, ReplicaServices services)
             return;
         }
 
-        if (HasCandidate)
+        if (HasCandidate || IsBound)
         {
             Delay();
         }
@@ -43,7 +43,7 @@ internal sealed class Campaigns(RaftNode node, ReplicaServices services)
 
     public void Tick()
     {
-        if (_ticks > 0 && --_ticks == 0 && node.Leader == 0)
+        if (_ticks > 0 && !IsBound && --_ticks == 0 && node.Leader == 0)
         {
             node.Campaign();
         }
@@ -51,6 +51,9 @@ internal sealed class Campaigns(RaftNode node, ReplicaServices services)
 
     /// <summary>This replica has voted in this term for another replica, whose silo is alive.</summary>
     private bool HasCandidate => node.Vote != 0 && node.Vote != node.Id && services.Liveness.IsAlive(new ReplicaId(node.Vote).Silo);
+
+    /// <summary>A leader may still rely on this replica's promise.</summary>
+    private bool IsBound => !replica.IsAloneHere && replica.Promise.Binds(services.Now);
 
     private void Delay()
     {

@@ -1,3 +1,4 @@
+using Bayou.Raft;
 using Bayou.Records;
 using Bayou.Replication.Peers;
 
@@ -40,7 +41,9 @@ internal sealed class HandOver(IReadOnlyList<ReplicaWorker> workers, ReplicaServ
             return true;
         });
         var deadline = services.Now + TransferPatience.Ticks;
-        while (await worker.RunAsync(() => worker.Find(group) is { IsLeading: true }))
+
+        // A leader whose successor fails has itself elected again.
+        while (await worker.RunAsync(() => worker.Find(group) is { IsLeading: true } or { Node.Role: RaftRole.Candidate or RaftRole.Leader }))
         {
             if (services.Now >= deadline)
             {

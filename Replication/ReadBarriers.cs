@@ -13,25 +13,29 @@ internal sealed class ReadBarriers(ReplicaServices services)
     private readonly SortedDictionary<ulong, ReadBarrier> _waiting = [];
 
     /// <summary>Starts at a random number, so that an answer to a request of an earlier start matches no request of this start.</summary>
-    private ulong _lastNumber = unchecked((ulong)services.Random.NextInt64());
+    /// <remarks>The upper half of the numbers belongs to <see cref="LeaderLease"/>.</remarks>
+    private ulong _lastNumber = (ulong)services.Random.NextInt64() / 2;
     private int _ticks;
 
     public bool IsEmpty => _waiting.Count == 0;
 
     public void Add(ReadBarrier barrier, RaftNode node)
     {
-        barrier.Deadline = services.Now + services.Options.ProposalTimeout.Ticks;
+        barrier.AskedAt = services.Now;
         _waiting.Add(++_lastNumber, barrier);
         node.ReadIndex(_lastNumber);
     }
 
-    /// <summary>Records the commit index that the leader confirmed for a read.</summary>
-    public void OnConfirmed(in ReadState read)
+    /// <summary>Records the commit index that the leader confirmed for a read. Returns when it was asked; null if it does not wait here.</summary>
+    public long? OnConfirmed(in ReadState read)
     {
-        if (_waiting.TryGetValue(read.Context, out var barrier))
+        if (!_waiting.TryGetValue(read.Context, out var barrier))
         {
-            barrier.Index = Math.Max(1, read.Index);
+            return null;
         }
+
+        barrier.Index = Math.Max(1, read.Index);
+        return barrier.AskedAt;
     }
 
     /// <summary>Releases the confirmed reads whose index is at most <paramref name="applied"/>.</summary>
@@ -47,8 +51,8 @@ internal sealed class ReadBarriers(ReplicaServices services)
     /// <summary>Fails the reads whose deadline has passed.</summary>
     public void Expire()
     {
-        var now = services.Now;
-        foreach (var (number, barrier) in _waiting.Where(pair => pair.Value.Deadline <= now).ToList())
+        var latest = services.Now - services.Options.ProposalTimeout.Ticks;
+        foreach (var (number, barrier) in _waiting.Where(pair => pair.Value.AskedAt <= latest).ToList())
         {
             _waiting.Remove(number);
             barrier.Fail(ProposalQueue.NoQuorum());
@@ -93,8 +97,11 @@ internal sealed class ReadBarrier(Replica replica) : ReplicaTask(replica)
 
     public Task Passed => _passed.Task;
 
-    /// <summary>When the read times out; set by its replica.</summary>
-    public long Deadline { get; set; }
+    /// <summary>When its replica took the read.</summary>
+    public long AskedAt { get; set; }
+
+    /// <summary>Whether a leader is to go on renewing the lease that it gets by this read.</summary>
+    public bool KeepsLease { get; init; }
 
     /// <summary>The index that must be applied; 0 until a leader has confirmed it.</summary>
     public ulong Index { get; set; }

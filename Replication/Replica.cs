@@ -22,12 +22,6 @@ internal sealed partial class Replica
     private bool _isRetired;
     private bool _isLeaderLost;
     private long _leadingSince;
-    private long _confirmedAt;
-
-    /// <summary>Counts the events that put leadership in doubt (sleep, transfer). The next field holds the count at the last confirmation.</summary>
-    private int _doubts;
-    private int _confirmedDoubts;
-    private volatile bool _isHandingOver;
     private volatile bool _isLeading;
     private ReplicaId? _publishedLeader;
     private string? _knownLeader;
@@ -51,6 +45,7 @@ internal sealed partial class Replica
         _position.AppliedTerm = start.Term;
         _position.HardState = new HardState(start.Term, 0, start.Index);
         _isUntouched = recovered is null;
+        Promise = new VotePromise(services.Store.Identity.Epoch > 1 ? services.Options.SuspectAfter.Ticks : 0);
         if (recovered is not null)
         {
             Recover(recovered);
@@ -131,14 +126,16 @@ internal sealed partial class Replica
     public bool IsLeading => _isLeading;
 
     /// <summary>
-    /// Whether this replica leads and no other can have been elected: since its leadership was last confirmed, a majority has heard its silo without a gap. A
-    /// silo that stalled or is cut off does not know of its successor, but can tell by its own clock that there may be one. Any thread.
+    /// Whether this replica leads and no other can have been elected. A silo that stalled or is cut off does not know of its successor, but can tell by its own
+    /// clock that there may be one. A leader that is not the only voter has no lease before <see cref="ConfirmLeadingAsync"/>. Any thread.
     /// </summary>
-    /// <remarks>
-    /// A sleeping leader has no lease: a follower that is woken without it may vote after a while. The leader must confirm its leadership when it wakes, as it
-    /// must after a failed transfer.
-    /// </remarks>
-    public bool HoldsLease => _isLeading && (IsAlone || (!_isHandingOver && IsConfirmed && HasBeenHeard(Membership)));
+    public bool HoldsLease => _isLeading && (IsAlone || Lease.IsHeld(_services.Now));
+
+    /// <summary>For the driver. Like <see cref="Promise"/>, it outlasts the replica's sleep.</summary>
+    public LeaderLease Lease { get; } = new();
+
+    /// <summary>For the driver.</summary>
+    public VotePromise Promise { get; }
 
     /// <summary>Whether a majority of the voters are on this silo or on live silos. Any thread.</summary>
     public bool ReachesMajority => Membership is { Voters.Count: > 0 } members
@@ -236,24 +233,14 @@ internal sealed partial class Replica
     }
 
     /// <summary>Completed when everything that was committed anywhere before this call is applied here. Any thread.</summary>
-    public Task PassBarrierAsync()
+    public Task PassBarrierAsync() => ConfirmLeadingAsync(keepsLease: false);
+
+    /// <summary>Passes a barrier, which gives a leader its lease. With <paramref name="keepsLease"/> that is renewed until the group sleeps. Any thread.</summary>
+    public Task ConfirmLeadingAsync(bool keepsLease = true)
     {
-        var barrier = new ReadBarrier(this);
+        var barrier = new ReadBarrier(this) { KeepsLease = keepsLease };
         Post(barrier);
         return barrier.Passed;
-    }
-
-    /// <summary>Confirms with a quorum that this replica still leads, after which it may hold its lease again. Any thread.</summary>
-    public async Task ConfirmLeadingAsync()
-    {
-        var asked = _services.Now;
-        var doubts = Volatile.Read(ref _doubts);
-        await PassBarrierAsync();
-        if (_isLeading)
-        {
-            Volatile.Write(ref _confirmedAt, asked);
-            Volatile.Write(ref _confirmedDoubts, doubts);
-        }
     }
 
     /// <summary>
@@ -333,7 +320,12 @@ internal sealed partial class Replica
             _isLeading = isLeading;
             _departure = Departure.None;
             _leadingSince = _services.Now;
-            Volatile.Write(ref _confirmedDoubts, _doubts);
+            if (!isLeading)
+            {
+                Lease.End();
+                Lease.IsWanted = false;
+            }
+
             if (Group != GroupId.Metadata)
             {
                 _services.Led.Add(isLeading ? 1 : -1);
@@ -498,16 +490,6 @@ internal sealed partial class Replica
     /// <summary>Whether this replica is the only voter, and so needs no other. Any thread.</summary>
     public bool IsAloneHere => Membership is { Voters: [var only], VotersOutgoing.Count: 0 } && only == Id.Value;
 
-    private bool IsConfirmed => Volatile.Read(ref _confirmedDoubts) == Volatile.Read(ref _doubts);
-
-    private bool HasBeenHeard(ConfState members)
-    {
-        var since = Math.Max(Volatile.Read(ref _leadingSince), Volatile.Read(ref _confirmedAt));
-        var now = _services.Now;
-        return _services.Liveness.HaveMostHeard(members.Voters, Id.Silo, since, now)
-            && (members.VotersOutgoing.Count == 0 || _services.Liveness.HaveMostHeard(members.VotersOutgoing, Id.Silo, since, now));
-    }
-
     private bool ReachesMost(IReadOnlyList<ulong> voters)
     {
         var missing = (voters.Count / 2) + 1;
@@ -521,13 +503,6 @@ internal sealed partial class Replica
 
     private void PublishLeader()
     {
-        var isHandingOver = _driver is { Node.TransferTarget: not 0 };
-        if (isHandingOver && !_isHandingOver)
-        {
-            Volatile.Write(ref _doubts, _doubts + 1);
-        }
-
-        _isHandingOver = isHandingOver;
         if (Leader != _publishedLeader)
         {
             _publishedLeader = Leader;
@@ -561,7 +536,7 @@ internal sealed partial class Replica
 
     private void Rest(in HibernatedNode asleep, TimeSpan? due)
     {
-        Volatile.Write(ref _doubts, _doubts + 1);
+        Lease.IsWanted = false;
         _asleep = asleep;
         _driver = null;
         _worker.SetAwake(this, isAwake: false);

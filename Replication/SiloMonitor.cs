@@ -55,7 +55,7 @@ internal sealed class SiloMonitor(ReplicaServices services, IReadOnlyList<Replic
 
     public void OnHeartbeat(SiloNumber from, Heartbeat heartbeat)
     {
-        services.Liveness.OnHeartbeat(from, heartbeat.Sent, heartbeat.Echo, services.Peers.Current.Start);
+        services.Liveness.OnSent(from, heartbeat.Sent);
         services.Liveness.OnClock(from, new TimeSpan((heartbeat.WallClock - WallClock) / 100));
         balance.OnHeartbeat(from, heartbeat);
         foreach (var group in services.Stopped.OnHeartbeat(from, heartbeat.Stopped))

@@ -176,7 +176,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         if (!underLease || !HoldsLease)
         {
             // The other replicas' answers may also renew the lease.
-            await ConfirmLeadingAsync();
+            await _replica.ConfirmLeadingAsync(keepsLease: underLease);
         }
 
         if (IsEnded)

@@ -6,10 +6,6 @@ namespace Bayou.Replication.Peers;
 /// Tracks which silos are alive, from their heartbeats and the state of the links. Groups ask here about their leader's silo instead of exchanging heartbeats
 /// of their own. Pure: time is an argument, in ticks of 100 ns from any fixed origin. A silo that was never heard of is neither alive nor suspected. Any
 /// thread.
-/// <para>
-/// Heartbeats are echoed, so it also knows when each peer last heard this silo. A peer that has heard this silo within <see cref="Lease"/> does not suspect it
-/// yet, whatever happens on the network, and does not help to replace this silo's leaders while their replicas are awake.
-/// </para>
 /// </summary>
 internal sealed class PeerLiveness(TimeSpan suspectAfter)
 {
@@ -17,7 +13,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
     private readonly SortedDictionary<SiloNumber, Peer> _peers = [];
     private long _lookedAt;
 
-    /// <summary>How long a heard heartbeat protects this silo's leaders: shorter than the suspicion timeout by more than clocks drift in that time.</summary>
+    /// <summary>The length of a <see cref="LeaderLease"/>: shorter than a promise, the suspicion timeout, by more than clocks drift in that time.</summary>
     public TimeSpan Lease { get; } = suspectAfter * 0.7;
 
     /// <summary>How long no other leader can exist after a leader was last sure to be the only one.</summary>
@@ -112,7 +108,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
             var heard = peer.Heard == start ? HeardStart.Same : peer.Heard == SiloStart.None ? HeardStart.First : HeardStart.Newer;
             if (heard == HeardStart.Newer)
             {
-                (peer.Sent, peer.Echo) = (0, 0);
+                peer.Sent = 0;
             }
 
             peer.Newest = start;
@@ -123,27 +119,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         }
     }
 
-    /// <summary>
-    /// Records a heartbeat's send time, by the peer's clock, and its echo: the send time of the latest heartbeat that the peer has from this silo, by this
-    /// silo's clock. An echo meant for an earlier start than <paramref name="own"/> is ignored.
-    /// </summary>
-    public void OnHeartbeat(SiloNumber silo, long sent, long echo, SiloStart own)
-    {
-        lock (_gate)
-        {
-            if (_peers.TryGetValue(silo, out var peer))
-            {
-                peer.Sent = Math.Max(peer.Sent, sent);
-                if (peer.Told == own && echo > peer.Echo)
-                {
-                    peer.HeardSince = peer.Echo == 0 || echo - peer.Echo > Lease.Ticks ? echo : peer.HeardSince;
-                    peer.Echo = echo;
-                }
-            }
-        }
-    }
-
-    /// <summary>Records a send time, by the peer's clock, that arrived outside a heartbeat.</summary>
+    /// <summary>Records a send time, by the peer's clock.</summary>
     public void OnSent(SiloNumber silo, long sent)
     {
         lock (_gate)
@@ -162,25 +138,6 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         {
             return _peers.TryGetValue(silo, out var peer) ? peer.Sent : 0;
         }
-    }
-
-    /// <summary>
-    /// Whether a majority of these replicas are on this silo, or on silos that have heard it without a gap from <paramref name="since"/> until less than a
-    /// <see cref="Lease"/> ago. Those replicas still follow the leader that they followed then.
-    /// </summary>
-    public bool HaveMostHeard(IReadOnlyList<ulong> replicas, SiloNumber own, long since, long now)
-    {
-        var count = 0;
-        lock (_gate)
-        {
-            foreach (var replica in replicas)
-            {
-                var silo = new ReplicaId(replica).Silo;
-                count += silo == own || (_peers.TryGetValue(silo, out var peer) && peer.HasHeard(since, now - Lease.Ticks)) ? 1 : 0;
-            }
-        }
-
-        return count > replicas.Count / 2;
     }
 
     /// <summary>Records how far a silo's wall clock, as sent in its heartbeat, is ahead of ours.</summary>
@@ -310,15 +267,7 @@ internal sealed class PeerLiveness(TimeSpan suspectAfter)
         /// <summary>The latest send time received from the peer, by the peer's clock.</summary>
         public long Sent { get; set; }
 
-        /// <summary>Send time of this silo's latest heartbeat that the peer has heard, by this silo's clock.</summary>
-        public long Echo { get; set; }
-
-        /// <summary>Since when the peer has heard this silo without a gap, by this silo's clock.</summary>
-        public long HeardSince { get; set; }
-
         public TimeSpan ClockAhead { get; set; }
-
-        public bool HasHeard(long since, long until) => Echo != 0 && Echo > until && HeardSince <= since;
 
         public bool IsStale(SiloStart start, SiloStart follows) =>
             start != Newest && !(start.IsNewerThan(Newest) && (Newest == SiloStart.None || follows == Newest));

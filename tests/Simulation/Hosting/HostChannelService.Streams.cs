@@ -20,9 +20,17 @@ internal sealed partial class HostChannelService
 
     public Task<ServiceReply> UpdateStreamAsync(StreamSettings stream) => ChangeStreamAsync(stream, () => _host.Metadata.UpdateStreamAsync(stream));
 
-    /// <summary>Reads the newest message of a subject.</summary>
-    public Task<ServiceReply> ReadAsync(string channel, string subject) => AskAsync(channel, async replica =>
-        ServiceReply.Served with { Message = await MessageLookup.FindAsync(replica, new MessageQuery(Subject: subject)) });
+    /// <summary>Reads the newest message of a subject, as the channel's grain does.</summary>
+    public Task<ServiceReply> ReadAsync(string channel, string subject) => AskAsync(
+        channel,
+        async replica => ServiceReply.Served with { Message = await MessageLookup.FindAsync(replica, new MessageQuery(Subject: subject)) },
+        underLease: true);
+
+    /// <summary>The same as a gateway does with a replica in its own process.</summary>
+    public async Task<ServiceReply> ReadDirectlyAsync(string channel, string subject) =>
+        _host.FindChannel(new ChannelName(channel)) is IChannelPort local && await local.TryReadAsync(new MessageQuery(Subject: subject)) is { } message
+            ? ServiceReply.Served with { Message = message }
+            : ServiceReply.Elsewhere(null);
 
     /// <summary>Reads all messages of a stream.</summary>
     public Task<ServiceReply> ScanAsync(string channel) => AskAsync(channel, async replica =>

@@ -187,6 +187,15 @@ internal sealed class HostSilo(SiloEnvironment environment) : IVirtualEndpoint
         }
     }
 
+    /// <summary>Hands a channel over to another silo; returns whether this one leads it no more.</summary>
+    public Task<bool> TransferAsync(string channel, string to) =>
+        Find(channel) is { IsLeading: true } replica && Metadata is { } metadata
+            ? _host!.TransferAsync(replica.Group, metadata.Silos.All.First(silo => silo.Value.Identity.Name == to).Key)
+            : Task.FromResult(false);
+
+    /// <summary>This silo's replica of a channel; null if it has none.</summary>
+    public ChannelReplica? Find(string channel) => _host?.FindChannel(new ChannelName(channel));
+
     /// <summary>Reads every committed message of a channel on this silo, oldest first; false if it cannot read the channel.</summary>
     public bool TryRead(string channel, Action<ulong, ReadOnlyMemory<byte>> onMessage)
     {
@@ -270,8 +279,6 @@ internal sealed class HostSilo(SiloEnvironment environment) : IVirtualEndpoint
             _service.Start();
         }
     }
-
-    private ChannelReplica? Find(string channel) => _host?.FindChannel(new ChannelName(channel));
 
     /// <summary>
     /// Whether this silo votes wherever it is to have a replica, and no data are missing, nor will turn out to be, in groups that it does not know yet.

@@ -21,9 +21,6 @@ public sealed class VirtualNetwork(EventLoop loop, Random random)
     /// <summary>Called for every frame that is lost, repeated or overtaken, with its fate.</summary>
     public Action<FrameFate>? OnFate { get; set; }
 
-    /// <summary>Called for a machine that another is about to take for gone, though a process runs there, maybe a later one.</summary>
-    public Action<string>? TakenForGone { get; set; }
-
     /// <summary>Whether any direction is cut.</summary>
     public bool IsCut => _directions.Values.Any(static direction => direction.IsCut);
 
@@ -187,11 +184,6 @@ public sealed class VirtualNetwork(EventLoop loop, Random random)
         // A new process of the peer is another link: the old one goes down first.
         port.Links[peer] = known is null ? reachable : null;
         loop.Trace.Write(observer, $"link to {peer} is {(known is null ? "up" : "down")}");
-        if (known is not null && PortOf(peer).Process is not null)
-        {
-            TakenForGone?.Invoke(peer);
-        }
-
         process.Execute(() => Tell(port.Endpoint!, peer, isUp: known is null));
         ReviewLink(observer, peer, isProcessGone: false);
     }

@@ -104,4 +104,13 @@ public enum Happening
 
     /// <summary>A client read and judged a stream with TTLs, schedules and atomic batches.</summary>
     TimersJudged,
+
+    /// <summary>A leader answered a read without asking the other replicas.</summary>
+    ReadUnderLease,
+
+    /// <summary>A leader handed over because it was told to.</summary>
+    Transferred,
+
+    /// <summary>A leader was told to hand over, and no successor took over in time.</summary>
+    TransferFailed,
 }

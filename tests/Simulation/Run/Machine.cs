@@ -172,6 +172,9 @@ public sealed class Machine
     /// <summary>Has a stream go on with other settings. <paramref name="answered"/> gets whether it does.</summary>
     internal void UpdateStream(StreamSettings stream, Action<bool> answered) => Ask(() => Program!.UpdateStreamAsync(stream), answered, lost: false);
 
+    /// <summary>Has the program hand a channel over to another silo. <paramref name="answered"/> gets whether it leads the channel no more.</summary>
+    internal void Transfer(string channel, string to, Action<bool> answered) => Ask(() => Program!.TransferAsync(channel, to), answered, lost: false);
+
     private void Ask<T>(Func<Task<T>> ask, Action<T> answered, T lost)
     {
         var unanswered = () => answered(lost);

@@ -10,15 +10,12 @@ namespace Bayou.Simulation.Run;
 /// </summary>
 public sealed class RunOracle(RunStatistics statistics, Trace trace)
 {
-    private static readonly TimeSpan WrongLinkAftermath = TimeSpan.FromSeconds(2);
-
     private readonly Dictionary<(GroupId Group, ulong Term), string> _leaders = [];
     private readonly Dictionary<GroupId, string> _lastLeader = [];
     private readonly Dictionary<(GroupId Group, ulong Index), (ulong Term, uint Hash, string Silo)> _applied = [];
     private readonly Dictionary<(GroupId Group, ulong Index, ulong Term), uint> _appended = [];
     private readonly Dictionary<(string Silo, GroupId Group), ulong> _appliedTo = [];
     private readonly SortedDictionary<string, Func<GroupId, bool>> _leases = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, TimeSpan> _takenForGone = [];
 
     /// <summary>For each term the newest entry that was applied while no later term had a leader: it was committed in that term, or before.</summary>
     private readonly Dictionary<GroupId, SortedDictionary<ulong, ulong>> _committedBy = [];
@@ -37,6 +34,9 @@ public sealed class RunOracle(RunStatistics statistics, Trace trace)
 
     /// <summary>Called with the latest leader of a group when it applies its first entry since the election.</summary>
     public Action<string, GroupId> FirstApplied { get; set; } = static (_, _) => { };
+
+    /// <summary>Called with a complaint when two replicas hold the lease of one group.</summary>
+    public Action<string> LeasesOverlap { get; set; } = static complaint => throw new SimulationFailureException(complaint);
 
     /// <summary>Notes that a replica has won an election; <paramref name="lastIndex"/> is the end of its log.</summary>
     public void OnElected(string silo, GroupId group, ulong term, ulong lastIndex)
@@ -63,12 +63,6 @@ public sealed class RunOracle(RunStatistics statistics, Trace trace)
         Elected(silo, group);
         Moment();
     }
-
-    /// <summary>
-    /// Notes that a silo is taken for gone though its process runs. A real link reports that only where nothing listens any more: no lease can stand a link
-    /// that is wrong.
-    /// </summary>
-    public void OnTakenForGone(string silo, TimeSpan now) => _takenForGone[silo] = now;
 
     /// <summary>Sets the function that asks the process on a silo whether it holds the lease of a group; null once it has ended.</summary>
     public void SetLease(string silo, Func<GroupId, bool>? holds)
@@ -206,18 +200,17 @@ public sealed class RunOracle(RunStatistics statistics, Trace trace)
 
     private void CheckLeases(GroupId group)
     {
-        var now = trace.Now;
         string? holder = null;
         foreach (var (silo, holds) in _leases)
         {
-            if (!holds(group) || now - _takenForGone.GetValueOrDefault(silo, TimeSpan.MinValue / 2) < WrongLinkAftermath)
+            if (!holds(group))
             {
                 continue;
             }
 
             if (holder is not null)
             {
-                throw new SimulationFailureException($"Both {holder} and {silo} are sure to lead group {group.Value}.");
+                LeasesOverlap($"Both {holder} and {silo} are sure to lead group {group.Value}.");
             }
 
             holder = silo;

@@ -23,7 +23,7 @@ public sealed class SimulatedCluster : IDisposable
         Trace = trace;
         Loop = new EventLoop(trace);
         Oracle = new RunOracle(Statistics, trace);
-        Network = new VirtualNetwork(Loop, new Random(random.Next())) { OnFate = OnFate, TakenForGone = silo => Oracle.OnTakenForGone(silo, Loop.Now) };
+        Network = new VirtualNetwork(Loop, new Random(random.Next())) { OnFate = OnFate };
         Inboxes = new VirtualInboxes(Loop, Network, Statistics, new Random(plan.Variation)) { LossRate = plan.Subscribers.LossRate };
         Consumers = new ConsumerInboxes(Loop, Network, Statistics, new Random(plan.Variation)) { LossRate = plan.Streams.LossRate };
         foreach (var name in plan.Silos)

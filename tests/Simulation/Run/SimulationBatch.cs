@@ -16,6 +16,9 @@ public sealed class SimulationBatch(long events)
     /// <summary>Whether the batch ends with the first failure.</summary>
     public bool StopsAtFailure { get; init; }
 
+    /// <summary>Distance between two seeds.</summary>
+    public int Step { get; init; } = 1;
+
     /// <summary>Called after every run, for one at a time.</summary>
     public Action<RunResult> Finished { get; set; } = static _ => { };
 
@@ -24,7 +27,7 @@ public sealed class SimulationBatch(long events)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(jobs, 1);
-        (_next, _last) = (firstSeed, checked(firstSeed + count - 1));
+        (_next, _last) = (firstSeed, checked(firstSeed + ((count - 1) * Step)));
         Thread[] threads = [.. Enumerable.Range(0, Math.Min(jobs, count)).Select(_ => new Thread(Work) { IsBackground = true })];
         Array.ForEach(threads, static thread => thread.Start());
         foreach (var thread in threads)
@@ -86,7 +89,7 @@ public sealed class SimulationBatch(long events)
                 return false;
             }
 
-            _next++;
+            _next += Step;
             _underWay.Add(seed);
             return true;
         }

@@ -1,5 +1,6 @@
 using Bayou.Checker;
 using Bayou.Simulation.Engine;
+using Bayou.Simulation.Leases;
 using Bayou.Simulation.Swarm;
 using Bayou.Simulation.Workload;
 using Bayou.Storage;
@@ -75,7 +76,7 @@ public sealed class SimulationRun
     /// <summary>Names of the channels, those of streams included.</summary>
     private IReadOnlyList<string> Channels { get; }
 
-    /// <summary>Runs a seed. Faults of the program are in the result, and never thrown.</summary>
+    /// <summary>Runs a seed, some as a <see cref="LeaseRun"/>. Faults of the program are in the result, and never thrown.</summary>
     /// <param name="seed">What everything follows from.</param>
     /// <param name="events">How many events the first part has.</param>
     /// <param name="output">Gets the trace, if anybody wants it.</param>
@@ -83,13 +84,20 @@ public sealed class SimulationRun
     {
         var random = new Random(seed);
         var trace = new Trace(output);
-        var plan = SwarmPlan.Draw(random);
+        var plan = LeaseRun.IsFor(seed) ? LeaseRun.Narrow(SwarmPlan.Draw(random)) : SwarmPlan.Draw(random);
         using var cluster = new SimulatedCluster(plan, random, trace);
         trace.Write("run", $"seed {seed}: {plan}");
         Exception? failure = null;
         try
         {
-            new SimulationRun(cluster, random).Execute(events);
+            if (LeaseRun.IsFor(seed))
+            {
+                LeaseRun.Execute(cluster, random, events);
+            }
+            else
+            {
+                new SimulationRun(cluster, random).Execute(events);
+            }
         }
         catch (Exception e)
         {

@@ -164,60 +164,14 @@ public sealed class PeerLivenessTests
     }
 
     [Fact]
-    public void Majority_HasHeard_WhatItEchoes()
+    public void RestartOfASilo_DiscardsTheTimeThatItSent()
     {
-        Echo(One, 100);
-        Assert.True(HasMajorityHeard(since: 100, now: 449));
-        Assert.False(HasMajorityHeard(since: 99, now: 449));
-        Assert.False(HasMajorityHeard(since: 100, now: 450));
+        Hear(One, Start(1), 0);
+        _liveness.OnSent(One, 7);
         Assert.Equal(7, _liveness.EchoFor(One));
-
-        Echo(One, 400);
-        Assert.True(HasMajorityHeard(since: 100, now: 749));
-    }
-
-    [Fact]
-    public void GapBetweenEchoes_LongerThanALease_DiscardsTheEarlierEchoes()
-    {
-        Echo(One, 100);
-        Echo(One, 451);
-        Assert.False(HasMajorityHeard(since: 450, now: 500));
-        Assert.True(HasMajorityHeard(since: 451, now: 500));
-    }
-
-    [Fact]
-    public void RestartOfASilo_DiscardsItsEchoes()
-    {
-        Echo(One, 100);
         Hear(One, Start(2), 1, follows: Start(1));
-        Assert.False(HasMajorityHeard(since: 100, now: 101));
         Assert.Equal(0, _liveness.EchoFor(One));
     }
-
-    [Fact]
-    public void Echo_ToAnEarlierStart_SaysNothing()
-    {
-        Echo(One, 100, to: Start(8));
-        Assert.False(HasMajorityHeard(since: 100, now: 101));
-    }
-
-    [Fact]
-    public void MinorityThatHasHeard_IsNotEnough()
-    {
-        Echo(One, 100);
-        Assert.False(HasMajorityHeard(since: 100, now: 101, One, Two, Own, new SiloNumber(4)));
-    }
-
-    /// <summary>Reports that a silo has received the heartbeat that this one sent at some time.</summary>
-    private void Echo(SiloNumber silo, long time, SiloStart? to = null)
-    {
-        Hear(silo, Start(1), 0);
-        _liveness.OnTold(silo, to ?? OwnStart);
-        _liveness.OnHeartbeat(silo, sent: 7, echo: time, OwnStart);
-    }
-
-    private bool HasMajorityHeard(long since, long now, params SiloNumber[] silos) =>
-        _liveness.HaveMostHeard([.. (silos.Length > 0 ? silos : [One, Two, Own]).Select(static silo => new ReplicaId(silo).Value)], Own, since, now);
 
     private static SiloStart Start(ulong epoch, ushort nonce = 0) => new(epoch, nonce);
 
