@@ -72,7 +72,11 @@ internal sealed class GatewayListeners(
             }
 
             var passed = known == _client || known == _webSocket ? gate : null;
-            listener = new PatientListener(listener, (IPEndPoint)endpoint, KindOf(endpoint), room, time, logger, passed) { Refusals = registry.Refusals };
+            listener = new PatientListener(listener, (IPEndPoint)endpoint, KindOf(endpoint), room, time, logger, passed)
+            {
+                Refusals = registry.Refusals,
+                NeverWaits = known == _cluster,
+            };
             known.TrySetResult(listener);
             return listener;
         }

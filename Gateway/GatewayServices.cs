@@ -13,6 +13,7 @@ using Bayou.Gateway.Uplinks;
 using Bayou.Gateway.WebSockets;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
@@ -101,6 +102,7 @@ public static class GatewayServices
             static provider => new AdvertisedAddresses(provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<GatewayEndpoints>()));
         services.AddSingleton<ReceiveBufferPool>();
         services.AddSingleton<IMemoryPoolFactory<byte>>(static provider => provider.GetRequiredService<ReceiveBufferPool>());
+        services.AddSingleton<IStartupFilter, LobbyExit>();
         services.Configure<SocketTransportOptions>(ConfigureTransport);
         services.Configure<KestrelServerOptions>(kestrel => ConfigureListeners(kestrel, endpoints, options, room));
     }
@@ -238,7 +240,7 @@ public static class GatewayServices
         {
             kestrel.Listen(monitoring, page =>
             {
-                page.Use(room.Hold);
+                page.Use(room.Hold).Use(new Lobby(options.MaxSockets).Hold);
                 if (options is { IsMonitoringEncrypted: true, Tls: { } tls })
                 {
                     page.UseTlsOfPages(tls);
@@ -250,7 +252,7 @@ public static class GatewayServices
         {
             kestrel.Listen(cluster, route =>
             {
-                route.Use(room.Hold);
+                route.Use(room.Hold).Use(new Lobby(options.MaxSockets).Hold);
                 if (options.Cluster?.Tls is { } tls)
                 {
                     route.UseTlsOfRoutes(tls);
@@ -262,7 +264,7 @@ public static class GatewayServices
 
         if (endpoints.Dashboard is { } dashboard)
         {
-            kestrel.Listen(dashboard, page => page.Use(room.Hold).Use(DashboardConnection.Mark));
+            kestrel.Listen(dashboard, page => page.Use(room.Hold).Use(new Lobby(options.MaxSockets).Hold).Use(DashboardConnection.Mark));
         }
     }
 }

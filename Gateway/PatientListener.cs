@@ -28,6 +28,9 @@ internal sealed partial class PatientListener(
     /// <summary>Counts the pauses; null to count none.</summary>
     public RefusalCounts? Refusals { get; init; }
 
+    /// <summary>Whether callers get a slot beyond the capacity, so that those of other ports cannot keep them out. A <see cref="Lobby"/> must limit them.</summary>
+    public bool NeverWaits { get; init; }
+
     /// <summary>The configured address with the bound port. A dual-stack socket would report a different address.</summary>
     public EndPoint EndPoint => inner.EndPoint is IPEndPoint bound ? new IPEndPoint(configured.Address, bound.Port) : inner.EndPoint;
 
@@ -94,6 +97,12 @@ internal sealed partial class PatientListener(
     /// <summary>Takes a connection slot, waiting for one if necessary. Once the listener is unbound, takes it even beyond the limit.</summary>
     private async ValueTask WaitForRoomAsync(CancellationToken cancellationToken)
     {
+        if (NeverWaits)
+        {
+            room.Take();
+            return;
+        }
+
         for (var pause = FirstPause; !room.TryTake(); pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
         {
             Refusals?.Count(Refusal.OpenFiles);

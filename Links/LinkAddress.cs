@@ -3,9 +3,9 @@ using System.Net.Sockets;
 
 namespace Bayou.Links;
 
-/// <summary>Where another server accepts connections: on a dedicated port or, with a ticket, on its route port.</summary>
+/// <summary>Where another server accepts connections: on a dedicated port or on its route port.</summary>
 /// <param name="EndPoint">The address and the port.</param>
-/// <param name="Ticket">Admits callers to the route port. A server tells it only to servers that have logged in on a route.</param>
+/// <param name="Ticket">Admits callers; empty where none is asked for. A server tells it only to servers that have logged in on a route.</param>
 public sealed record LinkAddress(EndPoint EndPoint, Guid Ticket = default)
 {
     /// <summary>Opens a connection for one kind of call.</summary>

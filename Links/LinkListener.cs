@@ -40,7 +40,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
             _isOpen = true;
         }
 
-        _port?.Start(Take);
+        _port?.Start(caller => _options.Admit(caller, Take));
     }
 
     /// <summary>Serves a connection. Before the start and after disposal it closes the socket instead.</summary>
@@ -110,7 +110,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
         {
             LogRefused(name, exception.Message);
         }
-        catch (Exception exception) when (exception is IOException or OperationCanceledException or SocketException)
+        catch (Exception exception) when (exception is IOException or OperationCanceledException or SocketException or ObjectDisposedException)
         {
             // The caller is gone, or this silo is stopping. A peer that still needs the link connects again.
         }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 
 namespace Bayou.Links;
 
@@ -13,6 +14,9 @@ public sealed record LinkOptions
 
     /// <summary>Where to listen, if the process listens. Port 0 takes a free port; null if all connections come over the route port.</summary>
     public IPEndPoint? Listen { get; init; } = new(IPAddress.Loopback, 0);
+
+    /// <summary>Takes each caller of <see cref="Listen"/>, and closes it or passes it to the given action. Default: all are passed.</summary>
+    public Action<Socket, Action<Socket>> Admit { get; init; } = static (caller, take) => take(caller);
 
     /// <summary>How links are encrypted; null for not at all.</summary>
     public LinkEncryption? Encryption { get; init; }

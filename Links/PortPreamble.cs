@@ -3,7 +3,8 @@ using System.Security.Cryptography;
 namespace Bayou.Links;
 
 /// <summary>
-/// First bytes of a connection to the route port that is not a route. The connection then goes on as on a dedicated port, with TLS if the cluster has it.
+/// First bytes of a connection to the route port that is not a route, and of one to a dedicated port where the cluster has a login. The connection then goes
+/// on with TLS if the cluster has it.
 /// <code>
 ///   'B' 'Y' 'P'   u8 use   ticket, 16 bytes
 /// </code>
@@ -17,6 +18,9 @@ public static class PortPreamble
     public const byte Mark = (byte)'B';
 
     public static byte[] Encode(PortUse use, Guid ticket) => [.. "BYP"u8, (byte)use, .. ticket.ToByteArray()];
+
+    /// <summary>Whether the first bytes of a connection, however few, are those of a preamble.</summary>
+    public static bool Begins(ReadOnlySpan<byte> first) => first.StartsWith("BYP"u8) || "BYP"u8.StartsWith(first);
 
     /// <summary>The kind of a call that has the right ticket; null for any other.</summary>
     public static PortUse? Read(ReadOnlySpan<byte> bytes, Guid ticket) =>

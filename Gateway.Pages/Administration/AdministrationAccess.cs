@@ -5,7 +5,7 @@ namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>
 /// Checks which callers may change the cluster: any caller on this machine and, where that is allowed, any caller with the credentials that clients need. A
-/// request that a web page sends from a browser on this machine does not count as local.
+/// request that a web page sends from a browser on this machine does not count as local, unless the page is the dashboard.
 /// </summary>
 internal sealed class AdministrationAccess(CurrentSettings settings)
 {
@@ -13,15 +13,10 @@ internal sealed class AdministrationAccess(CurrentSettings settings)
     /// <param name="remote">The caller's address.</param>
     /// <param name="origin">The <c>Origin</c> header; null or empty if the request is not from a browser.</param>
     /// <param name="authorization">The <c>Authorization</c> header; null or empty if there is none.</param>
-    /// <param name="dashboard">The dashboard's own origin if the request came to the dashboard's port, which has a login; null on any other port.</param>
+    /// <param name="dashboard">The dashboard's own origin if the request came to the dashboard's port; null on any other port.</param>
     public AdministrationRefusal? Refuse(IPAddress? remote, string? origin, string? authorization, string? dashboard = null)
     {
-        if (dashboard is not null && (string.IsNullOrEmpty(origin) || origin == dashboard))
-        {
-            return null;
-        }
-
-        if (!string.IsNullOrEmpty(origin))
+        if (!string.IsNullOrEmpty(origin) && origin != dashboard)
         {
             return new(StatusCodes.Status403Forbidden, "Web pages may look at the cluster, and not change it.");
         }

@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.RegularExpressions;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Microsoft.Extensions.Logging;
@@ -27,13 +26,13 @@ internal sealed partial class ProtocolTrace(ILogger logger, Connection connectio
         var text = Text(arguments);
         if (name == "CONNECT")
         {
-            text = Secrets().Replace(text, "[REDACTED]");
+            text = LoggedText.OfConnect(text);
         }
 
         LogReceived(logger, connection, arguments.IsEmpty ? name : $"{name} {text}");
     }
 
-    /// <summary>Logs a received payload, preceded by its headers.</summary>
+    /// <summary>Logs a received payload, preceded by its headers. JWTs are redacted.</summary>
     public void OnPayload(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload)
     {
         if (showsHeadersOnly)
@@ -48,12 +47,18 @@ internal sealed partial class ProtocolTrace(ILogger logger, Connection connectio
         }
 
         byte[] bytes = [.. headers, .. payload];
+        if (bytes.AsSpan().IndexOf(".eyJ"u8) >= 0)
+        {
+            // Latin-1 keeps all other bytes as they are.
+            bytes = Encoding.Latin1.GetBytes(LoggedText.WithoutTokens(Encoding.Latin1.GetString(bytes)));
+        }
+
         var isCut = maxPayloadBytes > 0 && bytes.Length > maxPayloadBytes;
         var quoted = GoQuote.Quote(isCut ? bytes.AsSpan(0, maxPayloadBytes) : bytes);
         LogPayload(logger, connection, isCut ? $"{quoted[..(maxPayloadBytes + 1)]}...\"" : quoted);
     }
 
-    /// <summary>Logs a sent control line, except INFO and the no-responders status.</summary>
+    /// <summary>Logs a sent control line, except INFO and the no-responders status. Secrets are redacted.</summary>
     public void OnSent(ReadOnlySpan<byte> line)
     {
         if (line.StartsWith("INFO "u8) || line.StartsWith("HMSG "u8))
@@ -65,6 +70,11 @@ internal sealed partial class ProtocolTrace(ILogger logger, Connection connectio
         if (text.StartsWith("-ERR '", StringComparison.Ordinal))
         {
             text = $"-ERR {text["-ERR '".Length..^1]}";
+        }
+        else if (text.StartsWith("CONNECT ", StringComparison.Ordinal))
+        {
+            // The INFO of a route follows in the same bytes.
+            text = LoggedText.OfConnect(text.Split('\r')[0]);
         }
 
         LogSent(logger, connection, text.TrimStart('+'));
@@ -120,10 +130,6 @@ internal sealed partial class ProtocolTrace(ILogger logger, Connection connectio
     public void OnSubscriptionEnded(ReadOnlySpan<byte> sid) => LogEnded(logger, connection, Text(sid));
 
     private static string Text(ReadOnlySpan<byte> bytes) => Encoding.UTF8.GetString(bytes);
-
-    [GeneratedRegex("""(?<="(pass|auth_token|jwt|nkey|sig)"\s*:\s*")([^"\\]|\\.)*""",
-        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture)]
-    private static partial Regex Secrets();
 
     [LoggerMessage(1101, LogLevel.Trace, "{Connection} - <<- [{Operation}]")]
     private static partial void LogReceived(ILogger logger, Connection connection, string operation);

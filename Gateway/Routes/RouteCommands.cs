@@ -37,6 +37,7 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
             return error;
         }
 
+        session.Place?.Leave();
         var verdict = session.Mesh.OnInfo(Route, info);
         if (verdict == ProtocolError.Undecided)
         {

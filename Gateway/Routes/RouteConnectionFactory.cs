@@ -1,5 +1,6 @@
 using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Listeners;
 using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routes;
@@ -11,8 +12,10 @@ internal sealed class RouteConnectionFactory(RouteMesh mesh, RouteAuthenticator 
     /// <param name="transport">The connection.</param>
     /// <param name="dialedUrl">The URL that this server dialed; null if the other server dialed.</param>
     /// <param name="isConfigured">Whether the configuration names the other server.</param>
+    /// <param name="place">Is left when the other server has logged in and said who it is; null if this server dialed.</param>
     /// <param name="stopping">Closes the connection gracefully when cancelled.</param>
-    public async Task<RouteConnection> RunAsync(IConnectionTransport transport, RouteUrl? dialedUrl, bool isConfigured, CancellationToken stopping)
+    public async Task<RouteConnection> RunAsync(
+        IConnectionTransport transport, RouteUrl? dialedUrl, bool isConfigured, LobbyPlace? place, CancellationToken stopping)
     {
         RouteConnection? route = null;
         using var outbound = services.CreateOutbound(transport, () => route);
@@ -26,7 +29,7 @@ internal sealed class RouteConnectionFactory(RouteMesh mesh, RouteAuthenticator 
         route.Trace = services.CreateTrace(route);
         using var shutdown = stopping.Register(
             static state => ((RouteConnection)state!).CloseAfterFlush(ClosedReason.ServerShutdown), route);
-        using var session = new RouteSession(route, transport, mesh, authenticator, services);
+        using var session = new RouteSession(route, transport, mesh, authenticator, services) { Place = place };
         await session.RunAsync();
         return route;
     }

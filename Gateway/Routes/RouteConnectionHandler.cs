@@ -1,4 +1,5 @@
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Listeners;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 
@@ -11,6 +12,6 @@ internal sealed class RouteConnectionHandler(RouteConnectionFactory factory) : C
     public override Task OnConnectedAsync(ConnectionContext connection)
     {
         var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
-        return factory.RunAsync(new KestrelTransport(connection), dialedUrl: null, isConfigured: false, stopping);
+        return factory.RunAsync(new KestrelTransport(connection), dialedUrl: null, isConfigured: false, connection.Features.Get<LobbyPlace>(), stopping);
     }
 }

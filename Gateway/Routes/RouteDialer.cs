@@ -179,7 +179,7 @@ internal sealed partial class RouteDialer(
     {
         await using (transport)
         {
-            return await factory.RunAsync(transport, dial.Url, dial.IsConfigured, stopping);
+            return await factory.RunAsync(transport, dial.Url, dial.IsConfigured, place: null, stopping);
         }
     }
 

@@ -505,7 +505,7 @@ public sealed partial class RouteMesh
 
         if (!RouteUrl.TryParse(info.Ip, out var heardOf))
         {
-            LogBadUrl(_logger, info.ServerId, info.Ip);
+            LogBadUrl(_logger, info.ServerId, info.Ip?[(info.Ip.LastIndexOf('@') + 1)..]);
             return;
         }
 

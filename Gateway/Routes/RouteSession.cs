@@ -1,6 +1,7 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.Listeners;
 using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routes;
@@ -34,6 +35,9 @@ internal sealed partial class RouteSession : IDisposable
     public ConnectionReader Reader { get; }
 
     public bool IsAuthenticated { get; private set; }
+
+    /// <summary>The caller's place among those that are not known yet; null if this server dialed.</summary>
+    public LobbyPlace? Place { get; init; }
 
     /// <summary>Serves the other server until either side ends the connection.</summary>
     public async Task RunAsync()

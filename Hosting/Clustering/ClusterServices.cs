@@ -44,12 +44,14 @@ internal static class ClusterServices
     public static IServiceCollection AddNeighbours(this IServiceCollection services, ServerOptions options, ISiloStore store)
     {
         services.AddSingleton<SiloAddresses>();
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<Doorkeeper>(provider, options.Gateway));
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<SiloSockets>(provider, PortUse.Silo, options.Peers is not { ByRoutes: true }));
         services.AddSingleton(provider => new SiloPorts(
             options is { Peers: not null, Gateway.Cluster: { } cluster } ? AdvertisedAddress.Find(cluster, options.Gateway.Uplink.Urls) : IPAddress.Loopback,
             OwnPort(options, options.SiloPort),
             OwnPort(options, options.GatewayPort),
             provider.GetRequiredService<SiloSockets>(),
+            provider.GetRequiredService<Doorkeeper>(),
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILogger<SiloPorts>>()));
         if (options.Gateway.Cluster is not null)
@@ -92,6 +94,7 @@ internal static class ClusterServices
                 ClusterId = options.Streaming.ClusterId,
                 Name = options.Peers!.NodeId,
                 Listen = OwnPort(options, options.PeerPort),
+                Admit = AdmitterOfLinks(provider.GetRequiredService<Doorkeeper>()),
                 Encryption = options.Gateway.Cluster?.Tls is null ? null : ClusterTls.ForLinks(provider.GetRequiredService<CurrentSettings>()),
             },
             provider.GetRequiredService<TimeProvider>(),
@@ -122,6 +125,8 @@ internal static class ClusterServices
         services.AddHostedService<MajorityWatch>();
         return services.AddSingleton<IForeignTurn>(static provider => new ForeignTurn(new Lazy<ReplicaHost>(provider.GetRequiredService<ReplicaHost>)));
     }
+
+    private static Action<Socket, Action<Socket>> AdmitterOfLinks(Doorkeeper doorkeeper) => (caller, take) => doorkeeper.Admit(PortUse.Link, caller, take);
 
     /// <summary>
     /// An endpoint to listen on besides the route port; null for none. It is the configured port, or any free one in a cluster that may have released servers,

@@ -17,18 +17,19 @@ namespace Bayou.Hosting.Clustering;
 /// addresses of its routes.
 /// </summary>
 internal sealed partial class PeerAnnouncer(
-    ServerOptions options, PeerLinks links, SiloPorts ports, SharedPort shared, SiloAddresses silos, ReplicaHost replicas, ServerIdentity identity,
+    ServerOptions options, PeerLinks links, SiloPorts ports, Doorkeeper doorkeeper, SiloAddresses silos, ReplicaHost replicas, ServerIdentity identity,
     Action<string> refuseToRun, ILogger<PeerAnnouncer> logger, PayloadCipher? cipher = null, RouteCensus? census = null, StoreOrder? order = null)
     : IRouteInfoExtension
 {
     private const string FormedKey = "formed";
     private const string StartedKey = "started";
     private const string EncryptionKey = "encryption";
+    private const int AllUses = (1 << (int)PortUse.Link) | (1 << (int)PortUse.Silo) | (1 << (int)PortUse.Gateway);
 
     private readonly long _started = identity.Start.Utc.ToUnixTimeMilliseconds();
     private readonly string _fingerprint = cipher is null ? "" : Convert.ToHexStringLower(cipher.Fingerprint.Span);
 
-    public string? Ticket => shared.Ticket.ToString("N");
+    public string? Ticket => doorkeeper.Ticket.ToString("N");
 
     private string NodeId => options.Peers!.NodeId;
 
@@ -44,7 +45,7 @@ internal sealed partial class PeerAnnouncer(
         if (options is { SiloPort: 0, Gateway.Cluster.Port: > 0 and var port })
         {
             // The monitoring pages show the address of each server, this one included.
-            silos.Set(NodeId, ports.Silo, new LinkAddress(new IPEndPoint(ports.Silo.Address, port), shared.Ticket));
+            silos.Set(NodeId, ports.Silo, new LinkAddress(new IPEndPoint(ports.Silo.Address, port), doorkeeper.Ticket));
         }
 
         var description = (IsByRoutes ? order?.Describe() : null) ?? [];
@@ -54,13 +55,14 @@ internal sealed partial class PeerAnnouncer(
         description[PeerDescription.GatewayPortKey] = ports.PortOf(PortUse.Gateway);
         description[PeerDescription.SiloKey] = ports.Silo.ToString();
         description[PeerDescription.GatewayKey] = ports.Gateway.ToString();
-        description[PeerDescription.SharesKey] =
-            BitOf(PortUse.Link, options.PeerPort) | BitOf(PortUse.Silo, options.SiloPort) | BitOf(PortUse.Gateway, options.GatewayPort);
+        var own = BitOf(PortUse.Link, options.PeerPort) | BitOf(PortUse.Silo, options.SiloPort) | BitOf(PortUse.Gateway, options.GatewayPort);
+        description[PeerDescription.SharesKey] = doorkeeper.LocksOwnPorts ? AllUses : AllUses & ~own;
+        description[PeerDescription.LocksKey] = doorkeeper.LocksOwnPorts ? own : 0;
         description[FormedKey] = replicas.Cluster.ToString("N");
         description[EncryptionKey] = _fingerprint;
         return description;
 
-        static int BitOf(PortUse use, int configuredPort) => configuredPort > 0 ? 0 : 1 << (int)use;
+        static int BitOf(PortUse use, int configuredPort) => configuredPort > 0 ? 1 << (int)use : 0;
     }
 
     public void OnPeer(RoutePeer peer, JsonElement description)
@@ -71,8 +73,18 @@ internal sealed partial class PeerAnnouncer(
         }
 
         // Gateways, servers alone and other streaming clusters may be on the same routes.
-        if (Announcement.TryRead(description, NameKey) is not { } announced
-            || (PeerDescription.TextOf(description, PeerDescription.ClusterKey) ?? ClusterId) != ClusterId)
+        if ((PeerDescription.TextOf(description, PeerDescription.ClusterKey) ?? ClusterId) != ClusterId)
+        {
+            return;
+        }
+
+        // The releases without tickets take no part in a cluster that routes form.
+        if (!IsByRoutes && PeerDescription.MayLackTickets(description))
+        {
+            doorkeeper.Excuse(peer.ServerId, peer.ServerName, isGateway: PeerDescription.TextOf(description, PeerDescription.NodeKey) is null);
+        }
+
+        if (Announcement.TryRead(description, NameKey) is not { } announced)
         {
             return;
         }
@@ -104,6 +116,7 @@ internal sealed partial class PeerAnnouncer(
     /// <summary>Keeps the peer's addresses, which stay valid; the links notice the loss by themselves.</summary>
     public void OnPeerLost(RoutePeer peer)
     {
+        doorkeeper.Forget(peer.ServerId);
         census?.Remove(peer.ServerId);
         order?.OnPeerLost(peer);
     }

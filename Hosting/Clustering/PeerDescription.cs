@@ -28,6 +28,12 @@ internal static class PeerDescription
     /// <summary>The kinds of calls that the server takes on the port of its routes: a bit for each <see cref="PortUse"/>.</summary>
     public const string SharesKey = "shares";
 
+    /// <summary>
+    /// The kinds of calls that the server takes on ports of their own, with the ticket. They are named under <see cref="SharesKey"/> too, for servers that show
+    /// a ticket on the route port only. A gateway has the key, with 0, to say that it knows tickets.
+    /// </summary>
+    public const string LocksKey = "locks";
+
     /// <summary>Port on which the silo takes links of its peers.</summary>
     public const string LinkKey = "link";
 
@@ -46,9 +52,16 @@ internal static class PeerDescription
     /// <summary>The address at which a server takes one kind of call; null if it announces none, or has not sent its ticket yet.</summary>
     public static LinkAddress? AddressOf(RoutePeer peer, JsonElement description, PortUse use)
     {
-        if ((NumberOf(description, SharesKey) & (1L << (int)use)) != 0)
+        var ticket = Guid.Empty;
+        var isShared = Names(SharesKey);
+        if (isShared && !Guid.TryParse(TextOf(description, RouteMesh.TicketKey), out ticket))
         {
-            return peer.RoutePort is { } shared && Guid.TryParse(TextOf(description, RouteMesh.TicketKey), out var ticket) ? new(shared, ticket) : null;
+            return null;
+        }
+
+        if (isShared && !Names(LocksKey))
+        {
+            return peer.RoutePort is { } shared ? new(shared, ticket) : null;
         }
 
         var port = use switch
@@ -57,8 +70,15 @@ internal static class PeerDescription
             PortUse.Gateway => PortOf(description, GatewayPortKey),
             _ => EndPointOf(description, SiloKey)?.Port,
         };
-        return port is null || peer.Address is null ? null : new(new IPEndPoint(peer.Address, port.Value));
+        return port is null || peer.Address is null ? null : new(new IPEndPoint(peer.Address, port.Value), ticket);
+
+        bool Names(string key) => (NumberOf(description, key) & (1L << (int)use)) != 0;
     }
+
+    /// <summary>Whether a server or gateway may be of a release that knows no tickets. Gateways of all releases describe themselves alike.</summary>
+    public static bool MayLackTickets(JsonElement description) => TextOf(description, RoleKey) == GatewayRole
+        ? Find(description, LocksKey, JsonValueKind.Number) is null
+        : TextOf(description, NodeKey) is not null && Find(description, SharesKey, JsonValueKind.Number) is null;
 
     /// <summary>An address with a port; null if there is none.</summary>
     public static IPEndPoint? EndPointOf(JsonElement description, string key) =>

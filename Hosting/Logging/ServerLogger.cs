@@ -1,3 +1,4 @@
+using Bayou.Gateway.Protocol;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Logging;
@@ -23,9 +24,10 @@ internal sealed class ServerLogger(string category, LogWriter writer) : ILogger
         var level = logLevel < LogLevel.Error && !LogCategories.IsOurs(category) ? LogLevel.Debug : logLevel;
 
         // A stack trace helps with a fault of the program. Otherwise it only buries the line, so it is shown only with debug logging.
-        writer.Write(level, exception is null ? text
+        // Libraries and other servers quote URLs as they were given.
+        writer.Write(level, LoggedText.WithoutLogins(exception is null ? text
             : (logLevel >= LogLevel.Error && !IsOutage(exception)) || writer.Options.Debug ? text + Environment.NewLine + exception
-            : $"{text}: {ReasonOf(exception)}");
+            : $"{text}: {ReasonOf(exception)}"));
     }
 
     /// <summary>Whether a call has failed because another server is late, stopping or gone.</summary>

@@ -17,14 +17,16 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
     /// <param name="silos">Where to listen for silos; null where they call on the port of the routes alone.</param>
     /// <param name="gateways">Where to listen for gateways; null where they call on the port of the routes alone.</param>
     /// <param name="sockets">Wraps sockets as connections.</param>
+    /// <param name="doorkeeper">Admits the callers of these ports.</param>
     /// <param name="time">Times pauses.</param>
     /// <param name="logger">Logs connections that could not be accepted.</param>
     /// <exception cref="IOException">A port is taken.</exception>
-    public SiloPorts(IPAddress advertised, IPEndPoint? silos, IPEndPoint? gateways, SiloSockets sockets, TimeProvider time, ILogger<SiloPorts> logger)
+    public SiloPorts(
+        IPAddress advertised, IPEndPoint? silos, IPEndPoint? gateways, SiloSockets sockets, Doorkeeper doorkeeper, TimeProvider time, ILogger<SiloPorts> logger)
     {
         _sockets = sockets;
-        _silos = new Entrance(silos is null ? null : PeerPort.Open("silos", silos, time, logger));
-        _gateways = new Entrance(gateways is null ? null : PeerPort.Open("gateways", gateways, time, logger));
+        _silos = new Entrance(silos is null ? null : PeerPort.Open("silos", silos, time, logger), PortUse.Silo, doorkeeper);
+        _gateways = new Entrance(gateways is null ? null : PeerPort.Open("gateways", gateways, time, logger), PortUse.Gateway, doorkeeper);
 
         // Without a port the number is only a name. It is random, to tell apart servers that advertise the same address.
         Silo = new IPEndPoint(advertised, _silos.Port ?? NumberBeside(_gateways.Port));
@@ -65,10 +67,10 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
         private readonly PeerPort? _port;
         private volatile SocketListener? _listener;
 
-        public Entrance(PeerPort? port)
+        public Entrance(PeerPort? port, PortUse use, Doorkeeper doorkeeper)
         {
             _port = port;
-            port?.Start(Take);
+            port?.Start(caller => doorkeeper.Admit(use, caller, Take));
         }
 
         public int? Port => _port?.Endpoint.Port;

@@ -11,10 +11,11 @@ namespace Bayou.Hosting.Ports;
 /// <param name="port">Is closed with the listener; null for nothing.</param>
 internal sealed class SocketListener(EndPoint address, Func<Socket, ConnectionContext> open, IAsyncDisposable? port = null) : IConnectionListener
 {
-    /// <summary>Most connections that wait to be accepted. Further ones are closed, and their callers retry.</summary>
+    /// <summary>Most connections that wait to be accepted. A further one displaces the oldest, whose caller retries.</summary>
     private const int MaxWaiting = 256;
 
-    private readonly Channel<Socket> _waiting = Channel.CreateBounded<Socket>(MaxWaiting);
+    private readonly Channel<Socket> _waiting = Channel.CreateBounded<Socket>(
+        new BoundedChannelOptions(MaxWaiting) { FullMode = BoundedChannelFullMode.DropOldest }, static displaced => displaced.Dispose());
 
     public EndPoint EndPoint => address;
 
@@ -60,7 +61,7 @@ internal sealed class SocketListener(EndPoint address, Func<Socket, ConnectionCo
             caller.NoDelay = true;
             return open(caller);
         }
-        catch (Exception exception) when (exception is SocketException or IOException)
+        catch (Exception exception) when (exception is SocketException or IOException or ObjectDisposedException)
         {
             // The caller has hung up meanwhile.
             caller.Dispose();

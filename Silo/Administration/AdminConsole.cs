@@ -167,7 +167,8 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors)
             return server;
         }
 
-        argument.AddError($"\"{text}\" is no HTTP address. This command needs the monitoring port of a server, such as {DefaultServer}.");
+        var address = text[(text.LastIndexOf('@') + 1)..];
+        argument.AddError($"\"{address}\" is no HTTP address. This command needs the monitoring port of a server, such as {DefaultServer}.");
         return null;
     }
 }

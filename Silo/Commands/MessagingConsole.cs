@@ -208,7 +208,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
         named ??= parse.GetValue(_context) is null ? Variable(UrlVariable) : null;
         var context = named is null || contextName is not null ? NatsContext.Read(NatsContext.Folder, contextName) : new NatsContext();
         var url = named ?? NatsContext.Given(context.Url) ?? DefaultUrl;
-        var servers = ServerUrls.Parse(url) ?? throw new FormatException($"\"{url}\" is no address such as {DefaultUrl}.");
+        var servers = ServerUrls.Parse(url) ?? throw new FormatException($"\"{url[(url.LastIndexOf('@') + 1)..]}\" is no address such as {DefaultUrl}.");
         var authorities = NatsContext.Find(parse.GetValue(_authorities) ?? context.Ca);
         return new NatsOpts
         {

@@ -29,7 +29,7 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
     /// <inheritdoc/>
     public bool IsUpdatable => true;
 
-    public JsonObject Describe() => new() { [PeerDescription.RoleKey] = PeerDescription.GatewayRole };
+    public JsonObject Describe() => new() { [PeerDescription.RoleKey] = PeerDescription.GatewayRole, [PeerDescription.LocksKey] = 0 };
 
     public void OnPeer(RoutePeer peer, JsonElement description)
     {

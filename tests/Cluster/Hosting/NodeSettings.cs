@@ -37,6 +37,15 @@ public sealed record NodeSettings
     /// <summary>Port for monitoring on the loopback address.</summary>
     public int MonitoringPort { get; init; } = FreePort.Find();
 
+    /// <summary>Password of the user <c>servers</c> on the routes; null for no login.</summary>
+    public string? RoutePassword { get; init; }
+
+    /// <summary>Its route port as others name it.</summary>
+    public string Route => $"nats-route://{(RoutePassword is null ? "" : $"servers:{RoutePassword}@")}{Address}:{RoutePort}";
+
+    /// <summary>The login in <c>cluster</c>.</summary>
+    public string RouteLogin => RoutePassword is null ? "" : $"authorization {{ user: servers, password: {RoutePassword} }}";
+
     /// <summary>More settings at the top level, in the configuration language.</summary>
     public string More { get; init; } = "";
 
@@ -64,7 +73,8 @@ public sealed record NodeSettings
             {{More}}
             cluster {
               listen: {{Address}}:{{RoutePort}}
-              routes: [ {{string.Concat(others.Select(static node => $"\"nats-route://{node.Address}:{node.RoutePort}\", "))}}]
+              routes: [ {{string.Concat(others.Select(static node => $"\"{node.Route}\", "))}}]
+              {{RouteLogin}}
               {{MoreCluster}}
             }
             """;

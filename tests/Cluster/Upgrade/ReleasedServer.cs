@@ -8,6 +8,7 @@ public sealed class ReleasedServer : IDisposable
 {
     public const string First = "92f1e50";
     public const string Second = "ea8adc9";
+    public const string Third = "6c03ba55";
 
     private static readonly TimeSpan BuildBudget = TimeSpan.FromMinutes(10);
 

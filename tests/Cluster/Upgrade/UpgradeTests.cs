@@ -21,14 +21,15 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
     private static readonly TimeSpan TwoMarks = TimeSpan.FromSeconds(135);
 
     [Theory]
-    [InlineData(ReleasedServer.First)]
-    [InlineData(ReleasedServer.Second)]
+    [InlineData(ReleasedServer.First, false)]
+    [InlineData(ReleasedServer.Second, true)]
+    [InlineData(ReleasedServer.Third, true)]
     [Trait("Stage", "long")]
-    public async Task Servers_take_this_build_one_by_one_and_go_back_and_their_clients_go_on(string release)
+    public async Task Servers_take_this_build_one_by_one_and_go_back_and_their_clients_go_on(string release, bool hasLockedPorts)
     {
         var old = await released.GetProgramAsync(release);
         using var directory = new TemporaryDirectory();
-        await using var cluster = Prepare(directory.Path, out var settings);
+        await using var cluster = Prepare(directory.Path, out var settings, hasLockedPorts);
         await using var gateway = PrepareGateway(directory.Path, settings);
         ClusterNode[] servers = [.. cluster.Nodes, gateway];
         foreach (var server in servers)
@@ -170,9 +171,10 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
         ];
     }
 
-    private static ServerCluster Prepare(string directory, out NodeSettings[] settings)
+    private static ServerCluster Prepare(string directory, out NodeSettings[] settings, bool hasLockedPorts = false)
     {
         settings = [.. ((string[])["a", "b", "c"]).Select(static name => new NodeSettings { Name = name })];
+        settings = hasLockedPorts ? Array.ConvertAll(settings, Topology.LockedPortTests.WithLockedPorts) : settings;
         return ServerCluster.Prepare(directory, settings);
     }
 
@@ -184,7 +186,8 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
             listen: 127.0.0.1:{{launch.Port}}
             cluster {
               listen: 127.0.0.1:{{FreePort.Find()}}
-              routes: [ {{string.Join(", ", servers.Select(static server => $"\"nats-route://{server.Address}:{server.RoutePort}\""))}} ]
+              routes: [ {{string.Join(", ", servers.Select(static server => $"\"{server.Route}\""))}} ]
+              {{servers[0].RouteLogin}}
             }
             streaming { id: {{StanClient.Cluster}} }
             bayou { role: gateway }

@@ -54,6 +54,15 @@ public sealed class PatientListenerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task FullServer_TakesRoutesAllTheSame()
+    {
+        await _listener.AcceptAsync(Cancellation);
+        await _listener.AcceptAsync(Cancellation);
+        await using var routes = new PatientListener(_callers, new IPEndPoint(IPAddress.Any, 0), "Route", _room, _time, _log) { NeverWaits = true };
+        Assert.NotNull(await routes.AcceptAsync(Cancellation).AsTask().WaitAsync(TestKit.Patience.Long, Cancellation));
+    }
+
+    [Fact]
     public async Task FullServer_ThatListensNoMore_DoesNotWait()
     {
         await _listener.AcceptAsync(Cancellation);

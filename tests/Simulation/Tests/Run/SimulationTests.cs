@@ -1,5 +1,6 @@
 using Bayou.Simulation.Command;
 using Bayou.Simulation.Formation;
+using Bayou.Simulation.Leases;
 using Bayou.Simulation.Run;
 using Xunit;
 
@@ -19,6 +20,17 @@ public sealed class SimulationTests(ITestOutputHelper output)
         Assert.Empty(report.Failures.Select(static result =>
             $"{result.Failure!.Message}\ndotnet run --project tests/Simulation -c Release -- replay --seed {result.Seed} --trace"));
         Assert.Empty(report.Missing);
+    }
+
+    [Fact]
+    public void FirstSeeds_OfReadsUnderALease_AreClean()
+    {
+        var batch = new SimulationBatch(CommonOptions.DefaultEvents) { Step = LeaseRun.Period };
+        var report = batch.Execute(LeaseRun.FirstFrom(Seeds), count: 12, Environment.ProcessorCount);
+        Assert.Empty(report.Failures.Select(static result => $"Seed {result.Seed}: {result.Failure!.Message}"));
+        Assert.All(
+            [Happening.ReadUnderLease, Happening.Transferred, Happening.TransferFailed, Happening.JointMembership, Happening.StoreRecovered],
+            happening => Assert.NotEqual(0, report.Statistics[happening]));
     }
 
     [Fact]

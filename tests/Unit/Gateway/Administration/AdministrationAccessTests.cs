@@ -9,6 +9,8 @@ namespace Bayou.Unit.Gateway.Administration;
 
 public sealed class AdministrationAccessTests
 {
+    private const string Dashboard = "http://bayou.example:8321";
+
     private static readonly GatewayOptions ByUser = new() { AllowRemoteAdministration = true, User = "admin", Password = "secret" };
     private static readonly GatewayOptions ByToken = new() { AllowRemoteAdministration = true, AuthToken = "s3cr3t" };
 
@@ -77,6 +79,18 @@ public sealed class AdministrationAccessTests
     [Fact]
     public void WithoutAnyCredentialsConfigured_RemoteCallersAreRefused() =>
         Assert.Equal(401, Refuse(new GatewayOptions { AllowRemoteAdministration = true }, "10.0.0.7", authorization: "Bearer ")!.StatusCode);
+
+    [Theory]
+    [InlineData("10.0.0.7", false, Dashboard, 403)]
+    [InlineData("10.0.0.7", false, null, 403)]
+    [InlineData("10.0.0.7", true, Dashboard, null)]
+    [InlineData("10.0.0.7", true, "http://other.example", 403)]
+    [InlineData("127.0.0.1", false, Dashboard, null)]
+    public void Dashboard_ServesOtherMachines_OnlyWithRemoteAdministration(string remote, bool isAllowed, string? origin, int? status)
+    {
+        var access = new AdministrationAccess(new CurrentSettings(ByUser with { AllowRemoteAdministration = isAllowed }));
+        Assert.Equal(status, access.Refuse(IPAddress.Parse(remote), origin, Basic("admin:secret"), Dashboard)?.StatusCode);
+    }
 
     private static AdministrationRefusal? Refuse(GatewayOptions options, string? remote, string? origin = null, string? authorization = null) =>
         new AdministrationAccess(new CurrentSettings(options)).Refuse(remote is null ? null : IPAddress.Parse(remote), origin, authorization);

@@ -17,12 +17,33 @@ public sealed class ProtocolTraceTests : IDisposable
     [InlineData("""{"jwt":"s3cret","nkey":"s3cret","sig":"s3cret"}""")]
     [InlineData("""{"pass":"a\"s3cret"}""")]
     [InlineData("""{"pass":"s3cret""")]
+    [InlineData("""{"p\u0061ss":"s3cret"}""")]
+    [InlineData("""{"pass":s3cret,"token":"s3cret","proxy_sig":"s3cret"}""")]
+    [InlineData("""{"user":"eyJ0.eyJs3cret.c2ln"}""")]
     public void SecretsOfConnect_AreLeftOut(string json)
     {
         NewTrace().OnReceived("connect"u8, Encoding.UTF8.GetBytes(json));
 
         Assert.DoesNotContain("s3cret", Assert.Single(_log.Lines), StringComparison.Ordinal);
         Assert.Contains("[REDACTED]", _log.Lines[0], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void ConnectOfARoute_IsShownWithoutItsPassword_AndWithoutTheInfoBehindIt()
+    {
+        NewTrace().OnSent("CONNECT {\"user\":\"u\",\"pass\":\"s3cret\",\"name\":\"n\"}\r\nINFO {}\r\n"u8);
+
+        Assert.EndsWith("""->> [CONNECT {"user":"u","pass":"[REDACTED]","name":"n"}]""", Assert.Single(_log.Lines), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(20)]
+    public void JwtInAPayload_IsLeftOut_AlsoWhereThePayloadIsCut(int limit)
+    {
+        NewTrace(limit).OnPayload(default, "a eyJ0.eyJs3cretAndMoreOfIt.c2ln b"u8);
+
+        Assert.EndsWith("""["a [REDACTED] b"]""", Assert.Single(_log.Lines), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -1,0 +1,76 @@
+using Microsoft.AspNetCore.Connections;
+
+namespace Bayou.Gateway.Listeners;
+
+/// <summary>
+/// The callers of a port that have not said who they are. When it is full, the one that has waited longest is closed, and never the newcomer: a real caller
+/// speaks at once, so callers that say nothing displace only each other. Any thread.
+/// </summary>
+/// <param name="maxSockets">The value of <see cref="GatewayOptions.MaxSockets"/>, of which a lobby takes a small part.</param>
+public sealed class Lobby(int maxSockets)
+{
+    private const int PartOfSockets = 16;
+    private const int FewestPlaces = 8;
+    private const int MostPlaces = 1024;
+
+    private readonly int _places = Math.Clamp(maxSockets / PartOfSockets, FewestPlaces, MostPlaces);
+    private readonly LinkedList<Action> _waiting = [];
+    private readonly Lock _gate = new();
+
+    /// <summary>Gives a caller a place; <paramref name="close"/> is called if it loses that to a later one.</summary>
+    public LobbyPlace Enter(Action close)
+    {
+        LinkedListNode<Action> place;
+        Action? displaced = null;
+        lock (_gate)
+        {
+            place = _waiting.AddLast(close);
+            if (_waiting.Count > _places)
+            {
+                displaced = _waiting.First!.Value;
+                _waiting.RemoveFirst();
+            }
+        }
+
+        displaced?.Invoke();
+        return new LobbyPlace(this, place);
+    }
+
+    /// <summary>Middleware that gives each connection a place, which its handler finds among the features.</summary>
+    internal ConnectionDelegate Hold(ConnectionDelegate next) => async connection =>
+    {
+        var place = Enter(connection.Abort);
+        connection.Features.Set(place);
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            place.Leave();
+        }
+    };
+
+    internal void Remove(LinkedListNode<Action> place)
+    {
+        lock (_gate)
+        {
+            if (place.List is not null)
+            {
+                _waiting.Remove(place);
+            }
+        }
+    }
+}
+
+/// <summary>The place of one caller in a <see cref="Lobby"/>.</summary>
+public sealed class LobbyPlace
+{
+    private readonly Lobby _lobby;
+    private readonly LinkedListNode<Action> _place;
+
+    internal LobbyPlace(Lobby lobby, LinkedListNode<Action> place) => (_lobby, _place) = (lobby, place);
+
+    /// <summary>Frees the place, because the caller is known or gone. May be called again.</summary>
+    public void Leave() => _lobby.Remove(_place);
+}

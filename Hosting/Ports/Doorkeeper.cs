@@ -1,0 +1,117 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using Bayou.Gateway;
+using Bayou.Gateway.Listeners;
+using Bayou.Links;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Hosting.Ports;
+
+/// <summary>
+/// Reads the first bytes of each caller on the ports between servers. Links and Orleans have no login of their own: their callers show a ticket, which only
+/// servers that have logged in on a route are told.
+/// </summary>
+internal sealed partial class Doorkeeper(GatewayOptions options, TimeProvider time, ILogger<Doorkeeper> logger)
+{
+    /// <summary>A calling server speaks first. A caller of the route port that is silent for this long is waiting for INFO, like a client on the wrong port.</summary>
+    private static readonly TimeSpan FirstWord = TimeSpan.FromMilliseconds(500);
+
+    private static readonly TimeSpan PreambleLimit = TimeSpan.FromSeconds(5);
+
+    private readonly Lobby _lobby = new(options.MaxSockets);
+
+    /// <summary>Servers that have logged in and may know no tickets, by their ids; true for a gateway.</summary>
+    private readonly ConcurrentDictionary<string, bool> _ticketless = new(StringComparer.Ordinal);
+
+    /// <summary>Secret that admits connections other than routes; valid for the life of this process.</summary>
+    public Guid Ticket { get; } = new(RandomNumberGenerator.GetBytes(16));
+
+    /// <summary>Whether ports besides that of the routes ask for the ticket. They do if routes have a login; otherwise anybody could fetch it.</summary>
+    public bool LocksOwnPorts { get; } = options.Cluster is { User: not null } or { Tls.MapUsers: true } or { Tls.ChecksKnownUrls: true };
+
+    /// <summary>Opens the ports that a server of an early release calls to callers without a ticket, until <see cref="Forget"/>.</summary>
+    public void Excuse(string serverId, string serverName, bool isGateway)
+    {
+        if (LocksOwnPorts && _ticketless.TryAdd(serverId, isGateway))
+        {
+            LogUnlocked(serverName);
+        }
+    }
+
+    public void Forget(string serverId) => _ticketless.TryRemove(serverId, out _);
+
+    /// <summary>Passes a caller of the route port on: as a route, or by the kind of call that its preamble names.</summary>
+    public void Sort(Socket caller, Action<Socket> takeRoute, Action<PortUse, Socket> take) => _ = ReceiveAsync(caller, async () =>
+        await PeekAsync(caller, FirstWord) is not [PortPreamble.Mark, ..] ? () => takeRoute(caller)
+        : await ReadPreambleAsync(caller) is { } use ? () => take(use, caller)
+        : null);
+
+    /// <summary>Passes a caller on whose port is for one kind of call.</summary>
+    public void Admit(PortUse use, Socket caller, Action<Socket> take) => _ = ReceiveAsync(caller, async () =>
+    {
+        var first = await PeekAsync(caller, PreambleLimit);
+        var isAdmitted = first.Length > 0 && (PortPreamble.Begins(first) ? await ReadPreambleAsync(caller) == use : !NeedsTicket(use));
+        return isAdmitted ? () => take(caller) : null;
+    });
+
+    private bool NeedsTicket(PortUse use) => LocksOwnPorts && !_ticketless.Any(peer => use != PortUse.Silo || !peer.Value);
+
+    /// <summary>Keeps a caller in the lobby until <paramref name="listen"/> says how to hand it on, or null for not at all.</summary>
+    private async Task ReceiveAsync(Socket caller, Func<Task<Action?>> listen)
+    {
+        var place = _lobby.Enter(caller.Dispose);
+        Action? handOn = null;
+        try
+        {
+            handOn = await listen();
+            if (handOn is null)
+            {
+                // After a restart the peers call with the old ticket until their routes are back.
+                LogNoTicket(caller.RemoteEndPoint, caller.LocalEndPoint);
+            }
+        }
+        catch (Exception exception) when (exception is SocketException or IOException or OperationCanceledException or ObjectDisposedException)
+        {
+            // The caller has hung up, never finished its preamble, or has lost its place.
+        }
+        finally
+        {
+            place.Leave();
+            (handOn ?? caller.Dispose)();
+        }
+    }
+
+    /// <summary>Peeks at the first bytes of a connection; none if none have come in time.</summary>
+    private async Task<byte[]> PeekAsync(Socket caller, TimeSpan limit)
+    {
+        var first = new byte[PortPreamble.Length];
+        using var patience = new CancellationTokenSource(limit, time);
+        try
+        {
+            return first[..await caller.ReceiveAsync(first, SocketFlags.Peek, patience.Token)];
+        }
+        catch (OperationCanceledException)
+        {
+            // This process may have been the slow one, so check for data once more.
+            return caller.Available > 0 ? first[..await caller.ReceiveAsync(first, SocketFlags.Peek, CancellationToken.None)] : [];
+        }
+    }
+
+    private async Task<PortUse?> ReadPreambleAsync(Socket caller)
+    {
+        var preamble = new byte[PortPreamble.Length];
+        using var patience = new CancellationTokenSource(PreambleLimit, time);
+        await using var stream = new NetworkStream(caller, ownsSocket: false);
+        await stream.ReadExactlyAsync(preamble, patience.Token);
+        return PortPreamble.Read(preamble, Ticket);
+    }
+
+    [LoggerMessage(5120, LogLevel.Debug, "Call from {Address} to {Port} has no valid ticket")]
+    private partial void LogNoTicket(EndPoint? address, EndPoint? port);
+
+    [LoggerMessage(5121, LogLevel.Warning,
+        "Server {Server} is of an older version: until it is upgraded or gone, the ports for links and Orleans take callers that have not logged in")]
+    private partial void LogUnlocked(string server);
+}

@@ -1,0 +1,142 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json;
+using Bayou.Gateway;
+using Bayou.Hosting.Clustering;
+using Bayou.Hosting.Ports;
+using Bayou.Links;
+using Bayou.TestKit;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace Bayou.Unit.Silo;
+
+public sealed class DoorkeeperTests : IAsyncDisposable
+{
+    private const int Places = 8;
+
+    private static readonly byte[] Greeting = [.. "BYLK and twenty more bytes"u8];
+    private static readonly byte[] Welcome = [1];
+
+    private readonly PeerPort _port = new(new IPEndPoint(IPAddress.Loopback, 0), TimeProvider.System, NullLogger.Instance);
+    private readonly List<Socket> _sockets = [];
+
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    [Theory]
+    [InlineData(PortUse.Link)]
+    [InlineData(PortUse.Silo)]
+    [InlineData(PortUse.Gateway)]
+    public async Task OwnPort_OfAClusterWithALogin_TakesOnlyCallersWithItsTicket(PortUse use)
+    {
+        var doorkeeper = Keep(use, user: "servers");
+        Assert.False(await IsTakenAsync(Greeting));
+        Assert.False(await IsTakenAsync(PortPreamble.Encode(use, Guid.Empty)));
+        Assert.False(await IsTakenAsync(PortPreamble.Encode(use == PortUse.Link ? PortUse.Silo : PortUse.Link, doorkeeper.Ticket)));
+        Assert.True(await IsTakenAsync(PortPreamble.Encode(use, doorkeeper.Ticket)));
+    }
+
+    [Fact]
+    public async Task OwnPort_OfAClusterWithoutALogin_TakesAnybody()
+    {
+        Keep(PortUse.Link, user: null);
+        Assert.True(await IsTakenAsync(Greeting));
+    }
+
+    [Theory]
+    [InlineData(PortUse.Link, true, true)]
+    [InlineData(PortUse.Silo, true, false)]
+    [InlineData(PortUse.Silo, false, true)]
+    public async Task OlderServer_OpensThePortsThatItCalls_WhileItIsLoggedIn(PortUse use, bool isGateway, bool isOpen)
+    {
+        var doorkeeper = Keep(use, user: "servers");
+        doorkeeper.Excuse("id", "old", isGateway);
+        Assert.Equal(isOpen, await IsTakenAsync(Greeting));
+        doorkeeper.Forget("id");
+        Assert.False(await IsTakenAsync(Greeting));
+    }
+
+    [Theory]
+    [InlineData("""{"node":"a","link":7}""", true)]
+    [InlineData("""{"node":"a","shares":0}""", false)]
+    [InlineData("""{"role":"gateway"}""", true)]
+    [InlineData("""{"role":"gateway","locks":0}""", false)]
+    [InlineData("{}", false)]
+    public void OlderServers_AreToldByTheirDescriptions(string description, bool mayLackTickets)
+    {
+        using var json = JsonDocument.Parse(description);
+        Assert.Equal(mayLackTickets, PeerDescription.MayLackTickets(json.RootElement));
+    }
+
+    /// <summary>The clock stands still, so no caller is closed for being late.</summary>
+    [Theory]
+    [InlineData("")]
+    [InlineData("B")]
+    public async Task SilentCallers_OfTheRoutePort_DisplaceEachOther_AndNoServer(string said)
+    {
+        var doorkeeper = NewDoorkeeper(user: "servers");
+        _port.Start(caller => doorkeeper.Sort(caller, Greet, (_, socket) => Greet(socket)));
+        for (var i = 0; i < 3 * Places; i++)
+        {
+            await CallAsync(System.Text.Encoding.ASCII.GetBytes(said));
+        }
+
+        Assert.False(await IsGreetedAsync(_sockets[0]));
+        Assert.True(await IsTakenAsync([.. "CONNECT {}\r\n"u8]));
+        Assert.True(await IsTakenAsync(PortPreamble.Encode(PortUse.Link, doorkeeper.Ticket)));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _port.DisposeAsync();
+        _sockets.ForEach(static socket => socket.Dispose());
+    }
+
+    private static Doorkeeper NewDoorkeeper(string? user) => new(
+        new GatewayOptions { MaxSockets = Places, Cluster = new ClusterOptions { User = user } }, new FakeTimeProvider(), NullLogger<Doorkeeper>.Instance);
+
+    /// <summary>Reads what has come first, since closing a socket with unread bytes could discard the answer.</summary>
+    private static void Greet(Socket caller)
+    {
+        using (caller)
+        {
+            if (caller.Available > 0)
+            {
+                caller.Receive(new byte[caller.Available]);
+            }
+
+            caller.Send(Welcome);
+        }
+    }
+
+    private static async Task<bool> IsGreetedAsync(Socket socket)
+    {
+        try
+        {
+            return await socket.ReceiveAsync(new byte[1], Cancellation).AsTask().WaitAsync(Patience.Long, Cancellation) > 0;
+        }
+        catch (SocketException exception) when (exception.SocketErrorCode == SocketError.ConnectionReset)
+        {
+            return false;
+        }
+    }
+
+    private Doorkeeper Keep(PortUse use, string? user)
+    {
+        var doorkeeper = NewDoorkeeper(user);
+        _port.Start(caller => doorkeeper.Admit(use, caller, Greet));
+        return doorkeeper;
+    }
+
+    private async Task<bool> IsTakenAsync(byte[] first) => await IsGreetedAsync(await CallAsync(first));
+
+    private async Task<Socket> CallAsync(byte[] first)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        _sockets.Add(socket);
+        await socket.ConnectAsync(_port.Endpoint, Cancellation);
+        await socket.SendAsync(first, Cancellation);
+        return socket;
+    }
+}
