@@ -121,7 +121,9 @@ public sealed class RunOracle(RunStatistics statistics, Trace trace)
         CheckLeases(group);
         var hash = Checksum.Crc32C(data);
         trace.Write(silo, $"applies {index} of term {term} in group {group.Value}");
-        if (_appliedTo.TryGetValue((silo, group), out var before) && index != before + 1)
+
+        // A silo that left a group and is given a replica of it again begins anew.
+        if (index > 1 && _appliedTo.TryGetValue((silo, group), out var before) && index != before + 1)
         {
             throw new SimulationFailureException($"{silo} applies entry {index} of group {group} after {before}.");
         }
