@@ -235,7 +235,7 @@ internal sealed partial class Replica
     /// <summary>Completed when everything that was committed anywhere before this call is applied here. Any thread.</summary>
     public Task PassBarrierAsync() => ConfirmLeadingAsync(keepsLease: false);
 
-    /// <summary>Passes a barrier, which gives a leader its lease. With <paramref name="keepsLease"/> that is renewed until the group sleeps. Any thread.</summary>
+    /// <summary>Passes a barrier, which gives a leader its lease; <paramref name="keepsLease"/> renews it until the group sleeps. Any thread.</summary>
     public Task ConfirmLeadingAsync(bool keepsLease = true)
     {
         var barrier = new ReadBarrier(this) { KeepsLease = keepsLease };

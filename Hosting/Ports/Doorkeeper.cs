@@ -15,7 +15,7 @@ namespace Bayou.Hosting.Ports;
 /// </summary>
 internal sealed partial class Doorkeeper(GatewayOptions options, TimeProvider time, ILogger<Doorkeeper> logger)
 {
-    /// <summary>A calling server speaks first. A caller of the route port that is silent for this long is waiting for INFO, like a client on the wrong port.</summary>
+    /// <summary>A calling server speaks first. A caller that is silent for this long is waiting for INFO, like a client on the wrong port.</summary>
     private static readonly TimeSpan FirstWord = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan PreambleLimit = TimeSpan.FromSeconds(5);

@@ -9,7 +9,7 @@ namespace Bayou.Simulation.Leases;
 
 /// <summary>
 /// Clients that write and read at every silo that believes it leads, which is where an old value could be found. They do not wait for answers, so a silo
-/// that is cut off holds up nobody. A read waits for an open write of its key, so one of the two keys is written only at the beginning of a term.
+/// that is cut off delays no client. A read waits for an open write of its key, so one of the two keys is written only at the beginning of a term.
 /// </summary>
 internal sealed class LeaseClients(SimulatedCluster cluster, Random random)
 {
@@ -104,7 +104,8 @@ internal sealed class LeaseClients(SimulatedCluster cluster, Random random)
             cluster.Trace.Write(machine.Name, $"shows revision {revision}");
             if (revision < least)
             {
-                throw new SimulationFailureException($"Stale read: {machine.Name} shows revision {revision}, and {least} was acknowledged before it was asked.");
+                throw new SimulationFailureException(
+                    $"Stale read: {machine.Name} shows revision {revision}, and {least} was acknowledged before it was asked.");
             }
 
             if (isLeased)

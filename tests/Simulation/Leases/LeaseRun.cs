@@ -27,7 +27,8 @@ internal static class LeaseRun
         Subscribers = SubscribersPlan.None,
         Streams = new StreamsPlan { Streams = [LeaseClients.Bucket] },
         Faults = new SortedDictionary<FaultKind, TimeSpan>(plan.Faults
-            .Where(static fault => fault.Key is FaultKind.Loss or FaultKind.Duplication or FaultKind.Reordering or FaultKind.SlowNetwork or FaultKind.ClockDrift)
+            .Where(static fault =>
+                fault.Key is FaultKind.Loss or FaultKind.Duplication or FaultKind.Reordering or FaultKind.SlowNetwork or FaultKind.ClockDrift)
             .ToDictionary()),
         Ambush = 0,
     };

@@ -122,7 +122,7 @@ public sealed class RunOracle(RunStatistics statistics, Trace trace)
         var hash = Checksum.Crc32C(data);
         trace.Write(silo, $"applies {index} of term {term} in group {group.Value}");
 
-        // A silo that left a group and is given a replica of it again begins anew.
+        // A silo that left a group and joins it again has a new replica, which starts at the first entry.
         if (index > 1 && _appliedTo.TryGetValue((silo, group), out var before) && index != before + 1)
         {
             throw new SimulationFailureException($"{silo} applies entry {index} of group {group} after {before}.");

@@ -9,7 +9,7 @@ public sealed class LobbyTests
     [InlineData(16, 8)]
     [InlineData(512, 32)]
     [InlineData(int.MaxValue, 1024)]
-    public void FullLobby_ClosesWhoHasWaitedLongest_AndNobodyWhoHasLeft(int maxSockets, int places)
+    public void FullLobby_ClosesTheOldestCallerThatStillWaits(int maxSockets, int places)
     {
         var lobby = new Lobby(maxSockets);
         var closed = new List<int>();
