@@ -5,7 +5,7 @@ using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Records.Encryption;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Channels;
@@ -22,7 +22,7 @@ public sealed partial class ChannelPublisher(
     IPubAckWriter acks,
     Action<ChannelName> onRefused,
     ILogger logger,
-    PayloadCipher? cipher = null) : IThreadPoolWorkItem
+    RecordEncryption encryption) : IThreadPoolWorkItem
 {
     /// <summary>
     /// Most calls under way at a time; several hide the latency of a sync. Each call carries the number of calls ahead of it, by which the channel restores
@@ -50,7 +50,7 @@ public sealed partial class ChannelPublisher(
     /// numbers its batches from 1 again, and they must not be mistaken for repeats of these.
     /// </summary>
     private readonly ulong _origin = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
-    private OpenBatch _open = new(cipher, channels.HasReplicas);
+    private OpenBatch _open = new(encryption, channels.HasReplicas);
     private ulong _nextNumber = 1;
 
     /// <summary>Timestamp at which the wait for the next answer began; 0 if no call is under way.</summary>
@@ -74,7 +74,7 @@ public sealed partial class ChannelPublisher(
     /// Adds a publish; the caller calls <see cref="Send"/> at the end of the connection's read. False if the publisher <see cref="IsForgotten"/>, or if too
     /// much waits already and either the sender cannot be slowed down or the channel is stuck.
     /// </summary>
-    public bool TryAdd(StreamingConnection sender, in IncomingMessage message, ReadOnlySpan<byte> ackInbox)
+    public bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
         lock (_gate)
         {
@@ -83,7 +83,7 @@ public sealed partial class ChannelPublisher(
                 return false;
             }
 
-            if (_open.Length + message.Payload.Length > TargetBatchBytes)
+            if (_open.Length + message.Headers.Length + message.Payload.Length > TargetBatchBytes)
             {
                 Close();
             }
@@ -97,7 +97,7 @@ public sealed partial class ChannelPublisher(
     /// As <see cref="TryAdd"/>, for messages that form a batch by themselves, which is one entry of the channel's log. <paramref name="writer"/> is called for
     /// each of them; null for this publisher's own.
     /// </summary>
-    public bool TryAddAlone(StreamingConnection sender, IReadOnlyList<HeldMessage> messages, ReadOnlySpan<byte> ackInbox, IPubAckWriter? writer = null)
+    public bool TryAddAlone(StreamingConnection sender, IReadOnlyList<HeldRecord> messages, ReadOnlySpan<byte> ackInbox, IPubAckWriter? writer = null)
     {
         lock (_gate)
         {
@@ -178,7 +178,7 @@ public sealed partial class ChannelPublisher(
         {
             backlog.Add(_open.Cost);
             _closed.Enqueue(_open);
-            _open = _idle.TryPop(out var idle) ? idle : new OpenBatch(cipher, channels.HasReplicas);
+            _open = _idle.TryPop(out var idle) ? idle : new OpenBatch(encryption, channels.HasReplicas);
         }
     }
 
@@ -218,7 +218,7 @@ public sealed partial class ChannelPublisher(
 
         batch = _open;
         backlog.Add(batch.Cost);
-        _open = _idle.TryPop(out var idle) ? idle : new OpenBatch(cipher, channels.HasReplicas);
+        _open = _idle.TryPop(out var idle) ? idle : new OpenBatch(encryption, channels.HasReplicas);
         return true;
     }
 

@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Records;
 using Bayou.Records.Encryption;
 using Microsoft.Extensions.Logging;
 
@@ -21,6 +22,8 @@ public sealed class ChannelPublishers(
     /// <see cref="StreamingConnection.TouchedChannels"/>.
     /// </summary>
     private readonly RecentlyUsed<string, ChannelPublisher> _all = new(channels.Time) { MayGo = static publisher => publisher.TryForget() };
+
+    private readonly RecordEncryption _encryption = RecordEncryption.OfPayloads(cipher);
 
     /// <inheritdoc cref="ChannelClient.Time"/>
     public TimeProvider Time => channels.Time;
@@ -57,7 +60,7 @@ public sealed class ChannelPublishers(
     /// publish and replaces the caller's reference.
     /// </summary>
     public bool TryAdd(
-        ref ChannelPublisher publisher, ReadOnlySpan<byte> channel, StreamingConnection sender, in IncomingMessage message, ReadOnlySpan<byte> ackInbox)
+        ref ChannelPublisher publisher, ReadOnlySpan<byte> channel, StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
         while (!publisher.TryAdd(sender, message, ackInbox))
         {
@@ -72,7 +75,7 @@ public sealed class ChannelPublishers(
 
     /// <summary>The same for <see cref="ChannelPublisher.TryAddAlone"/>.</summary>
     public bool TryAddAlone(
-        ref ChannelPublisher publisher, ReadOnlySpan<byte> channel, StreamingConnection sender, HeldMessage message, ReadOnlySpan<byte> ackInbox) =>
+        ref ChannelPublisher publisher, ReadOnlySpan<byte> channel, StreamingConnection sender, HeldRecord message, ReadOnlySpan<byte> ackInbox) =>
         publisher.TryAddAlone(sender, [message], ackInbox)
         || (TryReplace(ref publisher, channel) && TryAddAlone(ref publisher, channel, sender, message, ackInbox));
 
@@ -83,7 +86,7 @@ public sealed class ChannelPublishers(
         return isRetired;
     }
 
-    private ChannelPublisher Create(string name) => new(new ChannelName(prefix + name), channels, backlog, replies, acks, Forget, logger, cipher);
+    private ChannelPublisher Create(string name) => new(new ChannelName(prefix + name), channels, backlog, replies, acks, Forget, logger, _encryption);
 
     /// <summary>
     /// Drops the publisher of a channel that refused. The channel may not exist at all, and names that clients make up must not pile up here.

@@ -1,16 +1,18 @@
 using System.Buffers.Binary;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
-using Bayou.Records.Encryption;
 
 namespace Bayou.Gateway.Channels;
 
 /// <summary>Publishes to one channel that go in one call: the records, and the ack inbox and message id of each. Instances are reused.</summary>
-/// <param name="cipher">Encrypts payloads; null without encryption.</param>
+/// <param name="encryption">What the store hides of its messages.</param>
 /// <param name="isKept">Whether the records stay in this process.</param>
-internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
+internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
 {
-    private readonly RecordBatchBuilder _records = new(isKept);
+    /// <summary>The lengths before each inbox and id. An inbox is not stored, and as long as <c>max_control_line</c> allows.</summary>
+    private const int LengthBytes = sizeof(int) + sizeof(ushort);
+
+    private readonly RecordBatchBuilder _records = new(encryption, isKept);
     private readonly List<Sender> _senders = [];
     private byte[] _acks = new byte[256];
     private ReadOnlyMemory<byte> _sent;
@@ -26,7 +28,7 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
     /// <summary>Senders in the order of the publishes; a sender may appear more than once.</summary>
     public IReadOnlyList<Sender> Senders => _senders;
 
-    /// <summary>Sum of the <see cref="IncomingMessage.Cost"/> of its messages.</summary>
+    /// <summary>Sum of the <see cref="NewRecord.Cost"/> of its messages.</summary>
     public long Cost { get; private set; }
 
     /// <summary>Set once the call was answered.</summary>
@@ -35,9 +37,9 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
     /// <summary>Writes the acks of this batch in place of the publisher's writer; null for none.</summary>
     public IPubAckWriter? Acks { get; set; }
 
-    public void Add(StreamingConnection sender, in IncomingMessage message, ReadOnlySpan<byte> ackInbox)
+    public void Add(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
-        _records.Add(message.Subject, message.ReplyTo, message.MessageId, message.Headers, message.Payload, cipher);
+        _records.Add(message);
         AddAck(ackInbox, message.MessageId);
         Cost += message.Cost;
         if (_senders.Count > 0 && _senders[^1] is var last && last.Connection == sender)
@@ -92,11 +94,11 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
             return false;
         }
 
-        var inboxLength = BinaryPrimitives.ReadUInt16LittleEndian(acks);
-        var idLength = BinaryPrimitives.ReadUInt16LittleEndian(acks[2..]);
-        ackInbox = acks.Slice(4, inboxLength);
-        messageId = acks.Slice(4 + inboxLength, idLength);
-        acks = acks[(4 + inboxLength + idLength)..];
+        var inboxLength = BinaryPrimitives.ReadInt32LittleEndian(acks);
+        var idLength = BinaryPrimitives.ReadUInt16LittleEndian(acks[sizeof(int)..]);
+        ackInbox = acks.Slice(LengthBytes, inboxLength);
+        messageId = acks.Slice(LengthBytes + inboxLength, idLength);
+        acks = acks[(LengthBytes + inboxLength + idLength)..];
         return true;
     }
 
@@ -119,17 +121,17 @@ internal sealed class OpenBatch(PayloadCipher? cipher, bool isKept)
 
     private void AddAck(ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId)
     {
-        var needed = 4 + ackInbox.Length + messageId.Length;
+        var needed = LengthBytes + ackInbox.Length + messageId.Length;
         if (_acks.Length - _ackBytes < needed)
         {
             Array.Resize(ref _acks, Math.Max(_ackBytes + needed, _acks.Length * 2));
         }
 
         var rest = _acks.AsSpan(_ackBytes);
-        BinaryPrimitives.WriteUInt16LittleEndian(rest, (ushort)ackInbox.Length);
-        BinaryPrimitives.WriteUInt16LittleEndian(rest[2..], (ushort)messageId.Length);
-        ackInbox.CopyTo(rest[4..]);
-        messageId.CopyTo(rest[(4 + ackInbox.Length)..]);
+        BinaryPrimitives.WriteInt32LittleEndian(rest, ackInbox.Length);
+        BinaryPrimitives.WriteUInt16LittleEndian(rest[sizeof(int)..], (ushort)messageId.Length);
+        ackInbox.CopyTo(rest[LengthBytes..]);
+        messageId.CopyTo(rest[(LengthBytes + ackInbox.Length)..]);
         _ackBytes += needed;
     }
 

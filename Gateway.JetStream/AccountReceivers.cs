@@ -18,6 +18,12 @@ internal sealed class AccountReceivers(Func<string, JetStreamApi> find) : IRecei
 
     public void Advise(ConsumerSettings consumer, ConsumerEvent what, ConsumerPin? pin) => Find(ref consumer).Advise(consumer, what, pin);
 
+    public void Announce(StreamEvent what)
+    {
+        var key = ChannelKey.Parse(what.Stream);
+        find(key.Account).Receivers.Announce(what with { Stream = key.Name });
+    }
+
     public void Republish(StreamSettings stream, ReadOnlySpan<byte> subject, in Record message, ulong previous) =>
         find(ChannelKey.Parse(stream.Name).Account).Receivers.Republish(AccountStreams.Shown(stream), subject, message, previous);
 

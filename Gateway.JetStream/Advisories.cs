@@ -42,6 +42,20 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
         }
     }
 
+    /// <summary>Announces an event that nats-server does not know.</summary>
+    public void Tell(StreamEvent what)
+    {
+        var name = what.Kind == StreamEventKind.SetAside ? "msg_set_aside" : "origin_replaced";
+        Send(name.ToUpperInvariant(), Create($"stream_{name}", what.Stream) with
+        {
+            Account = account,
+            Origin = what.Origin,
+            StreamSeq = what.Sequence > 0 ? what.Sequence : null,
+            Count = what.Count > 0 ? what.Count : null,
+            Reason = what.Reason,
+        });
+    }
+
     /// <summary>Announces that an atomic batch was given up before its commit.</summary>
     public void TellAbandoned(string stream, string batch, string reason) =>
         Send("BATCH_ABANDONED", Create("stream_batch_abandoned", stream, consumer: null) with { Account = account, Batch = batch, Reason = reason });
@@ -179,6 +193,10 @@ internal sealed record Advisory
     public string? PinnedId { get; init; }
 
     public string? Batch { get; init; }
+
+    public string? Origin { get; init; }
+
+    public int? Count { get; init; }
 
     public string? Reason { get; init; }
 

@@ -55,6 +55,7 @@ internal static class ApiErrors
     public static readonly ApiError StreamMaxStreamBytesExceeded = new(400, 10122, "stream max bytes exceeds account limit max stream bytes");
     public static readonly ApiError NoMessageFound = new(404, 10037, "no message found");
     public static readonly ApiError NotEmptyRequest = new(400, 10038, "expected an empty request payload");
+    public static readonly ApiError StreamHeaderExceedsMaximum = new(400, 10097, "header size exceeds maximum allowed of 64k");
     public static readonly ApiError StreamMessageExceedsMaximum = new(400, 10054, "message size exceeds maximum allowed");
     public static readonly ApiError StreamMismatch = new(400, 10056, "stream name in subject does not match request");
     public static readonly ApiError StreamNameExist = new(400, 10058, "stream name already in use with a different configuration");

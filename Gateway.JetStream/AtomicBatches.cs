@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using static Bayou.Gateway.JetStream.ApiErrors;
 
 namespace Bayou.Gateway.JetStream;
@@ -87,9 +88,10 @@ internal sealed class AtomicBatches(StreamPublisher publisher, BatchRoom room, A
         }
 
         Close(batch);
-        if (commit == "eob" && batch.Messages is [.., var last])
+        if (commit == "eob" && batch.Messages is [.., { Message: var last }])
         {
-            batch.Messages[^1] = last with { Headers = HeaderBlock.Rewrite(last.Headers, "Nats-Batch-Commit: 1\r\n") };
+            var committing = HeaderBlock.Rewrite(last.Headers, "Nats-Batch-Commit: 1\r\n");
+            batch.Messages[^1] = NewRecord.Of(last.Subject, last.ReplyTo, last.MessageId, committing, last.Payload).Hold();
         }
 
         return step.Error is not null ? step : new Step(batch.Refusal, Committed: batch.Messages);
@@ -116,7 +118,7 @@ internal sealed class AtomicBatches(StreamPublisher publisher, BatchRoom room, A
         }
 
         batch.Bytes += stored.Cost;
-        batch.Messages.Add(HeldMessage.Of(stored));
+        batch.Messages.Add(stored.Hold());
         return default;
     }
 
@@ -144,7 +146,7 @@ internal sealed class AtomicBatches(StreamPublisher publisher, BatchRoom room, A
     }
 
     /// <summary>The outcome of a message: an error, perhaps with an advisory's reason; the messages to store; or nothing while the batch is open.</summary>
-    private readonly record struct Step(ApiError? Error, string? Abandoned = null, List<HeldMessage>? Committed = null);
+    private readonly record struct Step(ApiError? Error, string? Abandoned = null, List<HeldRecord>? Committed = null);
 
     private sealed class Batch
     {
@@ -155,7 +157,7 @@ internal sealed class AtomicBatches(StreamPublisher publisher, BatchRoom room, A
 
         public ITimer Silence { get; }
 
-        public List<HeldMessage> Messages { get; } = [];
+        public List<HeldRecord> Messages { get; } = [];
 
         /// <summary>Messages that have arrived. After a refusal they are no longer kept.</summary>
         public long Count { get; set; }

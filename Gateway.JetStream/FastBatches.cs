@@ -1,10 +1,10 @@
 using System.Text;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using static Bayou.Gateway.JetStream.ApiErrors;
 
 namespace Bayou.Gateway.JetStream;
@@ -138,14 +138,14 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
         var isAwaited = !batch.AllowsGaps && IsConditional(headers);
         var error = rules.Prepare(message, headers, out var stored)
             ?? (batch.Awaited == 0 ? Send(batch, message.Publisher, stored, reply.Number, message.ReplyTo, isAwaited)
-                : Hold(batch, new Waiting(HeldMessage.Of(stored), reply.Number, message.ReplyTo.ToArray(), isAwaited)));
+                : Hold(batch, new Waiting(stored.Hold(), reply.Number, message.ReplyTo.ToArray(), isAwaited)));
         if (error is not null)
         {
             Fail(batch, reply.Number, message.ReplyTo, error);
         }
     }
 
-    private ApiError? Send(Batch batch, Connection? sender, in IncomingMessage message, ulong number, ReadOnlySpan<byte> replyTo, bool isAwaited)
+    private ApiError? Send(Batch batch, Connection? sender, in NewRecord message, ulong number, ReadOnlySpan<byte> replyTo, bool isAwaited)
     {
         if (!publisher.TryStore(sender, message, replyTo))
         {
@@ -296,7 +296,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
         }
     }
 
-    private sealed record Waiting(HeldMessage Held, ulong Number, byte[] ReplyTo, bool IsAwaited);
+    private sealed record Waiting(HeldRecord Held, ulong Number, byte[] ReplyTo, bool IsAwaited);
 
     /// <summary>One batch. Numbers are those of its messages.</summary>
     private sealed class Batch(string id, bool allowsGaps, int maxFlow)

@@ -5,6 +5,7 @@ using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using Bayou.Records.Encryption;
 using Microsoft.Extensions.Logging;
 
@@ -40,7 +41,8 @@ public sealed class JetStreamGateway : IDisposable
         StreamingService service, PublishBacklog backlog, ClientGate gate, TimeProvider time, ILogger<JetStreamGateway> logger, PayloadCipher? cipher,
         CurrentSettings settings, IServerReplicas? replicas)
     {
-        var stored = new StoredMessages(cipher, () => _catalog!.WantLevel(FormatLevels.EncryptedHeaders));
+        var encryption = new RecordEncryption(cipher, part => _catalog!.WantLevel(FormatLevels.Of(part)));
+        var stored = new StoredMessages(encryption);
         var (counts, batches) = (new ApiCounts(), new BatchRoom(options.JetStream.Limits.Batch, time));
         (_accounts, _service, _time, _roomBytes) = (accounts, service, time, streaming.StartBufferBytes);
         _hasStandbys = streaming.FaultToleranceGroup.Length > 0;
@@ -60,8 +62,8 @@ public sealed class JetStreamGateway : IDisposable
             return new StreamPublisher(
                 AccountStreams.Shown(stream),
                 options.JetStream.Domain,
-                acks => new ChannelPublisher(new ChannelName(stream.Channel), channels, backlog, api.Replies, acks, static _ => { }, logger, cipher),
-                stored,
+                acks => new ChannelPublisher(new ChannelName(stream.Channel), channels, backlog, api.Replies, acks, static _ => { }, logger, encryption),
+                level => _catalog!.IsKnownToAll(level),
                 backlog,
                 api.Replies,
                 batches,

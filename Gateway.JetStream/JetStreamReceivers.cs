@@ -43,6 +43,8 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
     public void Advise(ConsumerSettings consumer, ConsumerEvent what, ConsumerPin? pin) => Advisories?.Tell(consumer, what, pin);
 
+    public void Announce(StreamEvent what) => Advisories?.Tell(what);
+
     public IReceiverWriter Open(ChannelName channel, ConsumerSettings consumer, string inbox) => new Writer(this, channel, consumer, inbox);
 
     public void GiveUp(ConsumerSettings consumer, ulong sequence, uint deliveries)
@@ -305,7 +307,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
                 own,
                 (_config.HeadersOnly ? string.Create(CultureInfo.InvariantCulture, $"Nats-Msg-Size: {payloadLength}\r\n") : "")
                     + (pinId is null ? "" : $"Nats-Pin-Id: {pinId}\r\n"),
-                pinId is null ? [] : ["Nats-Pin-Id:"]);
+                pinId is null ? ["Nats-Msg-Size:"] : _config.HeadersOnly ? ["Nats-Msg-Size:", "Nats-Pin-Id:"] : ["Nats-Pin-Id:"]);
 
         private void OnAnswer(ulong last)
         {

@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Channels;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using static Bayou.Gateway.JetStream.ApiErrors;
 
 namespace Bayou.Gateway.JetStream;
@@ -12,33 +12,49 @@ namespace Bayou.Gateway.JetStream;
 /// Checks a published message against one version of its stream's settings, and makes what is stored of it. Rules that depend on the stream's messages are the
 /// leader's. Any thread.
 /// </summary>
-internal sealed class PublishRules(string stream, StreamConfig config, SubjectTransform? transform, StoredMessages messages)
+internal sealed class PublishRules(string stream, StreamConfig config, SubjectTransform? transform, Func<int, bool> isKnownToAll)
 {
     private readonly byte[] _name = Encoding.UTF8.GetBytes(stream);
 
     public StreamConfig Config => config;
 
-    /// <summary>Returns why a message is refused, or gives its stored form, which is valid until the next call on this thread.</summary>
-    public ApiError? Prepare(in PublishedMessage message, in PublishHeaders headers, out IncomingMessage stored)
+    /// <summary>Returns why a message is refused, or gives what is stored of it.</summary>
+    public ApiError? Prepare(in PublishedMessage message, in PublishHeaders headers, out NewRecord stored)
     {
-        var subject = transform?.TryApply(message.ShownSubject, out var transformed) == true ? transformed : message.ShownSubject;
+        var subject = Transform(message.ShownSubject);
         var isPlain = headers.Features == PublishFeatures.None && !config.IsCounter;
-        var refusal = Check(message, headers) ?? (isPlain ? null : CheckFeatures(message, headers, subject));
-        stored = refusal is not null ? default : new IncomingMessage
+        if ((Check(message, headers) ?? (isPlain ? null : CheckFeatures(message, headers, subject))) is { } refusal)
         {
-            Subject = subject,
-            MessageId = headers.MessageId,
-            Headers = messages.SealHeaders(isPlain ? message.Headers : Complete(message.Headers, headers)),
-            Payload = message.Payload,
+            stored = default;
+            return refusal;
+        }
+
+        var block = isPlain ? message.Headers : Complete(message.Headers, headers);
+        if (headers.Features.HasFlag(PublishFeatures.Reserved) || (ServerVoice.IsEvent(subject) && message.Publisher is not null))
+        {
+            block = ServerVoice.Disarm(block, subject, isFromClient: message.Publisher is not null);
+        }
+
+        block = HeaderBlock.HasStatus(block) ? HeaderBlock.WithoutStatus(block) : block;
+        return NewRecord.Check(subject, replyTo: [], headers.MessageId, block, message.Payload, isEncrypted: false, out stored) switch
+        {
+            RecordFault.None => null,
+            RecordFault.IdTooLong => StreamHeaderExceedsMaximum,
+            RecordFault.TooLarge => StreamStoreFailed("message too large"),
+            var fault => StreamStoreFailed(fault.Describe()),
         };
-        return refusal;
     }
 
     private static bool IsLiteral(string subject) => SubjectNames.IsSubject(subject) && SubjectNames.IsLiteral(subject);
 
+    private ReadOnlySpan<byte> Transform(ReadOnlySpan<byte> subject) => transform?.TryApply(subject, out var transformed) == true ? transformed : subject;
+
     private ApiError? Check(in PublishedMessage message, in PublishHeaders headers) =>
         !headers.ExpectedStream.IsEmpty && !headers.ExpectedStream.SequenceEqual(_name) ? StreamNotMatch
         : !headers.ExpectedSubject.IsEmpty && headers.ExpectedLastSubjectSequence is null ? StreamExpectedLastSeqPerSubjectInvalid
+
+        // An older leader would check the expectation against the message's own subject.
+        : !headers.ExpectedSubject.IsEmpty && !isKnownToAll(FormatLevels.CurrentJetStream) ? ClusterUnSupportFeature
         : config.MaxMessageBytes > 0 && message.Headers.Length + message.Payload.Length > config.MaxMessageBytes ? StreamMessageExceedsMaximum
         : headers.Rollup == Rollup.Unknown && !headers.Features.HasFlag(PublishFeatures.Schedule) ? StreamRollupFailed(
             config.AllowRollup ? $"rollup value invalid: \"{HeaderBlock.FindText(message.Headers, "Nats-Rollup"u8)}\"" : "rollup not permitted")
@@ -54,7 +70,7 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
         PublishHeaders.ReadInteger(HeaderBlock.FindText(message.Headers, "Nats-Incr"u8)) is null ? MessageIncrInvalid
         : !config.IsCounter ? MessageIncrDisabled
         : !message.Payload.IsEmpty ? MessageIncrPayload
-        : headers.Rollup != Rollup.None || message.Headers.IndexOf("\r\nNats-Expected-"u8) >= 0 ? MessageIncrInvalid
+        : headers.Rollup != Rollup.None || HeaderBlock.LinesOf(message.Headers).IndexOf("\r\nNats-Expected-"u8) >= 0 ? MessageIncrInvalid
         : null;
 
     private ApiError? CheckTtl(ReadOnlySpan<byte> headers) => !config.AllowTtl ? MessageTTLDisabled : MessageTtl.Of(headers) is null ? MessageTTLInvalid : null;
@@ -70,6 +86,7 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
             : HeaderBlock.FindText(headers, "Nats-Schedule-Rollup"u8) is not (null or "sub") ? MessageSchedulesRollupInvalid
             : !ttl.IsEmpty && !config.AllowTtl ? MessageTTLDisabled
             : target is null || target == subject || !IsOwn(target) ? MessageSchedulesTargetInvalid
+            : NewRecord.CheckSubject(Transform(HeaderBlock.Find(headers, "Nats-Schedule-Target"u8))) != RecordFault.None ? MessageSchedulesTargetInvalid
             : HeaderBlock.FindText(headers, "Nats-Schedule-Source"u8) is { } source && (source == subject || source == target || !IsOwn(source))
                 ? MessageSchedulesSourceInvalid
             : rollup is Rollup.None or Rollup.Subject ? null

@@ -7,14 +7,10 @@ using Bayou.Records.Encryption;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>Converts messages of streams between what clients see and what is stored, which differ where the store is encrypted. Any thread.</summary>
-/// <param name="cipher">Null for a store without encryption.</param>
-/// <param name="mayEncryptHeaders">Whether all servers can read encrypted headers.</param>
-internal sealed class StoredMessages(PayloadCipher? cipher, Func<bool> mayEncryptHeaders)
+internal sealed class StoredMessages(RecordEncryption encryption)
 {
-    [ThreadStatic]
-    private static ArrayBufferWriter<byte>? _encrypted;
-
-    private readonly StoredPayloads _payloads = new(cipher);
+    private readonly PayloadCipher? _cipher = encryption.Cipher;
+    private readonly StoredPayloads _payloads = new(encryption.Cipher);
 
     /// <inheritdoc cref="StoredPayloads.Open(in Record)"/>
     public StoredPayloads.Payload OpenPayload(in Record message) => _payloads.Open(message);
@@ -22,13 +18,13 @@ internal sealed class StoredMessages(PayloadCipher? cipher, Func<bool> mayEncryp
     /// <summary>Returns the headers in plain text. Dispose of the result after reading.</summary>
     public StoredPayloads.Payload OpenHeaders(ReadOnlySpan<byte> stored)
     {
-        if (cipher is null || stored.IsEmpty)
+        if (_cipher is null || stored.IsEmpty)
         {
             return new(stored, rented: null, isReadable: true);
         }
 
         var plain = ArrayPool<byte>.Shared.Rent(stored.Length);
-        return new(EncryptedHeaders.TryDecrypt(stored, cipher, plain, out var length) ? plain.AsSpan(0, length) : stored, plain, isReadable: true);
+        return new(EncryptedHeaders.TryDecrypt(stored, _cipher, plain, out var length) ? plain.AsSpan(0, length) : stored, plain, isReadable: true);
     }
 
     /// <summary>Decrypts a message if it is encrypted.</summary>
@@ -44,30 +40,16 @@ internal sealed class StoredMessages(PayloadCipher? cipher, Func<bool> mayEncryp
         return message with { Headers = headers.Bytes.ToArray(), Payload = payload.Bytes.ToArray(), IsEncrypted = false };
     }
 
-    /// <summary>Returns the headers in their stored form, encrypted if need be; valid until the next call on this thread.</summary>
-    public ReadOnlySpan<byte> SealHeaders(ReadOnlySpan<byte> headers)
-    {
-        if (cipher is null || !EncryptedHeaders.HaveSecrets(headers) || !mayEncryptHeaders())
-        {
-            return headers;
-        }
-
-        var target = _encrypted ??= new ArrayBufferWriter<byte>();
-        target.ResetWrittenCount();
-        EncryptedHeaders.Encrypt(headers, cipher, target);
-        return target.WrittenSpan;
-    }
-
     /// <summary>Encrypts a message if the store is encrypted.</summary>
     public StoredMessage Seal(StoredMessage message)
     {
-        if (cipher is null)
+        if (_cipher is null)
         {
             return message;
         }
 
         var payload = new byte[message.Payload.Length + PayloadCipher.OverheadBytes];
-        cipher.Encrypt(message.Payload, payload);
-        return message with { Headers = SealHeaders(message.Headers).ToArray(), Payload = payload, IsEncrypted = true };
+        _cipher.Encrypt(message.Payload, payload);
+        return message with { Headers = encryption.SealHeaders(message.Headers).ToArray(), Payload = payload, IsEncrypted = true };
     }
 }

@@ -29,6 +29,7 @@ internal sealed partial class StreamCatalog(
     private ILookup<string, string> _mirrors = Array.Empty<string>().ToLookup(static name => name);
     private ulong _version;
     private volatile int _level;
+    private volatile int _knownLevel;
     private volatile int _wantedLevel;
 
     /// <summary>The accounts that have such streams, and the global account.</summary>
@@ -63,6 +64,9 @@ internal sealed partial class StreamCatalog(
 
         return _level >= level;
     }
+
+    /// <summary>Whether no server of the cluster is known to be older than a format level, as of a second ago. Any thread.</summary>
+    public bool IsKnownToAll(int level) => _knownLevel == 0 || _knownLevel >= level;
 
     /// <summary>Keeps the catalog up to date with the cluster's streams, until the catalog is disposed of.</summary>
     public async Task FollowAsync()
@@ -134,7 +138,7 @@ internal sealed partial class StreamCatalog(
 
     private void Take(StreamNews news)
     {
-        _level = Math.Max(_level, news.Level);
+        (_level, _knownLevel) = (Math.Max(_level, news.Level), news.KnownLevel);
         List<string> gone = news.IsComplete
             ? [.. _streams.Keys.Except(news.Changed.Select(static stream => stream.Name))]
             : [.. (news.Removed ?? []).Where(stream => Find(stream.Name)?.Version <= stream.Version).Select(static stream => stream.Name)];

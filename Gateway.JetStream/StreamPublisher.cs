@@ -5,18 +5,19 @@ using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>Stores the messages published on one stream's subjects, and sends the pub acks.</summary>
 internal sealed class StreamPublisher(
-    StreamSettings stream, string? domain, Func<IPubAckWriter, ChannelPublisher> open, StoredMessages messages, PublishBacklog backlog,
+    StreamSettings stream, string? domain, Func<IPubAckWriter, ChannelPublisher> open, Func<int, bool> isKnownToAll, PublishBacklog backlog,
     InternalPublishers replies, BatchRoom room, Advisories advisories) : IInternalSubscriber, IPubAckWriter
 {
     private readonly ChannelName _channel = new(stream.Channel);
     private readonly StreamingConnection _server = new();
     private readonly Lock _gate = new();
-    private volatile PublishRules _rules = RulesOf(stream.Name, stream, messages);
+    private volatile PublishRules _rules = RulesOf(stream.Name, stream, isKnownToAll);
     private ChannelPublisher? _publisher;
     private AtomicBatches? _atomic;
     private FastBatches? _fast;
@@ -26,7 +27,7 @@ internal sealed class StreamPublisher(
     public PubAck Ack { get; } = new(stream.Name, domain);
 
     /// <summary>Applies the stream's new settings in place, because a new publisher could overtake the messages that this one still holds.</summary>
-    public void Change(StreamSettings settings) => _rules = RulesOf(stream.Name, settings, messages);
+    public void Change(StreamSettings settings) => _rules = RulesOf(stream.Name, settings, isKnownToAll);
 
     public void OnMessage(in PublishedMessage message)
     {
@@ -56,6 +57,12 @@ internal sealed class StreamPublisher(
         else if (rules.Prepare(message, headers, out var stored) is { } refusal)
         {
             Refuse(message.ReplyTo, refusal);
+
+            // Not for an event: the stream may be the one that stores this advisory.
+            if ((rules.Config.NoAck || message.ReplyTo.IsEmpty) && !ServerVoice.IsEvent(message.ShownSubject))
+            {
+                advisories.Tell(StreamEvent.SetAside(stream.Name, origin: null, sequence: 0, refusal.Description));
+            }
         }
         else if (!TryStore(message.Publisher, stored, rules.Config.NoAck ? [] : message.ReplyTo))
         {
@@ -92,7 +99,7 @@ internal sealed class StreamPublisher(
     }
 
     /// <summary>Sends a message on its way to the stream; false if too much waits already. On the read loop of <paramref name="sender"/>, if any.</summary>
-    public bool TryStore(Connection? sender, in IncomingMessage message, ReadOnlySpan<byte> ackInbox)
+    public bool TryStore(Connection? sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
         var (connection, channel) = (sender is null ? _server : StreamingConnection.Of(sender), Open());
         connection.OnPublishIssued(message.Cost);
@@ -108,7 +115,7 @@ internal sealed class StreamPublisher(
     }
 
     /// <summary>The same for the messages of an atomic batch, whose acks go to <paramref name="acks"/>.</summary>
-    public bool TryStore(Connection? sender, List<HeldMessage> batch, ReadOnlySpan<byte> ackInbox, IPubAckWriter acks)
+    public bool TryStore(Connection? sender, List<HeldRecord> batch, ReadOnlySpan<byte> ackInbox, IPubAckWriter acks)
     {
         var (connection, channel) = (sender is null ? _server : StreamingConnection.Of(sender), Open());
         batch.ForEach(held => connection.OnPublishIssued(held.Message.Cost));
@@ -143,8 +150,8 @@ internal sealed class StreamPublisher(
         }
     }
 
-    private static PublishRules RulesOf(string name, StreamSettings settings, StoredMessages messages) =>
-        new(name, SettingsCodec.ConfigOf(settings), SubjectTransform.Of(settings.Transform), messages);
+    private static PublishRules RulesOf(string name, StreamSettings settings, Func<int, bool> isKnownToAll) =>
+        new(name, SettingsCodec.ConfigOf(settings), SubjectTransform.Of(settings.Transform), isKnownToAll);
 
     private AtomicBatches Atomic => _atomic
         ?? LazyInitializer.EnsureInitialized(ref _atomic, () => new(this, room, (batch, reason) => advisories.TellAbandoned(stream.Name, batch, reason)));

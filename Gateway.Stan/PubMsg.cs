@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Unicode;
-using Bayou.Gateway.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Stan;
 
@@ -28,10 +28,12 @@ internal readonly ref struct PubMsg
 
     public ReadOnlySpan<byte> ConnId { get; private init; }
 
-    /// <summary>Message as the channel gets it.</summary>
-    public IncomingMessage Message => new() { ReplyTo = ReplyTo, MessageId = Guid, Payload = Data };
+    /// <summary>Message as the channel gets it, if it <see cref="HasValidContent"/>.</summary>
+    public NewRecord Message => NewRecord.Of(subject: [], ReplyTo, Guid, Headers, Data);
 
-    /// <summary>The <see cref="IncomingMessage.Cost"/> of what the channel gets.</summary>
+    private ReadOnlySpan<byte> Headers => ServerVoice.IsDeadLetter(ReplyTo) ? ServerVoice.ClientHeaders : [];
+
+    /// <summary>The <see cref="NewRecord.Cost"/> of what the channel gets.</summary>
     public int Cost => Delay.IsEmpty ? Message.Cost : CostOfSchedule();
 
     public static bool TryRead(ReadOnlySpan<byte> payload, out PubMsg message)
@@ -73,21 +75,21 @@ internal readonly ref struct PubMsg
 
     /// <summary>Whether the message has what every publish must have, regardless of its sender and channel.</summary>
     public bool HasValidContent =>
-        !Guid.IsEmpty && Guid.Length <= ushort.MaxValue && (Ascii.IsValid(Guid) || Utf8.IsValid(Guid))
-        && (ReplyTo.IsEmpty || (ReplyTo.Length <= ushort.MaxValue && Utf8.IsValid(ReplyTo)))
+        !Guid.IsEmpty && (Ascii.IsValid(Guid) || Utf8.IsValid(Guid)) && (ReplyTo.IsEmpty || Utf8.IsValid(ReplyTo))
+        && NewRecord.Check(subject: [], ReplyTo, Guid, Headers, Data, isEncrypted: false, out _) == RecordFault.None
         && (Delay.IsEmpty || FindTime(DateTimeOffset.UnixEpoch) is not null);
 
     /// <summary>Whether the channel name is valid and the client id is valid UTF-8.</summary>
     public bool HasValidNames => Channel.Length <= ushort.MaxValue && StanNames.IsChannel(Channel) && Utf8.IsValid(Channel) && Utf8.IsValid(ClientId);
 
     /// <summary>A delayed message as the channel gets it: a schedule under a subject of its own, whose copy goes to the channel's subscribers.</summary>
-    public HeldMessage ToSchedule(DateTimeOffset now)
+    public HeldRecord ToSchedule(DateTimeOffset now)
     {
         var lines = string.Create(
             CultureInfo.InvariantCulture,
             $"Nats-Schedule: @at {FindTime(now)!.Value.UtcDateTime:O}\r\nNats-Schedule-Target: {Encoding.UTF8.GetString(Channel)}\r\n");
         byte[] subject = [.. MessageSchedule.DelayPrefix, .. Encoding.ASCII.GetBytes(System.Guid.NewGuid().ToString("N"))];
-        return new HeldMessage(subject, ReplyTo.ToArray(), Guid.ToArray(), HeaderBlock.Rewrite([], lines), Data.ToArray());
+        return NewRecord.Of(subject, ReplyTo, Guid, HeaderBlock.Rewrite(Headers, lines), Data).Hold();
     }
 
     /// <summary>Not inlined, so that publishes without a delay do not pay for its stack frame.</summary>

@@ -1,3 +1,5 @@
+using Bayou.Records;
+
 namespace Bayou.Grains.Interfaces;
 
 /// <summary>The format level that each feature needs. Servers that do not know a level cannot read what the feature writes.</summary>
@@ -29,4 +31,10 @@ public static class FormatLevels
 
     /// <summary>Consumer acks and pulls sent over links. They are never stored, so it is enough that the receiver knows the level.</summary>
     public const int LinkedAcks = 3;
+
+    /// <summary>Increments and totals of counters that are encrypted wherever they are stored.</summary>
+    public const int EncryptedCounters = 4;
+
+    /// <summary>The level from which a part of messages is encrypted.</summary>
+    public static int Of(HiddenPart part) => part == HiddenPart.Counters ? EncryptedCounters : EncryptedHeaders;
 }

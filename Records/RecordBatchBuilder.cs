@@ -8,13 +8,15 @@ namespace Bayou.Records;
 /// Builds record batches, one at a time. <see cref="Build"/> gives its array away: the array is never reused or returned to a pool, and any slice of it
 /// keeps it alive.
 /// </summary>
+/// <param name="encryption">What the store hides of its messages.</param>
 /// <param name="isKept">Whether the batches stay in this process, cached among their channel's newest batches.</param>
-public sealed class RecordBatchBuilder(bool isKept = true)
+public sealed class RecordBatchBuilder(RecordEncryption encryption, bool isKept = true)
 {
     private const int SmallestArray = 512;
     private const int LargestGuess = 80 * 1024;
     private const int SmallestPinnedArray = 32 * 1024;
 
+    private readonly PayloadCipher? _cipher = encryption.Cipher;
     private byte[] _buffer = [];
     private int _length;
     private int _lastLength;
@@ -25,49 +27,34 @@ public sealed class RecordBatchBuilder(bool isKept = true)
     /// <summary>Bytes the batch has now, header included; 0 when empty.</summary>
     public int Length => _length;
 
-    /// <summary>Appends a message. An empty subject stands for the channel's own name. With a <paramref name="cipher"/> its payload is encrypted.</summary>
-    public void Add(
-        ReadOnlySpan<byte> subject,
-        ReadOnlySpan<byte> replyTo,
-        ReadOnlySpan<byte> messageId,
-        ReadOnlySpan<byte> headers,
-        ReadOnlySpan<byte> payload,
-        PayloadCipher? cipher = null)
+    /// <summary>Appends a message, and encrypts what the store hides and is not encrypted yet.</summary>
+    public void Add(in NewRecord message)
     {
-        var record =
-            Begin(subject, replyTo, messageId, headers, payload.Length + (cipher is null ? 0 : PayloadCipher.OverheadBytes), cipher is not null,
-                out var target);
+        var cipher = message.IsEncrypted ? null : _cipher;
+        var headers = _cipher is null || (message.IsEncrypted && EncryptedHeaders.AreSealed(message.Headers))
+            ? message.Headers
+            : encryption.SealHeaders(message.Headers);
+        var record = Begin(
+            message.Subject, message.ReplyTo, message.MessageId, headers, message.Payload.Length + (cipher is null ? 0 : PayloadCipher.OverheadBytes),
+            message.IsEncrypted || cipher is not null, out var target);
         if (cipher is null)
         {
-            payload.CopyTo(target);
+            message.Payload.CopyTo(target);
         }
         else
         {
-            cipher.Encrypt(payload, target);
+            cipher.Encrypt(message.Payload, target);
         }
 
-        Complete(record);
-    }
-
-    /// <summary>Appends a message whose payload is encrypted already, or is not, as <paramref name="isEncrypted"/> says.</summary>
-    public void AddAsIs(
-        ReadOnlySpan<byte> subject,
-        ReadOnlySpan<byte> replyTo,
-        ReadOnlySpan<byte> messageId,
-        ReadOnlySpan<byte> headers,
-        ReadOnlySpan<byte> payload,
-        bool isEncrypted)
-    {
-        var record = Begin(subject, replyTo, messageId, headers, payload.Length, isEncrypted, out var target);
-        payload.CopyTo(target);
         Complete(record);
     }
 
     /// <summary>Appends a skipped record, which uses up a sequence but holds no message. Subscribers pass over it.</summary>
     public void AddSkipped()
     {
-        Add([], [], [], [], []);
-        _buffer[_length - RecordHeaderBytes + RecordFlagsOffset] = SkippedMark;
+        var record = Begin([], [], [], [], payloadLength: 0, isEncrypted: false, out _);
+        Complete(record);
+        record[RecordFlagsOffset] = SkippedMark;
     }
 
     /// <summary>
@@ -129,9 +116,6 @@ public sealed class RecordBatchBuilder(bool isKept = true)
         bool isEncrypted,
         out Span<byte> payload)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(subject.Length, ushort.MaxValue);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(replyTo.Length, ushort.MaxValue);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(messageId.Length, ushort.MaxValue);
         var length = RecordHeaderBytes + subject.Length + replyTo.Length + messageId.Length + headers.Length + payloadLength;
         var record = Reserve(length);
         BinaryPrimitives.WriteUInt32LittleEndian(record, (uint)length);

@@ -81,6 +81,9 @@ internal sealed class ClusterLevel(int known, int required)
         }
     }
 
+    /// <summary>The newest level that all of these silos know, as far as they have said it.</summary>
+    public int KnownByAll(IEnumerable<SiloNumber> silos) => silos.Select(silo => KnownBy(silo) ?? known).Append(known).Min();
+
     /// <summary>The lowest level that the store of any of these silos requires.</summary>
     public int RequiredByAll(IEnumerable<SiloNumber> silos, SiloNumber own)
     {

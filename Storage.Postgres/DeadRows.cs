@@ -109,7 +109,7 @@ internal sealed class DeadRows(NpgsqlDataSource database, GroupId group, ulong f
             return;
         }
 
-        var (builder, hasDead) = (new RecordBatchBuilder(), false);
+        var (builder, hasDead) = (new RecordBatchBuilder(RecordEncryption.None), false);
         foreach (var record in batch)
         {
             if (record.IsSkipped || record.Sequence < floor || dead.Contains(record.Sequence))
@@ -119,7 +119,7 @@ internal sealed class DeadRows(NpgsqlDataSource database, GroupId group, ulong f
             }
             else
             {
-                builder.AddAsIs(record.Subject, record.ReplyTo, record.MessageId, record.Headers, record.Payload, record.IsEncrypted);
+                builder.Add(NewRecord.Of(record));
             }
         }
 

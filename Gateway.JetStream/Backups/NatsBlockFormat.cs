@@ -30,7 +30,7 @@ internal static class NatsBlockFormat
         + (message.Headers.Length == 0 ? 0 : sizeof(int) + message.Headers.Length) + message.Payload.Length + HighwayHash.Size;
 
     public static void Write(Stream target, StoredMessage message, HighwayHash hash) =>
-        Write(target, message.Sequence, message.Timestamp, Encoding.UTF8.GetBytes(message.Subject), message.Headers, message.Payload, hash);
+        Write(target, message.Sequence, message.Timestamp, message.EncodeSubject(), message.Headers, message.Payload, hash);
 
     /// <summary>Writes an erased message, so that the restored stream continues after its sequence.</summary>
     public static void WriteErased(Stream target, ulong sequence, long timestamp, HighwayHash hash) =>
@@ -73,7 +73,10 @@ internal static class NatsBlockFormat
             block = block[(int)(length & ~HasHeaders)..];
             return new StoredMessage(
                 BinaryPrimitives.ReadUInt64LittleEndian(head[4..]), BinaryPrimitives.ReadInt64LittleEndian(head[12..]), Encoding.UTF8.GetString(subject),
-                headers.ToArray(), rest.ToArray());
+                headers.ToArray(), rest.ToArray())
+            {
+                RawSubject = StoredMessage.RawOf(subject),
+            };
         }
         catch (ArgumentException exception)
         {

@@ -19,7 +19,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
     private static readonly string[] Spent =
     [
         "Nats-Msg-Id:", "Nats-Expected-", "Nats-Batch-", "Nats-Rollup:", "Nats-Schedule", "Nats-Trace-", "Nats-Stream:", "Nats-Stream-Source:", "Nats-Subject:",
-        "Nats-Sequence:", "Nats-Last-Sequence:", "Nats-Time-Stamp:",
+        "Nats-Sequence:", "Nats-Last-Sequence:", "Nats-Time-Stamp:", "Bayou-Published-By:",
     ];
 
     private static readonly string[] Advisories =
@@ -68,7 +68,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
         if (message.Subject is null)
         {
             // A dead letter's reply field is "orders.new?sequence=42&deliveries=5&...".
-            var origin = message.ReplyTo?.Split("?sequence=") is [var escaped, _] ? Uri.UnescapeDataString(escaped) : source.Name;
+            var origin = IsOfServer(message) && message.ReplyTo?.Split("?sequence=") is [var escaped, _] ? Uri.UnescapeDataString(escaped) : source.Name;
             var channel = source.Beside(to ?? origin).ToString();
             var plan = ChannelKey.IsName(to ?? origin)
                 ? await channels.PublishAsync(channel, default, dryRun: true)
@@ -79,7 +79,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
         }
 
         // Any publisher can forge the payload of an advisory, so the subject has to be that of an advisory too.
-        if (message.Subject.StartsWith("$JS.EVENT.ADVISORY.", StringComparison.Ordinal)
+        if (IsOfServer(message) && message.Subject.StartsWith("$JS.EVENT.ADVISORY.", StringComparison.Ordinal)
             && ReadAdvisory(message.Payload!.Value) is var (stream, original) && ChannelKey.IsName(stream))
         {
             var name = source.Beside(stream).ToString();
@@ -96,6 +96,9 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
             : throw new AdminRefusedException(AdminOutcome.Refused, $"Message {sequence} would go to {subject}, which no stream stores. Name another subject.");
     }
 
+    /// <summary>Only what the server has put into a message may decide where it goes.</summary>
+    private static bool IsOfServer(ShownMessage message) => !ServerVoice.IsFromClient(message.Headers.Span);
+
     /// <summary>Messages go to streams only, whose acks show that they have arrived, and never to the subjects of an API.</summary>
     private async Task<string?> FindTargetAsync(ChannelKey source, string subject) =>
         ChannelPattern.IsValid(subject) && !subject.AsSpan().ContainsAny(NotInSubjects) && !subject.StartsWith("$JS.API.", StringComparison.Ordinal)
@@ -105,7 +108,8 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
     /// <summary>The original subject of a republished message, or null. The header can be forged, so the origin's settings must confirm it.</summary>
     private async Task<string?> FindOriginAsync(ChannelKey source, ShownMessage message)
     {
-        if (HeaderBlock.FindText(message.Headers.Span, "Nats-Subject"u8) is not { } subject || await FindTargetAsync(source, subject) is not { } stream
+        if (!IsOfServer(message) || HeaderBlock.FindText(message.Headers.Span, "Nats-Subject"u8) is not { } subject
+            || await FindTargetAsync(source, subject) is not { } stream
             || (await jetStream.RequestAsync("STREAM.INFO", source.Beside(stream).ToString()))["config"]!["republish"] is not { } republish)
         {
             return null;

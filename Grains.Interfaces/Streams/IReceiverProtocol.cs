@@ -27,6 +27,11 @@ public interface IReceiverProtocol
     {
     }
 
+    /// <summary>Reports something that a stream's owner has to know, and that no request waits for. Does nothing by default.</summary>
+    void Announce(StreamEvent what)
+    {
+    }
+
     /// <summary>Republishes a stored message of a stream, naming the previous message of its subject. Does nothing by default.</summary>
     void Republish(StreamSettings stream, ReadOnlySpan<byte> subject, in Record message, ulong previous)
     {

@@ -1,3 +1,5 @@
+using System.Text;
+using System.Text.Unicode;
 using Bayou.Grains.Interfaces.Messages;
 using Orleans.Concurrency;
 using Orleans.Metadata;
@@ -229,6 +231,17 @@ public sealed record StoredMessage(
 {
     /// <summary>Stands for a message that does not exist.</summary>
     public static readonly StoredMessage None = new(0, 0, string.Empty, [], []);
+
+    /// <summary>The subject's bytes where they are not UTF-8, so that <see cref="Subject"/> only shows them; otherwise null.</summary>
+    [Id(6)] public byte[]? RawSubject { get; init; }
+
+    /// <summary>The subject as it is stored.</summary>
+    public byte[] EncodeSubject() => RawSubject ?? Encoding.UTF8.GetBytes(Subject);
+
+    public StoredMessage WithSubject(ReadOnlySpan<byte> subject) =>
+        this with { Subject = Encoding.UTF8.GetString(subject), RawSubject = RawOf(subject) };
+
+    public static byte[]? RawOf(ReadOnlySpan<byte> subject) => Utf8.IsValid(subject) ? null : subject.ToArray();
 }
 
 /// <summary>Selects the messages to purge: those of a subject, or all; and of these, those below a sequence, or all but the newest.</summary>

@@ -109,7 +109,11 @@ public enum StreamOutcome
 [GenerateSerializer, Immutable, Alias("Bayou.StreamNews")]
 public sealed record StreamNews(
     [property: Id(0)] ulong Version, [property: Id(1)] StreamSettings[] Changed, [property: Id(2)] bool IsComplete, [property: Id(3)] int Count,
-    [property: Id(4)] int ServerCount = 0, [property: Id(5)] int Level = 0, [property: Id(6)] StreamVersion[]? Removed = null);
+    [property: Id(4)] int ServerCount = 0, [property: Id(5)] int Level = 0, [property: Id(6)] StreamVersion[]? Removed = null)
+{
+    /// <summary>The lowest format level that a server of the cluster is known to stop at; 0 from an older server.</summary>
+    [Id(7)] public int KnownLevel { get; init; }
+}
 
 /// <summary>A stream with the settings of one version.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamVersion")]

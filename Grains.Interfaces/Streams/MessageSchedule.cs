@@ -47,7 +47,7 @@ public sealed partial class MessageSchedule
         zone = null;
         return HeaderBlock.FindText(headers, "Nats-Schedule-Time-Zone"u8) is { } name
             ? ZoneName().IsMatch(name) && TimeZoneInfo.TryFindSystemTimeZoneById(name, out zone)
-            : headers.IndexOf("\r\nNats-Schedule-Time-Zone:"u8) < 0;
+            : HeaderBlock.LinesOf(headers).IndexOf("\r\nNats-Schedule-Time-Zone:"u8) < 0;
     }
 
     /// <summary>Parses a time as RFC 3339 writes it, with its zone; null for any other text.</summary>
@@ -92,11 +92,12 @@ public sealed partial class MessageSchedule
         _ => [],
     };
 
-    [GeneratedRegex(@"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$", RegexOptions.ExplicitCapture, 1000)]
+    /// <summary>Neither pattern backtracks. A time limit would make a leader on a busy machine fail at a schedule that it has accepted.</summary>
+    [GeneratedRegex(@"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)\z", RegexOptions.ExplicitCapture, Timeout.Infinite)]
     private static partial Regex Rfc3339();
 
     /// <summary>A zone's name is a path below the system's time zone database, and must not lead out of it.</summary>
-    [GeneratedRegex("^[A-Za-z][A-Za-z0-9_+/-]{0,63}$", RegexOptions.None, 1000)]
+    [GeneratedRegex(@"^[A-Za-z][A-Za-z0-9_+/-]{0,63}\z", RegexOptions.None, Timeout.Infinite)]
     private static partial Regex ZoneName();
 
     private long After(long time) => _interval > TimeSpan.Zero

@@ -10,7 +10,8 @@ namespace Bayou.Grains.Interfaces.Streams;
 /// </summary>
 public ref struct PublishHeaders
 {
-    private const int MaxIntegerDigits = 4096;
+    /// <summary>Longest increment and total of a counter, with its sign.</summary>
+    public const int MaxIntegerDigits = 4096;
 
     /// <summary><c>Nats-Msg-Id</c>: a second message of the same id is not stored.</summary>
     public ReadOnlySpan<byte> MessageId { get; private set; }
@@ -46,11 +47,11 @@ public ref struct PublishHeaders
     public static PublishHeaders Read(ReadOnlySpan<byte> headers)
     {
         var found = default(PublishHeaders);
+        headers = HeaderBlock.LinesOf(headers);
         while (headers.IndexOf("\r\nNats-"u8) is >= 0 and var start)
         {
             headers = headers[(start + "\r\nNats-".Length)..];
-            var end = headers.IndexOf("\r\n"u8);
-            var line = end < 0 ? headers : headers[..end];
+            var line = headers[..headers.IndexOf("\r\n"u8)];
             if (line.IndexOf((byte)':') is >= 0 and var colon && line[(colon + 1)..].TrimStart((byte)' ') is { IsEmpty: false } value)
             {
                 found.Take(line[..colon], value);
@@ -103,6 +104,7 @@ public ref struct PublishHeaders
         : name.SequenceEqual("Incr"u8) ? PublishFeatures.Increment
         : name.SequenceEqual("Batch-Id"u8) ? PublishFeatures.Batch
         : name.StartsWith("Trace-"u8) || name.SequenceEqual("Required-Api-Level"u8) ? PublishFeatures.Passing
+        : ServerVoice.IsReserved(name) ? PublishFeatures.Reserved
         : PublishFeatures.None;
 
     /// <summary>Parses the value of a counter, or its increment; null if it is no integer, or too long to be added quickly.</summary>
@@ -141,6 +143,9 @@ public enum PublishFeatures
 
     /// <summary>Headers for the way to the stream, which are not stored: those of tracing, and <c>Nats-Required-Api-Level</c>.</summary>
     Passing = 32,
+
+    /// <summary>Headers that only the server may write: see <see cref="ServerVoice"/>.</summary>
+    Reserved = 1 << 8,
 }
 
 /// <summary>Messages that a new one replaces.</summary>

@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Interfaces.Streams;
 
@@ -59,11 +60,41 @@ public sealed record OriginFigures([property: Id(0)] ulong Lag = 0, [property: I
 [GenerateSerializer, Immutable, Alias("Bayou.ExcerptRequest")]
 public sealed record ExcerptRequest(
     [property: Id(0)] ulong After, [property: Id(1)] long Since, [property: Id(2)] string[] Filters,
-    [property: Id(3)] string Copier);
+    [property: Id(3)] string Copier)
+{
+    /// <summary>The copying stream's account of the messages up to <see cref="After"/>; null from an older server.</summary>
+    [Id(4)] public CopyReport? Report { get; init; }
+
+    /// <summary>The consumer by which the stream reads; null for none.</summary>
+    [Id(5)] public string? Consumer { get; init; }
+}
+
+/// <summary>The report of a copying stream to its origin. A position alone does not say that a message was stored, nor of which stream it is.</summary>
+/// <param name="Origin">The incarnation that the sequences belong to. Any other one answers only with its own, and removes nothing.</param>
+/// <param name="LastTimestamp">The time of the last copied message in the origin, in Unix nanoseconds; 0 if it is not known.</param>
+/// <param name="PassedTo">All matching messages after this sequence were stored. Earlier ones may have been passed over.</param>
+/// <param name="Stored">Messages that were stored just now, and that <paramref name="PassedTo"/> does not account for.</param>
+[GenerateSerializer, Immutable, Alias("Bayou.CopyReport")]
+public sealed record CopyReport(
+    [property: Id(0)] StreamIncarnation Origin, [property: Id(1)] long LastTimestamp, [property: Id(2)] ulong PassedTo,
+    [property: Id(3)] SequenceRange[] Stored);
+
+/// <summary>Tells a stream from earlier and later ones of its name. The default stands for an unknown one.</summary>
+/// <param name="Group">Its consensus group, which is new whenever the stream is created or restored.</param>
+/// <param name="Created">Its creation time, which a restore keeps; 0 for a channel of NATS Streaming.</param>
+[GenerateSerializer, Immutable, Alias("Bayou.StreamIncarnation")]
+public readonly record struct StreamIncarnation([property: Id(0)] ulong Group, [property: Id(1)] long Created);
 
 /// <summary>Messages read for a copying stream.</summary>
 /// <param name="Messages">The messages, in order; may be empty.</param>
 /// <param name="Last">The sequence up to which the excerpt holds all matching messages.</param>
 /// <param name="PendingCount">Number of messages that follow the excerpt.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamExcerpt")]
-public sealed record StreamExcerpt([property: Id(0)] StoredMessage[] Messages, [property: Id(1)] ulong Last, [property: Id(2)] ulong PendingCount);
+public sealed record StreamExcerpt([property: Id(0)] StoredMessage[] Messages, [property: Id(1)] ulong Last, [property: Id(2)] ulong PendingCount)
+{
+    /// <summary>
+    /// The stream that answers; null from an older server. If the request was meant for another one, there are no messages, and <see cref="Last"/> is the last
+    /// sequence that the two can have in common.
+    /// </summary>
+    [Id(3)] public StreamIncarnation? Origin { get; init; }
+}

@@ -54,7 +54,7 @@ public sealed class SubjectTransform
         : Parse(mapping.Source, mapping.Destination, out var transform) is { } problem ? throw new ArgumentException(problem, nameof(mapping))
         : transform!;
 
-    /// <summary>Transforms a subject; false if it does not match the source pattern.</summary>
+    /// <summary>Transforms a subject; false if it does not match the source pattern, or if nothing is left of it.</summary>
     public bool TryApply(ReadOnlySpan<byte> subject, out ReadOnlySpan<byte> transformed)
     {
         var wildcards = _wildcardCount <= UsualWildcards ? stackalloc Range[UsualWildcards] : new Range[_wildcardCount];
@@ -79,7 +79,7 @@ public sealed class SubjectTransform
         }
 
         transformed = output.WrittenSpan;
-        return true;
+        return !transformed.IsEmpty;
     }
 
     private static bool IsPattern(string[] tokens) => !tokens.Contains("") && !tokens.AsSpan(..^1).Contains(">");

@@ -98,7 +98,9 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
                 if (record.Sequence >= first && record.Sequence < end && !record.IsSkipped && !hidden.Contains(record.Sequence))
                 {
                     var message = Show(record.Sequence, record.Timestamp, record.Payload, record.IsEncrypted, int.MaxValue, cipher);
-                    messages.Add(record.ReplyTo.IsEmpty ? message : message with { ReplyTo = Encoding.UTF8.GetString(record.ReplyTo) });
+                    messages.Add(record.ReplyTo.IsEmpty
+                        ? message
+                        : message with { ReplyTo = Encoding.UTF8.GetString(record.ReplyTo), Headers = record.Headers.ToArray() });
                 }
             }
         }

@@ -102,7 +102,10 @@ public sealed partial class StreamsGrain(
                 // Completes the pending WhenAny. Else the task for the next change, which may never come, would keep it in memory.
                 stopping.TrySetResult();
                 return new StreamNews(
-                    known, all ?? news, IsComplete: all is not null, all?.Length ?? total, host.Services.Peers.Current.Silos.Count, host.Level, removed);
+                    known, all ?? news, IsComplete: all is not null, all?.Length ?? total, host.Services.Peers.Current.Silos.Count, host.Level, removed)
+                {
+                    KnownLevel = host.Services.Level.KnownByAll(host.Services.Peers.Current.Silos.Keys),
+                };
             }
 
             await Task.WhenAny(changed, stopping.Task).EndsWithinAsync(WatchTime, time);
@@ -158,7 +161,10 @@ public sealed partial class StreamsGrain(
         if (options.EncryptionKey.Length > 0)
         {
             // Raise the level before the first message. During an upgrade the stream is created anyway, and gateways ask for the level again.
-            await host.RequireLevelAsync(FormatLevels.EncryptedHeaders);
+            if (await host.RequireLevelAsync(FormatLevels.EncryptedHeaders) is null && stream.IsCounter)
+            {
+                await host.RequireLevelAsync(FormatLevels.EncryptedCounters);
+            }
         }
 
         return await host.CreateStreamAsync(stream);

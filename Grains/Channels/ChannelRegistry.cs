@@ -42,6 +42,12 @@ internal sealed class ChannelRegistry(
     /// <summary>Messages that subscriptions gave up.</summary>
     public GivenUpCount GivenUp { get; } = new();
 
+    /// <summary>The encryption of the messages that this silo makes or copies.</summary>
+    public RecordEncryption Encryption { get; } = new(cipher, part => services.Level.InForce >= FormatLevels.Of(part));
+
+    /// <summary>Events of the streams that this silo leads.</summary>
+    public StreamEvents Events { get; } = new();
+
     /// <summary>Announces new channels, on this silo or elsewhere.</summary>
     public ChannelArrivals Arrivals { get; } = new();
 
@@ -341,7 +347,8 @@ internal sealed class ChannelRegistry(
             Policy = StreamChannels.IsStream(name.Value) ? ChannelPolicy.Default : ChannelPolicyResolver.Resolve(streaming, name.Value),
             Forwarder = Forwarder,
             GivenUp = GivenUp,
-            Cipher = cipher,
+            Encryption = Encryption,
+            Events = Events,
             FindRoom = () => findRoom(name.Value, PlacementOf(name)?.Replicas.Count ?? 1),
         };
         channel.Replica.Stopping = IsolatesFaults ? exception => notices.Stopped(name, exception) : null;

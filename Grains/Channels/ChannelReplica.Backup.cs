@@ -1,5 +1,6 @@
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Streams;
 using Bayou.Replication;
 using Bayou.Storage;
 
@@ -18,12 +19,16 @@ public sealed partial class ChannelReplica
     /// <summary>The time from which publishers may repeat ids; null if the channel compares none.</summary>
     private long? WindowStart => _stream is { DuplicateWindow.Ticks: > 0 and var ticks } ? NowNanoseconds - (ticks * TimeSpan.NanosecondsPerTick) : null;
 
-    /// <summary>The positions in the sources. Completes when the messages up to them are committed, so that a backup that is made then has them.</summary>
+    /// <summary>The positions in the sources, and their marks. Completes when the messages up to them are committed, so that a backup has them.</summary>
     /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel.</exception>
     internal async Task<SourcePlace[]> ReadSourcesAsync()
     {
-        var (places, last, tail) = await QueryStreamAsync(stream =>
-            (stream.Sources.Select(static source => new SourcePlace(source.Key, source.Value.Origin)).ToArray(), _tail!.NextSequence - 1, stream));
+        var (places, last, tail) = await QueryStreamAsync(stream => (
+            stream.Sources.Newest.Select(static source => new SourcePlace(source.Key, source.Value.Origin))
+                .Concat(_machine.Sources.Where(static logged => CopyMarks.IsMark(logged.Key)).Select(static mark => new SourcePlace(mark.Key, mark.Value)))
+                .ToArray(),
+            _tail!.NextSequence - 1,
+            stream));
         return places.Length == 0 || (await ReachesAsync(last, CommitPatience) && await QueryStreamAsync(stream => stream == tail))
             ? places
             : throw new ReplicaUnavailableException("The messages of the sources are not committed yet.") { Reason = ReplicaUnavailability.Unknown };
@@ -40,7 +45,7 @@ public sealed partial class ChannelReplica
         await ProposeAsync(new ChannelCommand { Trim = new Trim { Remains = remains } });
         await QueryStreamAsync(stream =>
         {
-            stream.AddSources(positions);
+            stream.Sources.Load(positions);
             return true;
         });
     }

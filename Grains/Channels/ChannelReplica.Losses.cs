@@ -26,7 +26,7 @@ public sealed partial class ChannelReplica
         }
 
         var first = 0UL;
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(Encryption);
         for (var rest = LostCount; rest > 0 && !IsEnded && !IsStopped;)
         {
             var count = Math.Min(rest, MaxPlaces);

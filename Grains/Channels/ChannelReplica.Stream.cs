@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
@@ -31,7 +30,7 @@ public sealed partial class ChannelReplica
     /// <summary>State of the stream when this silo ceased to lead it, or the group went to sleep; for as long as nothing was applied since.</summary>
     private StreamTail? _known;
 
-    private ConcurrentQueue<(ulong Sequence, ulong Previous)>? _republished;
+    private RepublishQueue? _republished;
     private Task _removal = Task.CompletedTask;
     private bool _isRemoving;
     private bool _holdsPublish;
@@ -44,8 +43,11 @@ public sealed partial class ChannelReplica
     /// <summary>As the leader of a stream with a mirror or sources: the progress with each origin. Any thread.</summary>
     internal OriginFigures[] Feeds { get; set; } = [];
 
-    /// <summary>Messages stored under this leader that wait to be republished, each with the previous sequence of its subject. Any thread.</summary>
-    internal ConcurrentQueue<(ulong Sequence, ulong Previous)> Republished => LazyInitializer.EnsureInitialized(ref _republished);
+    /// <summary>Messages stored under this leader that wait to be republished. Any thread.</summary>
+    internal RepublishQueue Republished => LazyInitializer.EnsureInitialized(ref _republished);
+
+    /// <summary>Whether a backup is being restored into the stream, which gets its subjects and origins only at the end. Any thread.</summary>
+    internal bool IsBeingRestored => _stream is { Subjects: [], Mirror: null, Sources: [], IsPromoted: false };
 
     /// <summary>On the channel's worker: the streams that mirror or source this one.</summary>
     internal StreamCopier[] Copiers
@@ -310,7 +312,7 @@ public sealed partial class ChannelReplica
         }
 
         read.Settings = _stream!;
-        read.Republish = (sequence, previous) => Republished.Enqueue((sequence, previous));
+        read.Republish = (sequence, previous) => Republished.Add(sequence, previous);
         tail.Begin(read);
         KeepByInterest(read);
         RemoveDone();
@@ -372,18 +374,32 @@ public sealed partial class ChannelReplica
         RemoveDone();
     }
 
-    /// <summary>Notes that a copying stream has all messages up to a sequence, and waits for more.</summary>
-    internal void OnCopied(string copier, ulong last)
+    /// <summary>
+    /// Notes how far a copying stream is. Where that stream names single messages as stored, completes when they are removed: it does not name them again.
+    /// </summary>
+    internal Task NoteCopiedAsync(ExcerptRequest request)
     {
         NoteUse();
-        if (_stream is { Retention: not StreamRetention.Limits })
+        if (_stream is not { Retention: not StreamRetention.Limits })
         {
-            _replica.Post(new WorkerAction(_ =>
-            {
-                _tail?.Stream?.Interest?.OnCopied(copier, last);
-                RemoveDone();
-            }));
+            return Task.CompletedTask;
         }
+
+        if (request.Report is { Stored.Length: > 0 })
+        {
+            return RemoveAsync(stream =>
+            {
+                stream.Interest?.OnCopied(request);
+                return stream.Interest?.RemoveDone() ?? 0;
+            });
+        }
+
+        _replica.Post(new WorkerAction(_ =>
+        {
+            _tail?.Stream?.Interest?.OnCopied(request);
+            RemoveDone();
+        }));
+        return Task.CompletedTask;
     }
 
     /// <summary>As the leader: whether messages may be no longer needed, or over the limit of their subject, and no removal is under way.</summary>

@@ -7,7 +7,6 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Raft;
 using Bayou.Records;
-using Bayou.Records.Encryption;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
@@ -106,8 +105,8 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     /// <summary>Forwards publishes to the channel's leader; null where there are no other silos.</summary>
     internal PublishForwarder? Forwarder { get; init; }
 
-    /// <summary>Cipher of the store, with which the leader of a counter reads and writes its totals; null without encryption.</summary>
-    internal PayloadCipher? Cipher { get; init; }
+    /// <summary>The encryption of the messages that this silo makes or copies.</summary>
+    internal RecordEncryption Encryption { get; init; } = RecordEncryption.None;
 
     /// <summary>Finds the storage room of the channel's account; null for no limit.</summary>
     internal Func<StorageRoom?> FindRoom { get; init; } = static () => null;
@@ -351,7 +350,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     void IReplicatedStateMachine.OnLeading(ulong term)
     {
         Room = FindRoom();
-        _tail = new LeaderTail(_machine, _log, Limits, _nameBytes, Policy.DeduplicationWindow) { Cipher = Cipher };
+        _tail = new LeaderTail(_machine, _log, Limits, _nameBytes, Policy.DeduplicationWindow) { Encryption = Encryption, Report = Report };
         _compactionNext = 0;
         if (_stream is { } stream)
         {
@@ -492,10 +491,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             Compact(index, compact);
         }
 
-        if ((command.RemoveSubscription?.Subscription ?? command.ChangeConsumer?.Subscription) is { } consumer)
-        {
-            _tail?.Stream?.Interest?.OnLeaving(consumer);
-        }
+        _tail?.Stream?.Interest?.OnApplying(command);
 
         if (!_machine.Apply(command))
         {
@@ -599,7 +595,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         }
         else
         {
-            _republished?.Clear();
+            Interlocked.Exchange(ref _republished, null)?.EndAt(_machine.LastSequence);
             _ends.Tell();
         }
     }

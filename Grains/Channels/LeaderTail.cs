@@ -2,9 +2,9 @@ using System.Buffers;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Records;
-using Bayou.Records.Encryption;
 using Bayou.Storage;
 using Bayou.Storage.Subjects;
 
@@ -43,7 +43,10 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     public ChannelLimits Limits { get; set; } = limits;
 
     /// <inheritdoc/>
-    public PayloadCipher? Cipher { get; init; }
+    public RecordEncryption Encryption { get; init; } = RecordEncryption.None;
+
+    /// <inheritdoc/>
+    public Action<StreamEvent> Report { get; init; } = static _ => { };
 
     public BatchCompressor Compressor => field ??= new();
 
@@ -83,7 +86,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         }
 
         stream.Subjects.TrimBelow(_firstSequence);
-        stream.AddSources(machine.Sources);
+        stream.Sources.Load(machine.Sources);
         stream.Messages = this;
         (Stream, Early) = (stream, null);
     }
@@ -102,12 +105,12 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     public Memory<byte> Stamp(Memory<byte> bytes, ulong term, long now, bool isOwn = false)
     {
         _lastTimestamp = Math.Max(_lastTimestamp, now);
-        if (!IsMirror && !isOwn && _repeated is not null)
-        {
-            bytes = _repeated.LeaveOut(bytes, _lastTimestamp);
-        }
 
-        bytes = (Stream ?? Early)?.Admit(bytes, _nextSequence, _lastTimestamp, Count, _bytes, isCopy: IsMirror || isOwn) ?? bytes;
+        // A stream has one judge for all reasons. What a second one left out would tear an atomic batch apart.
+        var isCopy = IsMirror || isOwn;
+        bytes = (Stream ?? Early) is { } stream ? stream.Admit(bytes, _nextSequence, _lastTimestamp, Count, _bytes, isCopy, _repeated)
+            : isCopy || _repeated is null ? bytes
+            : _repeated.LeaveOut(bytes, _lastTimestamp);
 
         RecordBatchStamp.Apply(bytes, _nextSequence, _lastTimestamp, term, accountedBytes: 0);
         var batch = ChannelReplica.Read(bytes);

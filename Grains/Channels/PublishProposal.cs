@@ -57,7 +57,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
                 _applied.TrySetResult(new PublishResult(firstSequence, Error: null));
                 break;
             case StoredBatch batch:
-                _applied.TrySetResult(new PublishResult(batch.FirstSequence, Error: null) { Verdicts = VerdictCodec.Decode(batch.Verdicts.Span) });
+                _applied.TrySetResult(new PublishResult(batch.FirstSequence, Error: null) { Verdicts = Open(VerdictCodec.Decode(batch.Verdicts.Span)) });
                 break;
             default:
                 Fail(ReplicaUnavailableException.Ended(channel.Name.Value));
@@ -66,6 +66,11 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
 
         _attached?.Complete(result);
     }
+
+    /// <summary>Decrypts the totals of a counter.</summary>
+    private PublishVerdict[]? Open(PublishVerdict[]? verdicts) => verdicts is null || channel.Encryption.Cipher is null
+        ? verdicts
+        : Array.ConvertAll(verdicts, verdict => verdict.IsStored ? verdict with { Detail = channel.Encryption.OpenTotal(verdict.Detail) } : verdict);
 
     private static PublishRetry RetryOf(ReplicaUnavailableException reason) => reason.Reason switch
     {

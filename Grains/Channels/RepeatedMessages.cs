@@ -17,21 +17,37 @@ internal sealed class RepeatedMessages(RecentMessages recent, TimeSpan window)
     /// <summary>The batch without its repetitions, to be stored at <paramref name="timestamp"/>; the same bytes if there are none.</summary>
     public Memory<byte> LeaveOut(Memory<byte> bytes, long timestamp)
     {
-        var since = timestamp - (IdSeconds * 1_000_000_000L);
         var batch = ChannelReplica.Read(bytes);
         HashSet<int>? repeated = null;
         var place = 0;
         foreach (var record in batch)
         {
-            if (!record.MessageId.IsEmpty && IsRepeated(RecentMessages.IdOf(record), since))
+            if (Contains(record, timestamp))
             {
                 (repeated ??= []).Add(place);
+            }
+            else
+            {
+                Add(record);
             }
 
             place++;
         }
 
         return repeated is null ? bytes : batch.Without(repeated);
+    }
+
+    /// <summary>Whether a message, to be stored at <paramref name="timestamp"/>, repeats an earlier one.</summary>
+    public bool Contains(in Record record, long timestamp) => !record.MessageId.IsEmpty && RecentMessages.IdOf(record) is var id
+        && (_proposed.Contains(id) || recent.Contains(id, timestamp - (IdSeconds * 1_000_000_000L)));
+
+    /// <summary>Notes the id of a message that is proposed. That of a refused one must stay free for its retry.</summary>
+    public void Add(in Record record)
+    {
+        if (!record.MessageId.IsEmpty)
+        {
+            _proposed.Add(RecentMessages.IdOf(record));
+        }
     }
 
     /// <summary>Forgets the ids of an applied batch, which the channel's state remembers from now on.</summary>
@@ -42,6 +58,4 @@ internal sealed class RepeatedMessages(RecentMessages recent, TimeSpan window)
             _proposed.Remove(RecentMessages.IdOf(record));
         }
     }
-
-    private bool IsRepeated(UInt128 id, long since) => recent.Contains(id, since) || !_proposed.Add(id);
 }

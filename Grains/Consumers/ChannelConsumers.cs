@@ -169,10 +169,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         }
         catch (ReplicaUnavailableException)
         {
-            // The reset may or may not be in the log, so the consumer starts again from what the log says.
-            delivery.Stop(ReceiverNotice.LeadershipChange);
-            Table.Remove(name);
-            _ = ResumeAsync(name);
+            Reopen(name, delivery);
             throw;
         }
     }
@@ -327,6 +324,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         // Under interest or work-queue retention, messages are kept for their consumers, so the next leader must know every consumer: none is volatile.
         settings = settings with { IsVolatile = settings.IsVolatile && channel.Stream?.Retention is null or StreamRetention.Limits };
         var origin = await FindOriginAsync(settings);
+        origin = origin with { PassedTo = origin.After };
         ulong? number = null;
         if (!settings.IsVolatile)
         {
@@ -338,7 +336,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
                 LastSent = origin.After,
                 ReservedTo = origin.After,
                 Deliveries = settings.StartDeliveries,
-                Consumer = ConsumerCodec.ToRecord(settings, origin.Newest?.Until ?? 0),
+                Consumer = ConsumerCodec.ToRecord(settings, origin.Newest?.Until ?? 0, origin.PassedTo),
             });
         }
 
@@ -402,19 +400,39 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
 
     private bool IsRunning(ConsumerDelivery delivery) => _volatile.TryGetValue(delivery.Settings.Name, out var running) && running == delivery;
 
+    /// <summary>A change may or may not be in the log, so the consumer starts again from what the log says.</summary>
+    private void Reopen(string name, ConsumerDelivery delivery)
+    {
+        delivery.Stop(ReceiverNotice.LeadershipChange);
+        Table.Remove(name);
+        _ = ResumeAsync(name);
+    }
+
     private async Task ChangeAsync(ConsumerDelivery delivery, ConsumerSettings settings)
     {
-        if (await NumberOfAsync(settings.Name) is { } number)
+        var hasOtherFilter = !delivery.Settings.Filters.SequenceEqual(settings.Filters);
+        try
         {
-            await channel.ProposeAsync(new ChannelCommand
+            if (hasOtherFilter)
             {
-                ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = ConsumerCodec.ToRecord(settings, delivery.NewestUntil) },
-            });
-        }
+                await delivery.HoldAsync();
+            }
 
-        if (!delivery.Settings.Filters.SequenceEqual(settings.Filters))
+            if (await NumberOfAsync(settings.Name) is { } number)
+            {
+                var record = ConsumerCodec.ToRecord(settings, delivery.NewestUntil, delivery.PassedTo);
+                await channel.ProposeAsync(new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = record } });
+            }
+
+            if (hasOtherFilter)
+            {
+                delivery.Select(await CountMatchesAsync(settings), await NewestAsync(settings, delivery.NewestUntil));
+            }
+        }
+        catch (ReplicaUnavailableException)
         {
-            delivery.Select(await CountMatchesAsync(settings), await NewestAsync(settings, delivery.NewestUntil));
+            Reopen(settings.Name, delivery);
+            throw;
         }
 
         delivery.Resume(settings);
@@ -441,7 +459,8 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         }
 
         var newest = record!.NewestUntil > state.LastSent ? await NewestAsync(settings, record.NewestUntil) : null;
-        return await BeginAsync(settings, new ConsumerOrigin(state.LastSent, state, newest, await CountMatchesAsync(settings)), number);
+        var matches = await CountMatchesAsync(settings);
+        return await BeginAsync(settings, new ConsumerOrigin(state.LastSent, state, newest, matches) { PassedTo = record.PassedTo }, number);
     }
 
     private async Task<ConsumerDelivery> BeginAsync(ConsumerSettings settings, ConsumerOrigin origin, ulong? number)

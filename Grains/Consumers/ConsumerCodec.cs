@@ -7,7 +7,7 @@ namespace Bayou.Grains.Consumers;
 /// <summary>Converts between consumer settings and their records in the channel's log.</summary>
 internal static class ConsumerCodec
 {
-    public static ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil) => new()
+    public static ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil, ulong passedTo = 0) => new()
     {
         Protocol = consumer.Protocol,
         Filters = { consumer.Filters },
@@ -32,6 +32,7 @@ internal static class ConsumerCodec
         PausedUntil = consumer.PausedUntil,
         Priority = (uint)consumer.Priority,
         PinTimeout = consumer.PinTimeout.Ticks,
+        PassedTo = passedTo,
     };
 
     public static ConsumerSettings ToSettings(ConsumerRecord record, string name) => new()

@@ -67,8 +67,11 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>The same on the delivery's clock.</summary>
     private long _resumesAt = Never;
 
-    /// <summary>A reset is on its way into the log, and nothing is sent until it is there.</summary>
-    private bool _isResetting;
+    /// <summary>A reset or another filter is on its way into the log, and the position stands still until it is there.</summary>
+    private bool _isHeld;
+
+    /// <summary>The end of the last ack wait, as it was when the consumer last seemed unused.</summary>
+    private long _busyUntil;
 
     /// <param name="channel">The channel.</param>
     /// <param name="settings">The consumer's settings.</param>
@@ -87,6 +90,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         _matches = start.Matches;
         Settings = settings;
         NewestUntil = start.Newest?.Until ?? 0;
+        PassedTo = start.PassedTo;
         _selection = new WantedMessages(channel, start.Matches?.Filter, start.Matches, start.Newest);
         _reader = new RecordReader(channel.OpenScan());
         _number = number;
@@ -121,6 +125,9 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>Up to this sequence the consumer gets only the newest message of each subject.</summary>
     public ulong NewestUntil { get; }
 
+    /// <summary>Up to this sequence the consumer may have passed over messages that its filter matches, so its position acknowledges none of them.</summary>
+    public ulong PassedTo { get; private set; }
+
     /// <summary>Whether a receiver waits for the consumer's messages. Any thread.</summary>
     public bool HasReceivers => _receivers.Count > 0;
 
@@ -129,8 +136,9 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         Math.Min(_resumesAt, _group.PinEndsAt(Settings)));
 
     /// <summary>When the consumer ends unless a client uses it before. A pause does not count.</summary>
-    private long AbandonedAt =>
-        _receivers.Count == 0 && Settings.InactiveThreshold > TimeSpan.Zero && _pausedUntil == 0 ? _lastUse + Settings.InactiveThreshold.Ticks : Never;
+    private long AbandonedAt => _receivers.Count == 0 && Settings.InactiveThreshold > TimeSpan.Zero && _pausedUntil == 0
+        ? Math.Max(_lastUse, _busyUntil) + Settings.InactiveThreshold.Ticks
+        : Never;
 
     private long UnixNow => UnixTime.ToNanoseconds(Time.GetUtcNow());
 
@@ -156,6 +164,19 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     });
 
     /// <summary>
+    /// Prepares a change of the filter: stops until <see cref="Select"/>, brings the position into the log, and raises <see cref="PassedTo"/> to it. After a
+    /// failure the delivery must be stopped.
+    /// </summary>
+    public Task HoldAsync() => Turns.RunAsync(async () =>
+    {
+        RequireRunning();
+        _isHeld = true;
+        Pass(_searchedTo);
+        PassedTo = Math.Max(PassedTo, _plan.LastSent);
+        return Progress is not { } progress || await progress.ReportAsync() ? true : throw ProposalQueue.NotLeader(leader: null);
+    });
+
+    /// <summary>
     /// Changes the filter: the consumer gets <paramref name="newest"/> first, then the matching messages, or all messages if there is no filter.
     /// </summary>
     public void Select(MatchCount? matches, NewestMessages? newest) => Turns.Post(() =>
@@ -173,7 +194,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         _listening?.Dispose();
         _listening = Listen(matches);
         (_matches, _selection) = (matches, new WantedMessages(Channel, matches?.Filter, matches, newest));
-        _plan.Selection = _selection;
+        (_plan.Selection, _isHeld) = (_selection, false);
     });
 
     /// <summary>Adds a client's pull request. Messages and status replies go to the request's inbox.</summary>
@@ -201,7 +222,8 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         foreach (var ack in acks)
         {
             Note(ack, time);
-            if (ack.Sequence > _plan.LastSent && ack.Sequence <= Math.Min(_plan.MaybeSent, Channel.LastSequence) && Settings.Acks != ConsumerAcks.None)
+            if (ack.Sequence > _plan.LastSent && ack.Sequence <= Math.Min(_plan.MaybeSent, Channel.LastSequence) && Settings.Acks != ConsumerAcks.None
+                && !_isHeld)
             {
                 Inherit(ack.Sequence);
             }
@@ -247,15 +269,19 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
             : _plan.AckFloor.Sequence;
         if (_number is { } number)
         {
-            _isResetting = true;
+            _isHeld = true;
             await Progress!.EndAsync();
+
+            // What a reset skips in a work queue stays there. In this order that holds even if the leader is lost between two entries.
+            await MarkPassedAsync(number, Channel.Stream?.Retention == StreamRetention.WorkQueue ? Math.Max(PassedTo, after) : PassedTo);
             await Channel.ProposeAsync(new ChannelCommand { ResetConsumer = new ResetConsumer { Subscription = number, LastSent = after } });
+            await MarkPassedAsync(number, Math.Min(PassedTo, after));
             RequireRunning();
         }
 
         _gone.Dispose();
         Begin(new ConsumerPlan(Settings with { StartDeliveries = 0 }, state: null, after, Now));
-        (_isResetting, _searchedTo, _lastDeliveryTime, _lastAckTime, _pace) = (false, 0, 0, 0, PaceOf(Settings));
+        (_isHeld, _searchedTo, _lastDeliveryTime, _lastAckTime, _pace) = (false, 0, 0, 0, PaceOf(Settings));
         var figures = Inspect();
         Turns.Post(Pump);
         return figures;
@@ -310,6 +336,16 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
     }
 
+    private async Task MarkPassedAsync(ulong number, ulong passedTo)
+    {
+        if (passedTo != PassedTo)
+        {
+            PassedTo = passedTo;
+            var record = ConsumerCodec.ToRecord(Settings, NewestUntil, passedTo);
+            await Channel.ProposeAsync(new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = record } });
+        }
+    }
+
     private ConsumerFigures Inspect()
     {
         _gone.EndAll();
@@ -345,7 +381,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>Marks the consumer, and with it its channel, as in use now.</summary>
     private void KeepInUse()
     {
-        _lastUse = Now;
+        (_lastUse, _busyUntil) = (Now, 0);
         Channel.NoteUse();
     }
 
@@ -414,7 +450,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
             {
                 _receivers.DismissHasty();
             }
-            else if (_receivers.Count > 0 && !_isResetting && IsSureToLead())
+            else if (_receivers.Count > 0 && !_isHeld && IsSureToLead())
             {
                 Write(now);
                 DismissHasty();
@@ -451,7 +487,12 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
         else if (now >= AbandonedAt)
         {
-            Abandoned();
+            // A client that has pulled a message may work on it, and say nothing, until its ack wait ends.
+            _busyUntil = Settings.Address.Length == 0 ? _plan.FindLastDeadline() : 0;
+            if (now >= AbandonedAt)
+            {
+                Abandoned();
+            }
         }
     }
 
@@ -643,4 +684,8 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 /// <param name="State">The consumer's state in the log; null for a new consumer.</param>
 /// <param name="Newest">The newest message of each subject, delivered first; null if the consumer does not start that way.</param>
 /// <param name="Matches">The messages that match the consumer's filter; null for all.</param>
-internal sealed record ConsumerOrigin(ulong After, SubscriptionSnapshot? State, NewestMessages? Newest, MatchCount? Matches);
+internal sealed record ConsumerOrigin(ulong After, SubscriptionSnapshot? State, NewestMessages? Newest, MatchCount? Matches)
+{
+    /// <inheritdoc cref="ConsumerDelivery.PassedTo"/>
+    public ulong PassedTo { get; init; }
+}

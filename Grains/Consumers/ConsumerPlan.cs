@@ -142,6 +142,11 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         }
     }
 
+    /// <summary>When the last ack wait of a pending message ends, or has ended; 0 if there is none.</summary>
+    public long FindLastDeadline() =>
+        _pending.Sequences.Select(sequence => _pending[sequence] is { DueAt: not DeliveryPump.Never } sent ? sent.DueAt : _pending[sequence].Since)
+            .DefaultIfEmpty().Max();
+
     public ulong CountTo(ulong sequence) => Selection is { } selection ? selection.Count(LastSent, sequence)
         : sequence > LastSent ? sequence - LastSent
         : 0;

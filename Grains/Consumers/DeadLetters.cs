@@ -109,7 +109,7 @@ internal sealed partial class DeadLetters(
     /// </summary>
     private Copies Copy(FailedDeliveries failed)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(channel.Encryption);
         var sequences = new List<ulong>();
         using var reader = channel.OpenReader();
         RecordBatch? batch = null;
@@ -143,9 +143,9 @@ internal sealed partial class DeadLetters(
             if (record.Sequence == sequence && !record.IsSkipped && !channel.IsDeleted(sequence))
             {
                 var origin = $"{Uri.EscapeDataString(ChannelKey.Parse(channel.Name.Value).Name)}?sequence={sequence}&deliveries={deliveries}&{_name}";
-                builder.AddAsIs(
+                builder.Add(NewRecord.Of(
                     subject: [], replyTo: Encoding.ASCII.GetBytes(origin[..Math.Min(origin.Length, MaxOriginLength)]),
-                    messageId: Encoding.ASCII.GetBytes($"{id}/{sequence}"), headers: [], record.Payload, record.IsEncrypted);
+                    messageId: Encoding.ASCII.GetBytes($"{id}/{sequence}"), headers: [], record.Payload, record.IsEncrypted));
             }
         }
     }

@@ -1,27 +1,41 @@
 using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 
 namespace Bayou.Grains.Feeds;
 
-/// <summary>Mirrors another stream: the same messages with the same sequences and timestamps. Runs on the leader of the mirror.</summary>
-internal sealed class MirrorFeed(ChannelReplica channel, OriginReader reader)
+/// <summary>
+/// Mirrors another stream: the same messages with the same sequences and timestamps. If that stream is replaced, the mirror may hold the last copy of its
+/// messages, so the new ones follow them, under higher sequences than their own.
+/// </summary>
+internal sealed class MirrorFeed(ChannelReplica channel, StreamSettings stream, OriginReader reader, TimeProvider time)
+    : OriginFeed(channel, stream, reader, time)
 {
-    public async Task RunAsync(CancellationToken end)
-    {
-        var copy = new StreamCopy(channel, reader.SubjectOf);
-        await copy.BeginAsync();
-        var isNew = copy.Last == 0;
-        var after = isNew && reader.Origin.StartSequence > 0 ? reader.Origin.StartSequence - 1 : copy.Last;
-        var since = isNew ? reader.Origin.StartTime : 0;
-        while (!end.IsCancellationRequested)
-        {
-            var excerpt = await reader.ReadAsync(after, since);
-            if (excerpt.Messages.Length > 0)
-            {
-                await copy.AppendAsync(excerpt.Messages);
-            }
+    private readonly StreamCopy _copy = new(channel);
 
-            (after, since) = (excerpt.Last, 0);
-        }
+    /// <summary>The distance from the origin's sequences to the mirror's.</summary>
+    private ulong _offset;
+
+    protected override string Key => "mirror ";
+
+    protected override async Task<(ulong After, long Timestamp)> BeginAsync(CopyMarks marks)
+    {
+        await _copy.BeginAsync();
+
+        // The logged position is the one at which the mirror went on when its origin was replaced.
+        var (resumed, timestamp) = await Channel.QueryAsync(machine => (machine.Sources.GetValueOrDefault(Key), machine.LastTimestamp));
+        _offset = marks.From == 0 ? 0 : marks.From - 1 - resumed;
+        return (_copy.Last - _offset, _copy.Last < marks.From ? 0 : timestamp);
     }
+
+    protected override StoredMessage Convert(StoredMessage message) => Reader.Transform(message) with { Sequence = message.Sequence + _offset };
+
+    protected override async Task<PublishVerdict[]> AppendAsync(StoredMessage[] messages)
+    {
+        await _copy.AppendAsync(messages);
+        return [];
+    }
+
+    protected override ulong? PositionToLog(ulong passed) => null;
 }

@@ -32,6 +32,7 @@ public sealed partial class StreamFeeds(
     {
         // End the feeds before the silo stops, because the silo waits for calls that are under way.
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, application.ApplicationStopping);
+        var announcing = AnnounceAsync(end.Token);
         try
         {
             while (true)
@@ -39,7 +40,8 @@ public sealed partial class StreamFeeds(
                 await Task.Delay(ShortestPause, time, end.Token);
                 var changed = host.Registry.Changed;
                 Look();
-                await Task.WhenAny(changed, Task.Delay(Pause, time, end.Token));
+                var ending = _running.Values.Where(static running => running.IsOver).Select(static running => running.Feeds);
+                await Task.WhenAny([changed, Task.Delay(Pause, time, end.Token), .. ending]);
             }
         }
         finally
@@ -48,16 +50,22 @@ public sealed partial class StreamFeeds(
             {
                 await running.End.CancelAsync();
             }
+
+            await announcing;
         }
     }
 
     private void Look()
     {
+        // New feeds begin only when the former ones have ended: two at a time would repeat messages, or change their order.
         foreach (var (group, running) in _running.Where(static pair => pair.Value.IsOver).ToList())
         {
             running.End.Cancel();
-            running.Listening.Dispose();
-            _running.Remove(group);
+            if (running.Feeds.IsCompleted)
+            {
+                running.Listening.Dispose();
+                _running.Remove(group);
+            }
         }
 
         foreach (var channel in host.Registry.Streams.WithFeeds.Select(stream => host.FindChannel(new ChannelName(StreamChannels.ChannelOf(stream)))))
@@ -76,21 +84,41 @@ public sealed partial class StreamFeeds(
         var origins = stream.Mirror is { } mirror ? [mirror] : stream.Sources;
         OriginFigures[] figures = [.. origins.Select(static _ => new OriginFigures())];
         channel.Feeds = figures;
+        var feeds = new List<Task>();
         for (var i = 0; i < origins.Length; i++)
         {
             var place = i;
             var reader = new OriginReader(stream.Name, origins[i], grains, time, news => figures[place] = news);
-            Func<CancellationToken, Task> feed =
-                stream.Mirror is null ? new SourceFeed(channel, stream, reader, time).RunAsync : new MirrorFeed(channel, reader).RunAsync;
-            _ = RunAsync(stream.Name, feed, end.Token);
+            OriginFeed feed = stream.Mirror is null ? new SourceFeed(channel, stream, reader, time) : new MirrorFeed(channel, stream, reader, time);
+            feeds.Add(RunAsync(stream.Name, feed.RunAsync, end.Token));
         }
 
         if (stream.Republish is not null)
         {
-            _ = RunAsync(stream.Name, new Republisher(channel, stream, _protocols).RunAsync, end.Token);
+            feeds.Add(RunAsync(stream.Name, new Republisher(channel, stream, _protocols).RunAsync, end.Token));
         }
 
-        return new Running(channel, stream.Version, end, listening);
+        return new Running(channel, stream.Version, end, listening, Task.WhenAll(feeds));
+    }
+
+    private async Task AnnounceAsync(CancellationToken end)
+    {
+        await foreach (var what in host.Registry.Events.Waiting.ReadAllAsync(end))
+        {
+            if (what.Kind == StreamEventKind.SetAside)
+            {
+                LogSetAside(what.Stream, what.Sequence, what.Origin ?? what.Stream, what.Reason, what.Count);
+            }
+            else
+            {
+                LogReplaced(what.Origin, what.Stream, what.Sequence);
+            }
+
+            foreach (var protocol in _protocols)
+            {
+                protocol.Announce(what);
+            }
+        }
     }
 
     /// <summary>Runs a feed until it is cancelled, and retries after every failure. A repeated failure is logged once.</summary>
@@ -115,7 +143,7 @@ public sealed partial class StreamFeeds(
                     LogTrouble(stream, trouble);
                 }
 
-                await Task.Delay(Pause, time, CancellationToken.None);
+                await Task.Delay(Pause, time, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
@@ -123,7 +151,14 @@ public sealed partial class StreamFeeds(
     [LoggerMessage(2008, LogLevel.Warning, "Stream {Stream} failed to exchange messages with other streams, retrying: {Trouble}")]
     private partial void LogTrouble(string stream, string trouble);
 
-    private sealed record Running(ChannelReplica Channel, ulong Version, CancellationTokenSource End, IDisposable Listening)
+    [LoggerMessage(2009, LogLevel.Warning, "Stream {Stream} has set aside message {Sequence} of {Origin}: {Reason} (set aside in this step: {Count})")]
+    private partial void LogSetAside(string stream, ulong sequence, string origin, string? reason, int count);
+
+    [LoggerMessage(2010, LogLevel.Warning,
+        "Stream {Origin} was made anew or restored to an earlier state; stream {Stream} keeps what it has, and goes on copying at sequence {Sequence}")]
+    private partial void LogReplaced(string? origin, string stream, ulong sequence);
+
+    private sealed record Running(ChannelReplica Channel, ulong Version, CancellationTokenSource End, IDisposable Listening, Task Feeds)
     {
         public bool IsOver => End.IsCancellationRequested || !Channel.IsLeading || Channel.IsEnded || Channel.Stream?.Version != Version;
     }

@@ -43,14 +43,28 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<StreamExcerpt?> CopyAsync(ExcerptRequest request) => ReadStreamAsync(async (channel, _) =>
     {
-        var after = request.Since == 0 ? request.After : channel.TryFindByTime(request.Since, out var first) ? first - 1 : channel.LastSequence;
-        if (request.Copier.Length > 0)
+        // Half a backup would look like an earlier state of the stream.
+        if (channel.IsBeingRestored)
         {
-            channel.OnCopied(request.Copier, after);
+            return null;
         }
 
-        await channel.ReachesAsync(after + 1, StreamPatience);
-        return (StreamExcerpt?)StreamExcerpts.Read(channel, after, request.Filters);
+        var origin = new StreamIncarnation(channel.Group.Value, channel.Stream?.Created ?? 0);
+        var after = request.Since == 0 ? request.After : StreamExcerpts.FindBefore(channel, request.Since);
+        if (request.Report is { } report && report.Origin != origin)
+        {
+            var common = report.LastTimestamp > 0 ? StreamExcerpts.FindBefore(channel, report.LastTimestamp + 1) : channel.LastSequence;
+            return new StreamExcerpt([], Math.Min(after, common), channel.CountAfter(Math.Min(after, common))) { Origin = origin };
+        }
+
+        if (request.Copier.Length > 0 || request.Consumer is not null)
+        {
+            await channel.NoteCopiedAsync(request with { After = after });
+        }
+
+        // A consumer is moved on after the answer, which therefore does not wait.
+        await channel.ReachesAsync(after + 1, request is { Consumer: not null, Report.Stored.Length: > 0 } ? TimeSpan.Zero : StreamPatience);
+        return (StreamExcerpt?)(StreamExcerpts.Read(channel, after, request.Filters) with { Origin = origin });
     });
 
     public Task<ulong?> PurgeAsync(StreamPurge purge) => AskStreamAsync(async channel =>
@@ -67,14 +81,16 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<bool?> RestoreAsync(StoredMessage[] messages, NextFiring[]? schedules = null) => AskStreamAsync(async channel =>
     {
-        var copy = CopyOf(channel);
+        var copy = new StreamCopy(channel);
         await copy.BeginAsync();
 
         // A call that is repeated after a change of leader finds some of its messages stored.
         if (Array.FindAll(messages, message => message.Sequence > copy.Last) is { Length: > 0 } missing)
         {
             await channel.RestoreSchedulesAsync(schedules ?? []);
-            await copy.AppendAsync(missing);
+
+            // Messages of a NATS Streaming channel are stored without a subject: it is the channel's name.
+            await copy.AppendAsync(channel.Stream is null ? Array.ConvertAll(missing, static message => message.WithSubject([])) : missing);
         }
 
         return (bool?)true;
@@ -90,7 +106,7 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<bool?> EndChannelRestoreAsync(ulong last, long lastTime, MirroredDurable[] durables) => AskStreamAsync(async channel =>
     {
-        var copy = CopyOf(channel);
+        var copy = new StreamCopy(channel);
         await copy.BeginAsync();
         if (copy.Last < last)
         {
@@ -141,13 +157,9 @@ public sealed partial class ChannelGrain : IStreamGrain
             return false;
         }
 
-        var subject = Encoding.UTF8.GetBytes(message.Subject);
+        var subject = message.EncodeSubject();
         return await channel.RemoveAsync(stream => stream.Delete(subject, sequence, isErasure) ? 1ul : 0) > 0;
     }
-
-    /// <summary>Opens a copy for a restore. Messages of a NATS Streaming channel are stored without a subject: it is the channel's name.</summary>
-    private static StreamCopy CopyOf(ChannelReplica channel) =>
-        new(channel, message => channel.Stream is null ? [] : Encoding.UTF8.GetBytes(message.Subject));
 
     private static MirroredDurable ToDurable(SubscriptionState subscription)
     {

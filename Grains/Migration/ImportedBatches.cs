@@ -14,7 +14,7 @@ internal static class ImportedBatches
 
     public static IEnumerable<RecordBatch> Encode(IEnumerable<ChannelPlace> places, int nameBytes, ulong term, PayloadCipher? cipher)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(RecordEncryption.OfPayloads(cipher));
         var first = default(ChannelPlace);
         foreach (var place in places)
         {
@@ -34,7 +34,9 @@ internal static class ImportedBatches
             }
             else
             {
-                builder.Add([], place.Message.ReplyTo.Span, [], [], place.Message.Data.Span, cipher);
+                // NATS Streaming has no limit for a reply subject. No client can publish to one this long, so the message is taken without it.
+                var replyTo = place.Message.ReplyTo.Length > NewRecord.MaxNameBytes ? [] : place.Message.ReplyTo.Span;
+                builder.Add(NewRecord.Of(subject: [], replyTo, messageId: [], headers: [], place.Message.Data.Span));
             }
         }
 

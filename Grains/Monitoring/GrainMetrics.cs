@@ -38,6 +38,9 @@ public sealed class GrainMetrics
         meter.CreateObservableCounter(
             "bayou.streaming.messages.abandoned", () => host.Registry.GivenUp.Value, "{message}",
             "Messages that subscriptions and consumers have given up after their last delivery.");
+        meter.CreateObservableCounter(
+            "bayou.streaming.messages.set_aside", () => host.Registry.Events.SetAsideCount, "{message}",
+            "Messages that a mirror, a source, a schedule or republishing could not store or publish, and has passed over.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.consumers.lag", () => census.LastBacklogs.Sum(static backlog => (long)backlog.Lag), "{message}",
             "Messages that subscriptions and consumers have not been sent yet.");

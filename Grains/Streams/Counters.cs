@@ -2,25 +2,39 @@ using System.Globalization;
 using System.Numerics;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
-using Bayou.Records.Encryption;
 using Bayou.Storage;
 
 namespace Bayou.Grains.Streams;
 
 /// <summary>
 /// As the leader of a counter stream: turns each increment into the message <c>{"val":"101"}</c> with its subject's new total. The total is the payload of
-/// the subject's newest message, so a new leader has nothing to read first. On the channel's worker.
+/// the subject's newest message, so a new leader has nothing to read first. That message may come from a backup or a source, and hold anything. On the
+/// channel's worker.
 /// </summary>
 internal sealed class Counters(StreamTail stream)
 {
     /// <summary>Totals that are remembered from one batch to the next. Others are read from their messages.</summary>
     private const int MaxRemembered = 4096;
 
+    private static readonly JsonSerializerOptions Json = new() { AllowDuplicateProperties = false };
+
+    /// <summary>Totals from here on, with a sign, are too long to be read again.</summary>
+    private static readonly BigInteger TooLarge = BigInteger.Pow(10, PublishHeaders.MaxIntegerDigits);
+
+    private static readonly BigInteger TooSmall = -TooLarge / 10;
+
     private readonly Dictionary<string, Total> _totals = new(StringComparer.Ordinal);
-    private readonly RecordBatchBuilder _builder = new(isKept: false);
+
+    private RecordEncryption Encryption => stream.Messages.Encryption;
+
+    private RecordBatchBuilder Builder => field ??= new(Encryption, isKept: false);
+
+    /// <summary>Whether a message of another stream is one of a counter, and so can be counted.</summary>
+    public static bool IsTotal(StoredMessage message, RecordEncryption encryption) =>
+        IncrementOf(encryption.OpenHeaders(message.Headers)) is not null && ValueOf(message.Payload, message.IsEncrypted, encryption) is not null;
 
     /// <summary>Begins a batch. Within a batch nothing is forgotten, since its messages cannot be read yet.</summary>
     public void Begin()
@@ -31,8 +45,25 @@ internal sealed class Counters(StreamTail stream)
         }
     }
 
-    /// <summary>Whether a client's message is an increment, and its subject has a total or no message.</summary>
-    public bool CanAdd(in Record message) => IncrementOf(message) is not null && Find(stream.SubjectOf(message)) is not null;
+    /// <summary>Whether <see cref="Add"/> will take every message of a client's batch, one after the other.</summary>
+    public bool CanAdd(in RecordBatch batch)
+    {
+        var totals = new Dictionary<string, BigInteger>(StringComparer.Ordinal);
+        foreach (var message in batch)
+        {
+            var subject = stream.SubjectOf(message);
+            var key = KeyOf(subject);
+            var before = totals.TryGetValue(key, out var known) ? known : Find(subject)?.Value;
+            if (before + IncrementOf(Encryption.OpenHeaders(message.Headers)) is not { } total || !Fits(total))
+            {
+                return false;
+            }
+
+            totals[key] = total;
+        }
+
+        return true;
+    }
 
     /// <summary>
     /// Adds an increment, and makes the message that is stored for it under <paramref name="sequence"/>. Returns the new total; null if it cannot be added.
@@ -42,36 +73,48 @@ internal sealed class Counters(StreamTail stream)
     {
         stored = default;
         var subject = stream.SubjectOf(message);
-        if (IncrementOf(message) is not { } increment || Find(subject) is not var (_, value, sources)
-            || (isSourced && !TryNoteSource(message, ref sources, out increment)))
+        var own = Encryption.OpenHeaders(message.Headers);
+        if (IncrementOf(own) is not { } increment || Find(subject) is not var (_, value, sources)
+            || (isSourced && !TryNoteSource(message, ref sources, out increment)) || !Fits(value += increment))
         {
             return null;
         }
 
-        value += increment;
-        _totals[Encoding.UTF8.GetString(subject)] = new Total(sequence, value, sources);
         var text = value.ToString(CultureInfo.InvariantCulture);
         var added = sources is null ? "" : $"Nats-Counter-Sources: {sources}\r\n";
         var headers = isSourced
-            ? HeaderBlock.Rewrite(
-                message.Headers, string.Create(CultureInfo.InvariantCulture, $"Nats-Incr: {increment}\r\n{added}"), "Nats-Counter-Sources:", "Nats-Incr:")
-            : HeaderBlock.Rewrite(message.Headers, added, "Nats-Counter-Sources:");
-        _builder.Add(subject, [], message.MessageId, headers, Encoding.UTF8.GetBytes($$"""{"val":"{{text}}"}"""), stream.Messages.Cipher);
+            ? HeaderBlock.Rewrite(own, string.Create(CultureInfo.InvariantCulture, $"Nats-Incr: {increment}\r\n{added}"), "Nats-Counter-Sources:", "Nats-Incr:")
+            : HeaderBlock.Rewrite(own, added, "Nats-Counter-Sources:");
+        var payload = Encoding.UTF8.GetBytes($$"""{"val":"{{text}}"}""");
+        if (NewRecord.Check(subject, replyTo: [], message.MessageId, headers, payload, isEncrypted: false, out var record) != RecordFault.None)
+        {
+            return null;
+        }
+
+        _totals[KeyOf(subject)] = new Total(sequence, value, sources);
+        Builder.Add(record);
         var offset = 0;
-        Channels.ChannelReplica.Read(_builder.Build(origin: 0, batchNumber: 0)).TryReadAt(ref offset, sequence, out stored);
+        Channels.ChannelReplica.Read(Builder.Build(origin: 0, batchNumber: 0)).TryReadAt(ref offset, sequence, out stored);
         return text;
     }
 
-    private static BigInteger? IncrementOf(in Record message) => PublishHeaders.ReadInteger(HeaderBlock.FindText(message.Headers, "Nats-Incr"u8));
+    /// <summary>One character for each byte: subjects that are not UTF-8 must not fall together.</summary>
+    private static string KeyOf(ReadOnlySpan<byte> subject) => Encoding.Latin1.GetString(subject);
 
-    private static BigInteger? ReadInteger(JsonNode? node) =>
-        node is JsonValue value && value.TryGetValue<string>(out var text) ? PublishHeaders.ReadInteger(text) : null;
+    private static bool Fits(BigInteger total) => total > TooSmall && total < TooLarge;
 
-    private static JsonObject? ReadObject(ReadOnlySpan<byte> json)
+    private static BigInteger? IncrementOf(ReadOnlySpan<byte> headers) => PublishHeaders.ReadInteger(HeaderBlock.FindText(headers, "Nats-Incr"u8));
+
+    private static BigInteger? ValueOf(ReadOnlySpan<byte> stored, bool isEncrypted, RecordEncryption encryption) =>
+        encryption.TryOpenPayload(stored, isEncrypted, out var payload) ? PublishHeaders.ReadInteger(Read<Payload>(payload)?.Value) : null;
+
+    /// <summary>Parses all of a text at once, so that nothing in it can fail later; null if it is not what it should be.</summary>
+    private static T? Read<T>(ReadOnlySpan<byte> json)
+        where T : class
     {
         try
         {
-            return JsonNode.Parse(json, documentOptions: new JsonDocumentOptions { AllowDuplicateProperties = false }) as JsonObject;
+            return JsonSerializer.Deserialize<T>(json, Json);
         }
         catch (JsonException)
         {
@@ -83,20 +126,17 @@ internal sealed class Counters(StreamTail stream)
     private bool TryNoteSource(in Record message, ref string? sources, out BigInteger increment)
     {
         increment = 0;
-        if (ValueOf(message) is not { } total || ReadObject(Encoding.UTF8.GetBytes(sources ?? "{}")) is not { } streams)
+        if (ValueOf(message.Payload, message.IsEncrypted, Encryption) is not { } total
+            || Read<Dictionary<string, Dictionary<string, string?>?>>(Encoding.UTF8.GetBytes(sources ?? "{}")) is not { } streams)
         {
             return false;
         }
 
         var (name, subject) = SourceHeader.ReadPlace(message.Headers);
-        if (streams[name] is not JsonObject subjects)
-        {
-            streams[name] = subjects = [];
-        }
-
-        increment = total - (ReadInteger(subjects[subject]) ?? 0);
+        var subjects = streams[name] = streams.GetValueOrDefault(name) ?? new(StringComparer.Ordinal);
+        increment = total - (PublishHeaders.ReadInteger(subjects.GetValueOrDefault(subject)) ?? 0);
         subjects[subject] = total.ToString(CultureInfo.InvariantCulture);
-        sources = streams.ToJsonString();
+        sources = JsonSerializer.Serialize(streams, Json);
         return true;
     }
 
@@ -108,16 +148,16 @@ internal sealed class Counters(StreamTail stream)
             return new Total(0, 0, null);
         }
 
-        var name = Encoding.UTF8.GetString(subject);
-        if (_totals.TryGetValue(name, out var known) && known.Sequence == newest)
+        var key = KeyOf(subject);
+        if (_totals.TryGetValue(key, out var known) && known.Sequence == newest)
         {
             return known;
         }
 
         try
         {
-            return stream.Messages.TryRead(newest, out var message) && ValueOf(message) is { } value
-                ? _totals[name] = new Total(newest, value, HeaderBlock.FindText(message.Headers, "Nats-Counter-Sources"u8))
+            return stream.Messages.TryRead(newest, out var message) && ValueOf(message.Payload, message.IsEncrypted, Encryption) is { } value
+                ? _totals[key] = new Total(newest, value, HeaderBlock.FindText(Encryption.OpenHeaders(message.Headers), "Nats-Counter-Sources"u8))
                 : null;
         }
         catch (UnreadableException)
@@ -127,16 +167,7 @@ internal sealed class Counters(StreamTail stream)
         }
     }
 
-    private BigInteger? ValueOf(in Record message)
-    {
-        if (!message.IsEncrypted)
-        {
-            return ReadInteger(ReadObject(message.Payload)?["val"]);
-        }
-
-        var plain = new byte[Math.Max(0, message.Payload.Length - PayloadCipher.OverheadBytes)];
-        return stream.Messages.Cipher?.TryDecrypt(message.Payload, plain) == true ? ReadInteger(ReadObject(plain)?["val"]) : null;
-    }
-
     private sealed record Total(ulong Sequence, BigInteger Value, string? Sources);
+
+    private sealed record Payload([property: JsonPropertyName("val")] string? Value);
 }

@@ -8,9 +8,9 @@ using Bayou.Storage.Subjects;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// As the leader of a stream that keeps messages only while consumers want them: finds the messages that are no longer needed. A message is checked when a
-/// consumer of its subject passes it, changes or leaves, and all messages are checked under a new leader. A message that no consumer has wanted yet stays for
-/// its first consumer: it may be older than this retention, or come from a backup. On the channel's worker.
+/// As the leader of a stream that keeps messages only while readers want them: finds the messages that are done with. That takes two things: no reader still
+/// wants the message, and one has really acknowledged or stored it. So a message that readers have only passed over stays, as does one that none has wanted
+/// yet. A message is checked when a reader of its subject passes it, changes or leaves, and all are checked under a new leader. On the channel's worker.
 /// </summary>
 internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail stream, IBatchReader reader) : IDisposable
 {
@@ -21,27 +21,32 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     private readonly RangeSet _due = new();
     private readonly List<Need> _found = [];
 
-    /// <summary>The entries of <see cref="_needs"/> by the numbers of their consumers.</summary>
+    /// <summary>The entries of <see cref="_needs"/> by the numbers of their consumers, and by the names of their copying streams.</summary>
     private readonly Dictionary<ulong, Need> _consumers = [];
 
-    /// <summary>Filters of consumers that were removed or changed, each with the stream's last sequence at that time.</summary>
-    private readonly List<(SubjectFilter Filter, ulong Last)> _abandoned = [];
+    private Dictionary<string, Need> _copiers = new(StringComparer.Ordinal);
+
+    /// <summary>Messages that are due, and finished although no position shows it.</summary>
+    private readonly List<Finished> _finished = [];
+
+    /// <summary>The same for single acks, whatever the consumer's filter is by now.</summary>
+    private readonly RangeSet _acknowledged = new();
 
     /// <summary>Each consumer and copying stream, filed by the subjects that it wants.</summary>
     private FilterTree<Need>? _needs;
-    private StreamCopier[] _copiers = [];
-    private readonly Dictionary<string, ulong> _copied = new(StringComparer.Ordinal);
     private bool _isUnreadable;
 
     /// <summary>Whether there are messages to check. After a read failure, checking resumes when a consumer progresses or changes.</summary>
     public bool IsDue => !_due.IsEmpty && !_isUnreadable;
 
-    /// <summary>Streams that mirror or source this one. Each needs a message until it reports that it has copied it.</summary>
+    /// <summary>Streams that mirror or source this one. Each needs a message until it reports that it is past it.</summary>
     public StreamCopier[] Copiers
     {
         set
         {
-            _copiers = value;
+            _copiers = value.DistinctBy(static copier => copier.Name).ToDictionary(
+                static copier => copier.Name, copier => _copiers.GetValueOrDefault(copier.Name) ?? new Need(FilterOf(copier.Filters), subscription: null),
+                StringComparer.Ordinal);
             OnConsumersChanged();
         }
     }
@@ -52,25 +57,26 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     public bool IsWanted(ReadOnlySpan<byte> subject) => FindNeeds(subject).Count > 0;
 
     /// <summary>Whether a consumer wants some of the messages that a filter matches.</summary>
-    public bool IsTaken(SubjectFilter filter) => Needs.FindOverlapping(filter).Any(static need => need.IsOfConsumer);
+    public bool IsTaken(SubjectFilter filter) => Needs.FindOverlapping(filter).Any(static need => need.Subscription?.Consumer is not null);
 
-    /// <summary>
-    /// A consumer is about to go, or to change its filter. Messages that only this consumer wanted are removed, unless it is volatile: how far a volatile
-    /// consumer has read is not known.
-    /// </summary>
-    public void OnLeaving(ulong consumer)
+    /// <summary>Notes what an entry that is about to be applied would make unknown.</summary>
+    public void OnApplying(ChannelCommand command)
     {
-        if (machine.Find(consumer) is { } leaving && FilterOf(leaving) is var filter && LookAt(filter, machine.LastSequence)
-            && stream.Settings.Retention == StreamRetention.Interest && leaving.Consumer is not { IsVolatile: true })
+        if (command.Progress is { } progress)
         {
-            _abandoned.Add((filter, machine.LastSequence));
+            NoteAcknowledged(progress);
+        }
+        else if ((command.RemoveSubscription?.Subscription ?? command.ChangeConsumer?.Subscription) is { } number
+            && _consumers.GetValueOrDefault(number) is { Subscription: { } consumer } need)
+        {
+            OnLeaving(need, consumer, isRemoved: command.RemoveSubscription is not null);
         }
     }
 
-    /// <summary>Rebuilds the needs and checks all messages again, since any consumer may have been added, removed or changed.</summary>
+    /// <summary>Rebuilds the needs and checks all messages again, since any consumer may have been added or removed.</summary>
     public void OnConsumersChanged()
     {
-        (_needs, _isUnreadable) = (null, false);
+        (_needs, _isUnreadable) = (CollectNeeds(), false);
         _due.Add(new SequenceRange(machine.FirstSequence, machine.LastSequence));
     }
 
@@ -80,15 +86,17 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     public void OnConsumerChanged(ulong number)
     {
         _isUnreadable = false;
+        var needs = Needs;
         if (_consumers.Remove(number, out var former))
         {
-            _needs?.Remove(former.Filter, former);
+            needs.Remove(former.Filter, former);
         }
 
         if (machine.Find(number) is { } consumer)
         {
-            AddNeed(_needs, consumer);
-            LookAt(FilterOf(consumer), consumer.LastSent);
+            var need = _consumers[number] = NeedOf(consumer);
+            needs.Add(need.Filter, need);
+            LookAt(need.Filter, consumer.LastSent);
         }
     }
 
@@ -98,19 +106,35 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         _isUnreadable = false;
         foreach (var range in progress.Acknowledged)
         {
-            _due.Add(new SequenceRange(Math.Max(range.First, machine.FirstSequence), Math.Min(range.Last, machine.LastSequence)));
+            LookAt(new SequenceRange(range.First, range.Last));
         }
     }
 
-    /// <summary>Notes that a copying stream has all messages up to a sequence, and queues them for a check.</summary>
-    public void OnCopied(string copier, ulong last)
+    /// <summary>Notes how far a copying stream is, and what it has stored; queues these messages for a check.</summary>
+    public void OnCopied(ExcerptRequest request)
     {
-        var first = Math.Max(_copied.GetValueOrDefault(copier) + 1, machine.FirstSequence);
-        _copied[copier] = last;
-        if (first <= last)
+        var need = request.Consumer is null
+            ? _copiers.GetValueOrDefault(request.Copier)
+            : _consumers.GetValueOrDefault(machine.FindConsumer(request.Consumer)?.Number ?? 0);
+        if (need is null)
         {
-            _isUnreadable = false;
-            _due.Add(new SequenceRange(first, last));
+            return;
+        }
+
+        _isUnreadable = false;
+        if (need.Subscription is null)
+        {
+            // An older server does not say what it has passed over. It has at least stored what follows its first position.
+            LookAt(new SequenceRange(need.Copied + 1, request.After));
+            (need.Copied, need.PassedTo) = (request.After, request.Report?.PassedTo ?? Math.Min(need.PassedTo, request.After));
+        }
+
+        if (request.Report?.Stored is [var first, ..] stored)
+        {
+            var ranges = new RangeSet();
+            Array.ForEach(stored, ranges.Add);
+            _finished.Add(new Finished(need.Filter, ranges, need));
+            LookAt(first with { Last = stored[^1].Last });
         }
     }
 
@@ -143,7 +167,8 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
         if (_due.IsEmpty)
         {
-            _abandoned.Clear();
+            _finished.Clear();
+            _acknowledged.Clear();
         }
 
         return removed;
@@ -159,25 +184,84 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
 
         var subject = stream.SubjectOf(record);
-        var needs = FindNeeds(subject);
-        return !needs.Exists(need => need.Includes(sequence)) && (needs.Count > 0 || IsAbandoned(subject, sequence)) && stream.Remove(subject, sequence);
+        var finished = FindFinished(subject, sequence);
+        var isDone = finished is not null || _acknowledged.Contains(sequence);
+        foreach (var need in FindNeeds(subject))
+        {
+            if (need.Includes(sequence) && need != finished?.By)
+            {
+                return false;
+            }
+
+            isDone |= sequence > need.PassedTo;
+        }
+
+        return isDone && stream.Remove(subject, sequence);
     }
 
-    private bool IsAbandoned(ReadOnlySpan<byte> subject, ulong sequence)
+    private Finished? FindFinished(ReadOnlySpan<byte> subject, ulong sequence)
     {
-        foreach (var (filter, last) in _abandoned)
+        foreach (var finished in _finished)
         {
-            if (sequence <= last && filter.Matches(subject))
+            if (finished.Sequences.Contains(sequence) && finished.Filter.Matches(subject))
             {
-                return true;
+                return finished;
             }
         }
 
-        return false;
+        return null;
     }
 
-    /// <summary>Queues the messages that match a filter, up to a sequence, for a check; false if there are none.</summary>
-    private bool LookAt(SubjectFilter filter, ulong limit)
+    /// <summary>Notes the acks of messages that a consumer had in hand when its position ceased to show what it has acknowledged.</summary>
+    private void NoteAcknowledged(Progress progress)
+    {
+        if (_consumers.GetValueOrDefault(progress.Subscription) is not { Subscription.Pending: var pending } need)
+        {
+            return;
+        }
+
+        for (var i = 0; i < pending.Ranges.Count && pending.Ranges[i].First <= need.PassedTo; i++)
+        {
+            foreach (var range in progress.Acknowledged)
+            {
+                _acknowledged.Add(new SequenceRange(Math.Max(range.First, pending.Ranges[i].First), Math.Min(range.Last, pending.Ranges[i].Last)));
+            }
+        }
+    }
+
+    /// <summary>
+    /// A consumer is about to go, or to change. What it has acknowledged must still be removed. If it goes from a stream of interest, so must all that only it
+    /// wanted, unless it is volatile: how far a volatile consumer has read is not known.
+    /// </summary>
+    private void OnLeaving(Need need, SubscriptionState consumer, bool isRemoved)
+    {
+        var isOfInterest = stream.Settings.Retention == StreamRetention.Interest;
+        if (isRemoved || !isOfInterest)
+        {
+            LookAt(need.Filter, machine.LastSequence);
+        }
+
+        if (_due.IsEmpty || consumer.Consumer is { IsVolatile: true })
+        {
+            return;
+        }
+
+        var done = new RangeSet();
+        var isAll = isRemoved && isOfInterest;
+        done.Add(isAll ? new SequenceRange(1, machine.LastSequence) : new SequenceRange(need.PassedTo + 1, consumer.LastSent));
+        foreach (var range in isAll ? [] : consumer.Pending.Ranges)
+        {
+            done.Remove(range);
+        }
+
+        _finished.Add(new Finished(need.Filter, done, By: null));
+    }
+
+    private void LookAt(SequenceRange range) =>
+        _due.Add(new SequenceRange(Math.Max(range.First, machine.FirstSequence), Math.Min(range.Last, machine.LastSequence)));
+
+    /// <summary>Queues the messages that match a filter, up to a sequence, for a check.</summary>
+    private void LookAt(SubjectFilter filter, ulong limit)
     {
         var (first, last) = (ulong.MaxValue, 0UL);
         limit = Math.Min(limit, machine.LastSequence);
@@ -188,7 +272,6 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
 
         _due.Add(new SequenceRange(first, last));
-        return first <= last;
     }
 
     private List<Need> FindNeeds(ReadOnlySpan<byte> subject)
@@ -200,35 +283,53 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
     private FilterTree<Need> CollectNeeds()
     {
-        var needs = new FilterTree<Need>();
+        var (needs, known) = (new FilterTree<Need>(), _consumers.ToDictionary());
         _consumers.Clear();
         foreach (var consumer in machine.Consumers.Concat(machine.Subscriptions))
         {
-            AddNeed(needs, consumer);
+            _consumers[consumer.Number] = known.GetValueOrDefault(consumer.Number) ?? NeedOf(consumer);
         }
 
-        foreach (var copier in _copiers)
+        foreach (var need in _consumers.Values.Concat(_copiers.Values))
         {
-            var filter = SubjectFilter.Of(copier.Filters) ?? SubjectFilter.All;
-            needs.Add(filter, new Need(filter, IsOfConsumer: false, sequence => _copied.GetValueOrDefault(copier.Name) < sequence));
+            needs.Add(need.Filter, need);
         }
 
         return needs;
     }
 
-    private void AddNeed(FilterTree<Need>? needs, SubscriptionState consumer)
+    /// <summary>
+    /// Whatever a consumer acknowledges from now on counts, even if a reset has not lowered its mark yet. Subscribers of NATS Streaming, which may share the
+    /// stream, get every message, and the log does not say where they began: in a work queue only that counts.
+    /// </summary>
+    private Need NeedOf(SubscriptionState consumer) => new(FilterOf(consumer.Consumer?.Filters ?? []), consumer)
     {
-        var isVolatile = consumer.Consumer is { IsVolatile: true };
-        var need = _consumers[consumer.Number] = new Need(
-            FilterOf(consumer), consumer.Consumer is not null, sequence => isVolatile || consumer.LastSent < sequence || consumer.Pending.Contains(sequence));
-        needs?.Add(need.Filter, need);
+        PassedTo = Math.Min(consumer.LastSent, consumer.Consumer?.PassedTo ?? (stream.Settings.Retention == StreamRetention.WorkQueue ? ulong.MaxValue : 0)),
+    };
+
+    private static SubjectFilter FilterOf(IReadOnlyList<string> filters) => SubjectFilter.Of(filters) ?? SubjectFilter.All;
+
+    /// <summary>A reader of the stream: a consumer, a subscription of NATS Streaming or, without a subscription, a copying stream.</summary>
+    private sealed class Need(SubjectFilter filter, SubscriptionState? subscription)
+    {
+        public SubjectFilter Filter => filter;
+
+        public SubscriptionState? Subscription => subscription;
+
+        /// <summary>The position of a copying stream.</summary>
+        public ulong Copied { get; set; }
+
+        /// <summary>Later messages that the reader no longer needs, it has acknowledged or stored. Earlier ones it may only have passed over.</summary>
+        public ulong PassedTo { get; set; } = ulong.MaxValue;
+
+        /// <summary>Whether the reader still needs the message at a sequence.</summary>
+        public bool Includes(ulong sequence) => subscription is null
+            ? Copied < sequence
+            : subscription.Consumer is { IsVolatile: true } || subscription.LastSent < sequence || subscription.Pending.Contains(sequence);
     }
 
-    /// <summary>Subscribers of NATS Streaming, which may share the stream, get every message.</summary>
-    private static SubjectFilter FilterOf(SubscriptionState consumer) => SubjectFilter.Of(consumer.Consumer?.Filters ?? []) ?? SubjectFilter.All;
-
-    /// <param name="Filter">The subjects that a reader of the stream wants.</param>
-    /// <param name="IsOfConsumer">False for a copying stream, and for a subscription of NATS Streaming.</param>
-    /// <param name="Includes">Whether the reader still needs the message at a sequence.</param>
-    private sealed record Need(SubjectFilter Filter, bool IsOfConsumer, Func<ulong, bool> Includes);
+    /// <param name="Filter">The subjects of the messages.</param>
+    /// <param name="Sequences">Their sequences, among those of other subjects.</param>
+    /// <param name="By">A reader that has stored them, whatever its position says; null for none.</param>
+    private sealed record Finished(SubjectFilter Filter, RangeSet Sequences, Need? By);
 }

@@ -116,7 +116,7 @@ internal sealed class SegmentIndex
     }
 
     /// <summary>Ends the index with the newest message of each source, and returns its parts.</summary>
-    public ReadOnlyMemory<byte>[] Finish(Dictionary<string, (ulong Origin, ulong Own)> sources)
+    public ReadOnlyMemory<byte>[] Finish(IReadOnlyDictionary<string, (ulong Origin, ulong Own)> sources)
     {
         WriteText([]);
         foreach (var (source, (origin, own)) in sources)

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Grains.Streams;
@@ -10,32 +9,28 @@ namespace Bayou.Grains.Streams;
 /// </summary>
 internal static class SourceHeader
 {
-    private static ReadOnlySpan<byte> Name => "Nats-Stream-Source:"u8;
+    private static ReadOnlySpan<byte> Name => "Nats-Stream-Source"u8;
 
-    /// <summary>Reads the source header from a message's headers; <paramref name="key"/> is the key of the <see cref="StreamOrigin"/>.</summary>
+    /// <summary>
+    /// Reads the source header from a message's headers. <paramref name="key"/> is the key of the <see cref="StreamOrigin"/> or, in the short form of
+    /// nats-server 2.9, its name.
+    /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> headers, out string key, out ulong sequence)
     {
         (key, sequence) = (string.Empty, 0);
-        var start = headers.IndexOf(Name);
-        if (start < 0)
+        if (HeaderBlock.FindText(headers, Name)?.Split(' ') is not ({ Length: 2 or >= 4 } and var parts)
+            || !ulong.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out sequence))
         {
             return false;
         }
 
-        var line = headers[(start + Name.Length)..];
-        var parts = Encoding.UTF8.GetString(line[..Math.Max(0, line.IndexOf("\r\n"u8))]).Trim().Split(' ');
-        if (parts.Length < 4 || !ulong.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out sequence))
-        {
-            return false;
-        }
-
-        key = $"{parts[0]} {parts[2]} {parts[3]}";
-        return true;
+        key = parts.Length == 2 ? parts[0] : $"{parts[0]} {parts[2]} {parts[3]}";
+        return !CopyMarks.IsMark(key);
     }
 
     /// <summary>The name of a message's source stream and, where the header has it, the message's subject there.</summary>
     public static (string Stream, string Subject) ReadPlace(ReadOnlySpan<byte> headers) =>
-        (HeaderBlock.FindText(headers, Name[..^1]) ?? "").Split(' ') is var parts && parts.Length > 4 ? (parts[0], parts[4]) : (parts[0], "");
+        (HeaderBlock.FindText(headers, Name) ?? "").Split(' ') is var parts && parts.Length > 4 ? (parts[0], parts[4]) : (parts[0], "");
 
     /// <summary>
     /// Copies headers and adds the source header. Drops an earlier source header, and the expectations and batch headers that were meant for the other stream.

@@ -6,7 +6,7 @@ using Bayou.Records;
 namespace Bayou.Grains.Streams;
 
 /// <summary>Appends messages from elsewhere, keeping their sequences and timestamps. Runs on the leader of the copy.</summary>
-internal sealed class StreamCopy(ChannelReplica channel, Func<StoredMessage, ReadOnlySpan<byte>> subjectOf)
+internal sealed class StreamCopy(ChannelReplica channel)
 {
     private const int TargetBytes = 64 * 1024;
 
@@ -17,6 +17,17 @@ internal sealed class StreamCopy(ChannelReplica channel, Func<StoredMessage, Rea
 
     /// <summary>The last sequence of the copy.</summary>
     public ulong Last { get; private set; }
+
+    /// <summary>Passes a message of another stream, or of a backup, through the gate. An id that no record can hold stays in the headers alone.</summary>
+    public static RecordFault Check(StoredMessage message, out NewRecord record) => NewRecord.Check(
+        message.EncodeSubject(), replyTo: [], PublishHeaders.Read(message.Headers).MessageId is { Length: <= NewRecord.MaxNameBytes } id ? id : [],
+        message.Headers, message.Payload, message.IsEncrypted, out record);
+
+    /// <summary>Adds such a message to a batch.</summary>
+    /// <exception cref="InvalidDataException">The message cannot be stored.</exception>
+    public static void Add(RecordBatchBuilder batch, StoredMessage message) => batch.Add(Check(message, out var record) is not RecordFault.None and var fault
+        ? throw new InvalidDataException($"message {message.Sequence} cannot be stored: {fault.Describe()}")
+        : record);
 
     /// <summary>Begins the copy; from here on clients cannot publish to the stream.</summary>
     public async Task BeginAsync()
@@ -67,7 +78,7 @@ internal sealed class StreamCopy(ChannelReplica channel, Func<StoredMessage, Rea
     /// <summary>Packs messages into batches. A batch has a single timestamp, and gaps in the sequences get batches of their own.</summary>
     private IEnumerable<RecordBatch> Encode(StoredMessage[] messages, ulong next)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(channel.Encryption);
         var (first, time) = (next, 0L);
         foreach (var message in messages)
         {
@@ -87,8 +98,7 @@ internal sealed class StreamCopy(ChannelReplica channel, Func<StoredMessage, Rea
                 (first, time) = (message.Sequence, message.Timestamp);
             }
 
-            var id = PublishHeaders.Read(message.Headers).MessageId;
-            builder.AddAsIs(subjectOf(message), [], id, message.Headers, message.Payload, message.IsEncrypted);
+            Add(builder, message);
         }
 
         if (builder.Count > 0)

@@ -37,7 +37,14 @@ internal static class StreamExcerpts
         return new StreamExcerpt([.. messages], after, channel.CountAfter(after));
     }
 
+    /// <summary>The last sequence before the messages that are not older than a time.</summary>
+    public static ulong FindBefore(ChannelReplica channel, long time) =>
+        channel.TryFindByTime(time, out var first) ? Math.Min(channel.NextHeld(first) - 1, channel.LastSequence) : channel.LastSequence;
+
     public static StoredMessage ToMessage(in Record record, MessageSubjects subjects) => new(
         record.Sequence, record.Timestamp, Encoding.UTF8.GetString(subjects.Of(record)), record.Headers.ToArray(), record.Payload.ToArray(),
-        record.IsEncrypted);
+        record.IsEncrypted)
+    {
+        RawSubject = StoredMessage.RawOf(record.Subject),
+    };
 }

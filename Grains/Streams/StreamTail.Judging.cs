@@ -25,21 +25,21 @@ internal sealed partial class StreamTail
     private PublishVerdict? JudgeWhole(in RecordBatch batch, ulong last, ulong count, ulong size, long now)
     {
         var (ids, written) = (new HashSet<UInt128>(), new SubjectIndex());
+        if (Settings.IsCounter && !_counters!.CanAdd(batch))
+        {
+            return new(0, PublishRefusal.CounterBroken);
+        }
+
         foreach (var record in batch)
         {
             var headers = PublishHeaders.Read(record.Headers);
             var subject = SubjectOf(record);
             var isRepeated = !record.MessageId.IsEmpty && !ids.Add(MessageIds.HashOf(record.MessageId));
             var verdict = isRepeated ? new(0, PublishRefusal.DuplicateInBatch)
-                : JudgeAfter(written, subject, headers, last) ?? Judge(record, headers, last, count, size, now, place: 0);
+                : JudgeAfter(written, record, headers, last) ?? Judge(record, headers, last, count, size, now, place: 0);
             if (verdict is not null)
             {
                 return verdict is { Reason: PublishRefusal.Duplicate } ? new(0, PublishRefusal.DuplicateInBatch) : verdict;
-            }
-
-            if (Settings.IsCounter && !_counters!.CanAdd(record))
-            {
-                return new(0, PublishRefusal.CounterBroken);
             }
 
             var bytes = SizeOf(record, ++last, now);
@@ -51,13 +51,15 @@ internal sealed partial class StreamTail
     }
 
     /// <summary>Judges a message of an atomic batch against the messages before it in the batch.</summary>
-    private PublishVerdict? JudgeAfter(SubjectIndex written, ReadOnlySpan<byte> subject, in PublishHeaders headers, ulong last)
+    private PublishVerdict? JudgeAfter(SubjectIndex written, in Record record, in PublishHeaders headers, ulong last)
     {
+        var subject = SubjectOf(record);
         var earlier = written.CountOf(subject);
         var isOvertaken = headers.ExpectedLastSubjectSequence is not null
             && (headers.ExpectedSubject.IsEmpty ? earlier > 0 : written.TryFindNewest(new SubjectFilter(headers.ExpectedSubject.ToArray()), out _, out _));
         return written.MessageCount == 0 ? null
             : isOvertaken || headers.ExpectedLastSequence == last ? new(0, PublishRefusal.ExpectationInBatch)
+            : headers.Features.HasFlag(PublishFeatures.Scheduler) && written.CountOf(EndedBy(record.Headers)) > 0 ? new(0, PublishRefusal.NoSchedule)
             : headers.Rollup == Rollup.All ? new(0, PublishRefusal.RollupInBatch, Detail: "all")
             : headers.Rollup == Rollup.Subject && earlier > 0 ? new(0, PublishRefusal.RollupInBatch, Detail: "sub")
             : Settings.DiscardsNewPerSubject && earlier + _subjects.CountOf(subject) >= Settings.MaxMessagesPerSubject ? new(0, PublishRefusal.TooManyOfSubject)
@@ -80,10 +82,23 @@ internal sealed partial class StreamTail
             return new(place, PublishRefusal.Sealed);
         }
 
-        if (SourceHeader.TryRead(record.Headers, out var source, out var sequence)
-            && Sources.TryGetValue(source, out var known) && sequence <= known.Origin)
+        if (SourceHeader.TryRead(record.Headers, out var source, out var sequence))
         {
-            return new(place, PublishRefusal.Duplicate, known.Own);
+            // A source that was removed may have had messages under way.
+            if (!_sourceKeys.Contains(source))
+            {
+                return new(place, PublishRefusal.Sealed);
+            }
+
+            if (Sources.Newest.TryGetValue(source, out var known) && sequence <= known.Origin)
+            {
+                return new(place, PublishRefusal.Duplicate, known.Own);
+            }
+        }
+
+        if (!record.MessageId.IsEmpty && _ids.TryFind(record.MessageId, out var original))
+        {
+            return new(place, PublishRefusal.Duplicate, original);
         }
 
         return Settings.DiscardsNew ? JudgeRoom(record, count, size + SizeOf(record, last + 1, now), place) : null;
@@ -99,6 +114,11 @@ internal sealed partial class StreamTail
         if (!record.MessageId.IsEmpty && _ids.TryFind(record.MessageId, out var original))
         {
             return new(place, PublishRefusal.Duplicate, original);
+        }
+
+        if (_repeated?.Contains(record, now) == true)
+        {
+            return new(place, PublishRefusal.Duplicate);
         }
 
         if (headers.ExpectedLastSubjectSequence is { } expectedOfSubject)
@@ -154,18 +174,21 @@ internal sealed partial class StreamTail
             : null;
     }
 
-    /// <summary>Whether the newest message of a subject is known not to be a schedule. One from the batch that is being judged cannot be read yet.</summary>
-    private bool HasOtherThanSchedule(ReadOnlySpan<byte> subject)
+    /// <summary>Whether a subject has messages, and its newest one is no schedule.</summary>
+    private bool HasOtherThanSchedule(ReadOnlySpan<byte> subject) =>
+        !subject.IsEmpty && _subjects.TryFindNewest(subject, out var newest, out _) && !IsSchedule(newest);
+
+    private bool IsSchedule(ulong sequence)
     {
         try
         {
-            return !subject.IsEmpty && _subjects.TryFindNewest(subject, out var newest, out _) && Messages.TryRead(newest, out var message)
-                && HeaderBlock.Find(message.Headers, "Nats-Schedule"u8).IsEmpty;
+            return _newSchedules.BinarySearch(sequence) >= 0
+                || (Messages.TryRead(sequence, out var message) && !HeaderBlock.Find(message.Headers, "Nats-Schedule"u8).IsEmpty);
         }
         catch (UnreadableException)
         {
             // The reader has reported the damage. Until it is repaired, the message must not be removed on a guess.
-            return true;
+            return false;
         }
     }
 }

@@ -148,9 +148,9 @@ internal sealed partial class StreamTail
 
         void AddSource(string source, ulong origin, ulong own)
         {
-            if (settings.Sources.Length > 0 && own >= first && own <= last)
+            if (own >= first && own <= last)
             {
-                tail.Sources[source] = (origin, own);
+                tail.Sources.Note(source, origin, own);
             }
         }
 
@@ -182,7 +182,7 @@ internal sealed partial class StreamTail
 
                 if (!record.IsSkipped)
                 {
-                    tail.NoteSource(batch, record, record.Sequence, isCopy: true);
+                    tail.NoteSource(batch, record, record.Sequence);
                     subjects.Add(tail.SubjectOf(record), record.Sequence, tail.SizeOf(record, record.Sequence, record.Timestamp));
                     FindTimes(record, onDue);
                 }
@@ -190,7 +190,7 @@ internal sealed partial class StreamTail
         }
 
         subjects.Flush();
-        return index.Finish(tail.Sources);
+        return index.Finish(tail.Sources.Newest);
     }
 
     /// <summary>As an early tail: whether a batch can be judged and stored without knowing the subjects of the messages before it.</summary>

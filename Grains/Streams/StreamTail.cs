@@ -5,7 +5,6 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
-using Bayou.Records.Encryption;
 using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Streams;
@@ -26,7 +25,12 @@ internal sealed partial class StreamTail
     private readonly int _channelNameBytes;
     private readonly List<ScheduleTime> _scheduleTimes = [];
     private readonly Action<DueKind, ulong, long> _onDue;
+
+    /// <summary>Sequences of the schedules in the batch that is being judged, whose messages cannot be read yet.</summary>
+    private readonly List<ulong> _newSchedules = [];
     private Counters? _counters;
+    private RepeatedMessages? _repeated;
+    private FrozenSet<string> _sourceKeys = FrozenSet<string>.Empty;
     private MessageIds _ids = new();
     private byte[] _lastId = [];
     private bool _isErasure;
@@ -51,6 +55,7 @@ internal sealed partial class StreamTail
             var isLower = value.MaxMessagesPerSubject > 0
                 && (field is not { MaxMessagesPerSubject: > 0 and var before } || value.MaxMessagesPerSubject < before);
             _uncheckedBehind = isLower ? [] : _uncheckedBehind;
+            _sourceKeys = value.Sources.Length == 0 ? FrozenSet<string>.Empty : value.Sources.Select(static source => source.Key).ToFrozenSet();
             field = value;
         }
     }
@@ -68,11 +73,8 @@ internal sealed partial class StreamTail
     /// <summary>Counters for the messages that match consumers' filters; null until a consumer needs one.</summary>
     public MatchCounts? Matches { get; set; }
 
-    /// <summary>
-    /// The newest message from each source, by the key of the <see cref="StreamOrigin"/>: its sequence in the source and in this stream. The latter is 0 if the
-    /// message is gone and only the log records the position.
-    /// </summary>
-    public Dictionary<string, (ulong Origin, ulong Own)> Sources { get; } = new(StringComparer.Ordinal);
+    /// <summary>How far the stream is with the streams that it copies.</summary>
+    public SourcePositions Sources { get; } = new();
 
     /// <summary>Called for each message to republish once it is stored, with its sequence and the previous sequence of its subject.</summary>
     public Action<ulong, ulong> Republish { get; set; } = static (_, _) => { };
@@ -99,11 +101,14 @@ internal sealed partial class StreamTail
     /// <summary>
     /// Returns the batch without the messages that the stream refuses; the same bytes if it accepts all. The first message gets <paramref name="next"/>;
     /// <c>count</c> and <c>size</c> are the stream's totals before it. Copied messages were judged elsewhere, and are accepted unchecked, as are the leader's.
+    /// <paramref name="repeated"/> has the ids that the policy of a channel of NATS Streaming remembers.
     /// </summary>
-    public Memory<byte> Admit(Memory<byte> bytes, ulong next, long now, ulong count, ulong size, bool isCopy = false)
+    public Memory<byte> Admit(Memory<byte> bytes, ulong next, long now, ulong count, ulong size, bool isCopy = false, RepeatedMessages? repeated = null)
     {
         var batch = ChannelReplica.Read(bytes);
         _verdicts.Clear();
+        _newSchedules.Clear();
+        _repeated = repeated;
         _ids.ForgetBefore(now - WindowNanoseconds);
         var isJudged = !isCopy && Settings.Mirror is null;
         var counted = isJudged && Settings.IsCounter && !batch.IsGap ? BeginCounting() : null;
@@ -140,7 +145,7 @@ internal sealed partial class StreamTail
             {
                 var bytesOfMessage = SizeOf(record, next, now);
                 var before = _removed.Count;
-                NoteSource(batch, record, next, isCopy);
+                NoteSource(batch, record, next);
                 Take(record, headers, next++, bytesOfMessage, now);
                 count = count + 1 - (ulong)(_removed.Count - before);
                 size += bytesOfMessage;
@@ -159,10 +164,17 @@ internal sealed partial class StreamTail
     /// <summary>Notes a schedule's next time. It reaches the log in the next batch that is admitted, together with the schedule's copy.</summary>
     public void NoteSchedule(ulong sequence, long next) => _scheduleTimes.Add(new ScheduleTime { Sequence = sequence, Next = next });
 
-    /// <summary>The log entry for the messages removed since the last call; null for none.</summary>
+    /// <summary>Removes a schedule, and notes its end for a leader that gets the batch but not the removal.</summary>
+    public void EndSchedule(ReadOnlySpan<byte> subject, ulong sequence)
+    {
+        NoteSchedule(sequence, MessageSchedule.Never);
+        Remove(subject, sequence);
+    }
+
+    /// <summary>The log entry for the messages removed since the last call, and for news of <see cref="Sources"/>; null for none.</summary>
     public Remove? TakeRemoved()
     {
-        if (_removed.Count == 0)
+        if (_removed.Count == 0 && !Sources.HaveNews)
         {
             return null;
         }
@@ -180,26 +192,13 @@ internal sealed partial class StreamTail
     public bool Needs(ulong first, ulong last, long now)
     {
         _ids.ForgetBefore(now - WindowNanoseconds);
-        return last >= _ids.FirstSequence || Sources.Values.Any(source => first <= source.Own && source.Own <= last);
+        return last >= _ids.FirstSequence || Sources.AreShownBy(first, last);
     }
 
     /// <summary>Facts about the trimmed messages before <paramref name="first"/> that the next leader has to know; null for none.</summary>
-    public Remains? TakeRemains(ulong first)
-    {
-        if (_ids.FirstSequence >= first && Sources.Count == 0)
-        {
-            return null;
-        }
-
-        var remains = new Remains { KeptFrom = _ids.FirstSequence < first ? _ids.FirstSequence : 0 };
-        foreach (var (source, (sequence, _)) in Sources.Where(source => source.Value.Own > 0 && source.Value.Own < first).ToList())
-        {
-            remains.Sources.Add(new SourcePosition { Source = source, Sequence = sequence });
-            Sources[source] = (sequence, 0);
-        }
-
-        return remains;
-    }
+    public Remains? TakeRemains(ulong first) => _ids.FirstSequence >= first && Sources.IsEmpty
+        ? null
+        : new Remains { KeptFrom = _ids.FirstSequence < first ? _ids.FirstSequence : 0, Sources = { Sources.TakeNews(first) } };
 
     /// <summary>Whether publishers may repeat the id of a message before <paramref name="first"/>.</summary>
     public bool HasIdsBefore(ulong first, long now)
@@ -210,18 +209,6 @@ internal sealed partial class StreamTail
 
     /// <summary>How long until the newest id leaves the duplicate window.</summary>
     public TimeSpan UntilForgotten(long now) => new(Math.Max(0, (_ids.NewestTimestamp + WindowNanoseconds - now) / 100));
-
-    /// <summary>Takes over the positions in the sources from the log, unless a stored message shows a later position.</summary>
-    public void AddSources(IReadOnlyDictionary<string, ulong> positions)
-    {
-        foreach (var (source, sequence) in positions)
-        {
-            if (Sources.GetValueOrDefault(source).Origin < sequence)
-            {
-                Sources[source] = (sequence, 0);
-            }
-        }
-    }
 
     /// <summary>Deletes a message for a client. An erased message leaves no copy on the disk.</summary>
     public bool Delete(ReadOnlySpan<byte> subject, ulong sequence, bool isErasure)
@@ -323,7 +310,7 @@ internal sealed partial class StreamTail
     private RecordBatchBuilder BeginCounting()
     {
         (_counters ??= new Counters(this)).Begin();
-        return new RecordBatchBuilder();
+        return new RecordBatchBuilder(Messages.Encryption);
     }
 
     /// <summary>Adds an increment to its counter, and the message with the new total to <paramref name="counted"/>.</summary>
@@ -331,12 +318,11 @@ internal sealed partial class StreamTail
     {
         if (_counters!.Add(increment, sequence, isSourced, out stored) is not { } total)
         {
-            // A source passes over a duplicate, but would offer a refused message for ever.
-            return new(place, isSourced ? PublishRefusal.Duplicate : PublishRefusal.CounterBroken);
+            return new(place, PublishRefusal.CounterBroken);
         }
 
-        counted.AddAsIs(stored.Subject, [], stored.MessageId, stored.Headers, stored.Payload, stored.IsEncrypted);
-        return isSourced ? null : new(place, PublishRefusal.None, Detail: total);
+        counted.Add(NewRecord.Of(stored));
+        return isSourced ? null : new(place, PublishRefusal.None, Detail: Messages.Encryption.SealTotal(total));
     }
 
     /// <summary>The batch for the log: the accepted records, or their totals, followed by what the leader says of them.</summary>
@@ -375,10 +361,11 @@ internal sealed partial class StreamTail
         Timers.OnTaken(now);
         if (headers.Features != PublishFeatures.None)
         {
-            TakeTimes(record.Headers, sequence, now);
+            TakeTimes(record.Headers, headers.Features, sequence, now);
         }
 
         _lastId = IdOf(record, headers).ToArray();
+        _repeated?.Add(record);
         if (!record.MessageId.IsEmpty && HasWindow)
         {
             _ids.Add(record.MessageId, sequence, now);
@@ -391,14 +378,19 @@ internal sealed partial class StreamTail
     }
 
     /// <summary>Notes when a new message falls due, and ends the schedule that it names.</summary>
-    private void TakeTimes(ReadOnlySpan<byte> headers, ulong sequence, long now)
+    private void TakeTimes(ReadOnlySpan<byte> headers, PublishFeatures features, ulong sequence, long now)
     {
         StreamTimers.Find(headers, sequence, now, _onDue);
-        if (Settings.AllowsSchedules && EndedBy(headers) is { IsEmpty: false } ended && _subjects.TryFindNewest(ended, out var schedule, out _)
-            && schedule != sequence)
+        if (features.HasFlag(PublishFeatures.Schedule))
         {
-            NoteSchedule(schedule, MessageSchedule.Never);
-            RemoveOldest(ended, keep: 0);
+            _newSchedules.Add(sequence);
+        }
+
+        // A schedule replaces all earlier messages of its subject, so it is the oldest one. Later messages are not the schedule's, and stay.
+        if (Settings.AllowsSchedules && EndedBy(headers) is { IsEmpty: false } ended && _subjects.TryFindOldest(ended, out var schedule, out _)
+            && schedule != sequence && IsSchedule(schedule))
+        {
+            EndSchedule(ended, schedule);
         }
     }
 
@@ -439,14 +431,12 @@ internal sealed partial class StreamTail
         ? Accounting.SizeOf(sequence, timestamp, _channelNameBytes, record.ReplyTo.Length, record.Payload.Length)
         : Accounting.SizeOf(record, channelNameBytes: 0);
 
-    /// <summary>
-    /// Records a message's position in its source. Copies do so too: a stream being restored gets its source settings only when it is complete.
-    /// </summary>
-    private void NoteSource(in RecordBatch batch, in Record record, ulong own, bool isCopy = false)
+    /// <summary>Records a message's position in its source, whatever the settings say: a source that is removed and added again goes on from there.</summary>
+    private void NoteSource(in RecordBatch batch, in Record record, ulong own)
     {
-        if ((Settings.Sources.Length > 0 || isCopy) && IsOfStreams(batch) && SourceHeader.TryRead(record.Headers, out var key, out var sequence))
+        if (IsOfStreams(batch) && !record.Headers.IsEmpty && SourceHeader.TryRead(record.Headers, out var key, out var sequence))
         {
-            Sources[key] = (sequence, own);
+            Sources.Note(key, sequence, own);
         }
     }
 
@@ -463,8 +453,13 @@ internal sealed partial class StreamTail
 /// <summary>A stream's messages as they will be once everything that its leader has proposed is applied. On the channel's worker.</summary>
 internal interface ITailMessages
 {
-    /// <summary>Cipher of the store; null without encryption.</summary>
-    PayloadCipher? Cipher { get; }
+    /// <summary>The encryption of the store.</summary>
+    RecordEncryption Encryption { get; }
+
+    /// <summary>Tells the stream's owner of an event.</summary>
+    Action<StreamEvent> Report { get; }
+
+    ulong NextSequence { get; }
 
     /// <summary>Whether messages come only from elsewhere, with their sequences.</summary>
     bool IsMirror { get; }

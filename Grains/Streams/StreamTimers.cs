@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 using Bayou.Storage;
+using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Streams;
 
@@ -23,6 +24,9 @@ internal sealed class StreamTimers(StreamTail stream)
 
     private readonly DueOrder _expiries = new();
     private readonly DueOrder _schedules = new();
+
+    /// <summary>For schedules whose subjects get the copies of others: up to which sequence there are only such copies.</summary>
+    private readonly Dictionary<ulong, ulong> _copiesTo = [];
 
     /// <summary>Where the age limit goes on: the messages before it are gone, or live for ever.</summary>
     private ulong _agesFrom;
@@ -67,6 +71,10 @@ internal sealed class StreamTimers(StreamTail stream)
     {
         _expiries.Sweep(stream.Subjects.MessageCount, stream.Messages);
         _schedules.Sweep(stream.Subjects.MessageCount, stream.Messages);
+        if (_copiesTo.Count > _schedules.Count)
+        {
+            _copiesTo.Clear();
+        }
     }
 
     /// <summary>
@@ -75,7 +83,7 @@ internal sealed class StreamTimers(StreamTail stream)
     /// </summary>
     public Memory<byte> Run(long now, bool hasRoom)
     {
-        var batch = new RecordBatchBuilder();
+        var batch = new RecordBatchBuilder(stream.Messages.Encryption);
         try
         {
             if (Settings.AllowsTtl)
@@ -102,8 +110,6 @@ internal sealed class StreamTimers(StreamTail stream)
 
     private static bool IsMarker(ReadOnlySpan<byte> headers) =>
         !HeaderBlock.Find(headers, "Nats-Marker-Reason"u8).IsEmpty || HeaderBlock.Find(headers, "KV-Operation"u8).SequenceEqual("PURGE"u8);
-
-    private static string Line(string name, string? value) => value is null ? "" : $"{name}: {value}\r\n";
 
     private void ExpireByTtl(long now, RecordBatchBuilder batch)
     {
@@ -150,7 +156,9 @@ internal sealed class StreamTimers(StreamTail stream)
             && !IsMarker(message.Headers) && !stream.Messages.IsMirror)
         {
             var life = GoDuration.Format(TimeSpan.FromSeconds(Settings.MarkerTtl.Ticks / TimeSpan.TicksPerSecond));
-            batch.Add(subject, [], [], HeaderBlock.Rewrite([], $"Nats-Marker-Reason: MaxAge\r\nNats-TTL: {life}\r\nNats-Rollup: sub\r\n"), []);
+            var headers = HeaderBlock.Rewrite([], $"Nats-Marker-Reason: MaxAge\r\nNats-TTL: {life}\r\nNats-Rollup: sub\r\n");
+            var fault = NewRecord.Check(subject, replyTo: [], messageId: [], headers, payload: [], isEncrypted: false, out var marker);
+            TryAdd(batch, marker, fault, message.Sequence);
         }
     }
 
@@ -162,6 +170,10 @@ internal sealed class StreamTimers(StreamTail stream)
             var next = stream.Messages.TryRead(sequence, out var message) ? Fire(message, due, now, transform, batch) : MessageSchedule.Never;
             _schedules.RemoveFirst();
             _schedules.Add(sequence, next);
+            if (next == MessageSchedule.Never)
+            {
+                _copiesTo.Remove(sequence);
+            }
         }
     }
 
@@ -180,10 +192,8 @@ internal sealed class StreamTimers(StreamTail stream)
             return logged;
         }
 
-        // A later message on the subject ends its schedule.
         var target = HeaderBlock.Find(message.Headers, "Nats-Schedule-Target"u8);
-        if (target.IsEmpty || !stream.Subjects.TryFindNewest(subject, out var newest, out _) || newest != message.Sequence
-            || MessageSchedule.Read(message.Headers) is not { } schedule)
+        if (target.IsEmpty || IsReplaced(subject, message.Sequence) || MessageSchedule.Read(message.Headers) is not { } schedule)
         {
             return MessageSchedule.Never;
         }
@@ -193,10 +203,19 @@ internal sealed class StreamTimers(StreamTail stream)
             ? sampled
             : message;
         var next = schedule.Next(due, now);
-        batch.AddAsIs(
+        var fault = NewRecord.Check(
             transform?.TryApply(target, out var transformed) == true ? transformed : target, content.ReplyTo, messageId: [],
-            HeadersOfCopy(message, content.Headers, next), content.Payload, content.IsEncrypted);
-        if (next != MessageSchedule.Never)
+            HeadersOfCopy(message, content.Headers, next), content.Payload, content.IsEncrypted, out var copy);
+        if (!TryAdd(batch, copy, fault, message.Sequence))
+        {
+            return MessageSchedule.Never;
+        }
+
+        if (next == MessageSchedule.Never)
+        {
+            stream.EndSchedule(subject, message.Sequence);
+        }
+        else
         {
             stream.NoteSchedule(message.Sequence, next);
         }
@@ -204,15 +223,56 @@ internal sealed class StreamTimers(StreamTail stream)
         return next;
     }
 
+    /// <summary>Whether a client has published on a schedule's subject since, which ends the schedule. The copies of other schedules do not.</summary>
+    private bool IsReplaced(ReadOnlySpan<byte> subject, ulong schedule)
+    {
+        if (!stream.Subjects.TryFindNewest(subject, out var newest, out _) || newest == schedule)
+        {
+            return newest != schedule;
+        }
+
+        var filter = new SubjectFilter(subject.ToArray());
+        for (var after = _copiesTo.GetValueOrDefault(schedule, schedule); stream.Subjects.TryFindNext(filter, after, out after);)
+        {
+            if (stream.Messages.TryRead(after, out var later) && HeaderBlock.Find(later.Headers, "Nats-Scheduler"u8).IsEmpty)
+            {
+                return true;
+            }
+        }
+
+        _copiesTo[schedule] = newest;
+        return false;
+    }
+
+    /// <summary>Adds what the message at <paramref name="cause"/> gives rise to, or sets that message aside.</summary>
+    private bool TryAdd(RecordBatchBuilder batch, in NewRecord record, RecordFault fault, ulong cause)
+    {
+        if (fault == RecordFault.None)
+        {
+            batch.Add(record);
+        }
+        else
+        {
+            stream.Messages.Report(StreamEvent.SetAside(Settings.Name, origin: null, cause, $"what it is to publish cannot be stored: {fault.Describe()}"));
+        }
+
+        return fault == RecordFault.None;
+    }
+
     private byte[] HeadersOfCopy(in Record schedule, ReadOnlySpan<byte> headers, long next)
     {
         var time = next == MessageSchedule.Never
             ? "purge"
             : UnixTime.FromNanoseconds(next).ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);
-        var added = Line("Nats-Scheduler", Encoding.UTF8.GetString(stream.SubjectOf(schedule))) + Line("Nats-Schedule-Next", time)
-            + Line("Nats-TTL", HeaderBlock.FindText(schedule.Headers, "Nats-Schedule-TTL"u8))
-            + Line("Nats-Rollup", HeaderBlock.FindText(schedule.Headers, "Nats-Schedule-Rollup"u8));
-        return HeaderBlock.Rewrite(headers, added, "Nats-Schedule", "Nats-Expected-", "Nats-Batch-", "Nats-Msg-Id:", "Nats-TTL:", "Nats-Rollup:");
+        ReadOnlySpan<byte> added =
+        [
+            .. HeaderBlock.Line("Nats-Scheduler"u8, stream.SubjectOf(schedule)),
+            .. HeaderBlock.Line("Nats-Schedule-Next"u8, Encoding.ASCII.GetBytes(time)),
+            .. HeaderBlock.Line("Nats-TTL"u8, HeaderBlock.Find(schedule.Headers, "Nats-Schedule-TTL"u8)),
+            .. HeaderBlock.Line("Nats-Rollup"u8, HeaderBlock.Find(schedule.Headers, "Nats-Schedule-Rollup"u8)),
+        ];
+        return HeaderBlock.Rewrite(
+            headers, added, "Nats-Schedule", "Nats-Expected-", "Nats-Batch-", "Nats-Msg-Id:", "Nats-TTL:", "Nats-Rollup:", "Nats-Stream-Source:");
     }
 }
 

@@ -9,7 +9,7 @@ public class RecordBatchBenchmarks
 {
     private static readonly byte[] MessageId = "WFPbSZqQ5TXTsHDAb3mV2k"u8.ToArray();
 
-    private readonly RecordBatchBuilder _builder = new();
+    private readonly RecordBatchBuilder _builder = new(RecordEncryption.None);
     private byte[] _payload = [];
     private RecordBatch _batch;
 
@@ -35,7 +35,7 @@ public class RecordBatchBenchmarks
     {
         for (var i = 0; i < Records; i++)
         {
-            _builder.Add([], [], MessageId, [], _payload);
+            _builder.Add(NewRecord.Of([], [], MessageId, [], _payload));
         }
 
         return _builder.Build(origin: 1, batchNumber: 1);

@@ -62,10 +62,10 @@ public sealed class SecondProtocolTests
     /// </summary>
     private sealed class Recorder(ChannelClient channels) : IInternalSubscriber
     {
-        private readonly RecordBatchBuilder _batch = new();
+        private readonly RecordBatchBuilder _batch = new(RecordEncryption.None);
         private uint _count;
 
-        public void OnMessage(in PublishedMessage message) => _batch.Add(message.Subject, message.ReplyTo, [], message.Headers, message.Payload);
+        public void OnMessage(in PublishedMessage message) => _batch.Add(NewRecord.Of(message.Subject, message.ReplyTo, [], message.Headers, message.Payload));
 
         public void OnReadCompleted(Connection publisher) =>
             _ = channels.AppendAsync(new ChannelName("recordings"), new BatchBytes(_batch.Build(Recordings, ++_count, ahead: _count - 1)));

@@ -178,8 +178,8 @@ internal sealed class RoutedServer(SimulatedCluster world, string name, Random r
                 return;
             }
 
-            var builder = new RecordBatchBuilder();
-            builder.Add([], [], [], [], Encoding.UTF8.GetBytes(text));
+            var builder = new RecordBatchBuilder(RecordEncryption.None);
+            builder.Add(NewRecord.Of([], [], [], [], Encoding.UTF8.GetBytes(text)));
             var applied = replica.Enqueue(new BatchBytes(builder.Build(origin: 0, batchNumber: 0)));
             replica.Run();
             if (await applied is { Error: null })

@@ -71,8 +71,8 @@ internal sealed class LeaseClients(SimulatedCluster cluster, Random random)
         _lastTerm = key == 2 ? channel.Replica.Term : _lastTerm;
 
         // Each write has an origin of its own, so that none waits for an earlier one that was lost.
-        var builder = new RecordBatchBuilder();
-        builder.Add(Bucket.SubjectOf(key), [], [], [], "value"u8);
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        builder.Add(NewRecord.Of(Bucket.SubjectOf(key), [], [], [], "value"u8));
         machine.Publish(Bucket.Channel, builder.Build(++_lastOrigin, 1).ToArray(), reply =>
         {
             if (reply.Outcome == PublishOutcome.Stored)

@@ -34,10 +34,10 @@ internal sealed class PublishBatch
     /// </summary>
     public byte[] Encode(ulong origin, int ahead)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
         foreach (var message in _messages)
         {
-            builder.Add(message.Subject, replyTo: [], message.Id, message.Headers, message.Payload);
+            builder.Add(NewRecord.Of(message.Subject, replyTo: [], message.Id, message.Headers, message.Payload));
         }
 
         return builder.Build(origin, Number, (uint)ahead).ToArray();

@@ -75,10 +75,10 @@ internal sealed class SimulatedTimerClient(RunServices services, Random random)
 
     private void Publish(TimedPublish publish, Action then)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
         foreach (var lines in publish.Headers)
         {
-            builder.Add(Encoding.ASCII.GetBytes(publish.Subject), [], [], Encoding.ASCII.GetBytes($"NATS/1.0\r\n{lines}\r\n"), "x"u8);
+            builder.Add(NewRecord.Of(Encoding.ASCII.GetBytes(publish.Subject), [], [], Encoding.ASCII.GetBytes($"NATS/1.0\r\n{lines}\r\n"), "x"u8));
         }
 
         var batch = builder.Build(_origin, ++_batches);

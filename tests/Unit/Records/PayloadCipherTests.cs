@@ -79,11 +79,10 @@ public sealed class PayloadCipherTests
     public void Record_SaysWhetherItsPayloadIsEncrypted()
     {
         using var cipher = new PayloadCipher("key", CipherKind.Aes);
-        var builder = new RecordBatchBuilder();
-        builder.Add([], "reply"u8, "guid"u8, [], "secret"u8, cipher);
-        builder.Add([], "reply"u8, "guid"u8, [], "open"u8);
-        var encrypted = Encrypt(cipher, "copied"u8);
-        builder.AddAsIs([], [], [], [], encrypted, isEncrypted: true);
+        var builder = new RecordBatchBuilder(RecordEncryption.OfPayloads(cipher));
+        builder.Add(NewRecord.Of([], "reply"u8, "guid"u8, [], "secret"u8));
+        builder.AddSkipped();
+        builder.Add(NewRecord.Of([], [], [], [], Encrypt(cipher, "copied"u8), isEncrypted: true));
         var bytes = builder.Build(1, 1);
         Assert.Equal(RecordBatchError.None, RecordBatch.TryRead(bytes, out var batch));
         Assert.Equal(RecordBatchError.None, batch.Verify());
@@ -96,7 +95,7 @@ public sealed class PayloadCipherTests
                     + $"{Encoding.ASCII.GetString(payload!)}");
         }
 
-        Assert.Equal(["reply/guid/True/secret", "reply/guid/False/open", "//True/copied"], read);
+        Assert.Equal(["reply/guid/True/secret", "//False/", "//True/copied"], read);
         Assert.Equal(-1, bytes.Span.IndexOf("secret"u8));
     }
 

@@ -65,11 +65,11 @@ public sealed class RecordBatchTests
     [Fact]
     public void Builder_StartsEmptyAfterEachBatch()
     {
-        var builder = new RecordBatchBuilder();
-        builder.Add([], [], "a"u8, [], "1"u8);
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        builder.Add(NewRecord.Of([], [], "a"u8, [], "1"u8));
         ReadOnlyMemory<byte> first = builder.Build(1, 1);
         Assert.Equal((0, 0), (builder.Count, builder.Length));
-        builder.Add([], [], "b"u8, [], "2"u8);
+        builder.Add(NewRecord.Of([], [], "b"u8, [], "2"u8));
         builder.Build(1, 2);
         Assert.Equal(RecordBatchError.None, RecordBatch.TryRead(first, out var batch));
         Assert.Equal(RecordBatchError.None, batch.Verify());
@@ -77,7 +77,7 @@ public sealed class RecordBatchTests
     }
 
     [Fact]
-    public void EmptyBatch_CannotBeBuilt() => Assert.Throws<InvalidOperationException>(static () => new RecordBatchBuilder().Build(1, 1));
+    public void EmptyBatch_CannotBeBuilt() => Assert.Throws<InvalidOperationException>(static () => new RecordBatchBuilder(RecordEncryption.None).Build(1, 1));
 
     [Fact]
     public void EveryTruncation_IsDetected()

@@ -22,10 +22,10 @@ public sealed record Sample(string Subject, string ReplyTo, string MessageId, st
 
     public static byte[] Build(IEnumerable<Sample> samples, ulong origin = 7, ulong number = 9)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
         foreach (var sample in samples)
         {
-            builder.Add(Bytes(sample.Subject), Bytes(sample.ReplyTo), Bytes(sample.MessageId), Bytes(sample.Headers), Bytes(sample.Payload));
+            builder.Add(NewRecord.Of(Bytes(sample.Subject), Bytes(sample.ReplyTo), Bytes(sample.MessageId), Bytes(sample.Headers), Bytes(sample.Payload)));
         }
 
         return builder.Build(origin, number).ToArray();

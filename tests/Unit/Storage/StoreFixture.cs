@@ -36,12 +36,12 @@ internal static class StoreFixture
 
     public static RecordBatch Batch(ulong first, int count = 1, int payloadBytes = 16, long? timestamp = null, int? randomBytes = null)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
         for (var i = 0; i < count; i++)
         {
             var payload = new byte[payloadBytes];
             new Random((int)first + i).NextBytes(payload.AsSpan(0, randomBytes ?? payloadBytes));
-            builder.Add([], [], [], [], payload);
+            builder.Add(NewRecord.Of([], [], [], [], payload));
         }
 
         var bytes = builder.Build(origin: 1, batchNumber: first);

@@ -184,8 +184,8 @@ internal sealed class QuietCluster : IDisposable
     /// <summary>The next batch of the gateway.</summary>
     public byte[] Build(string text)
     {
-        var builder = new RecordBatchBuilder();
-        builder.Add([], [], [], [], Encoding.UTF8.GetBytes(text));
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        builder.Add(NewRecord.Of([], [], [], [], Encoding.UTF8.GetBytes(text)));
         return builder.Build(_origin, ++_lastNumber).ToArray();
     }
 }

@@ -6,6 +6,7 @@ using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
 using Bayou.Unit.Gateway.Stan;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -26,7 +27,8 @@ public sealed class ChannelPublisherTests
         var router = new SubjectRouter();
         router.Subscribe("_INBOX.acks"u8, client);
         var publisher = new ChannelPublisher(
-            new ChannelName("foo"), ClientOf(channel), NewBacklog(), new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance);
+            new ChannelName("foo"), ClientOf(channel), NewBacklog(), new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance,
+            RecordEncryption.None);
         Add(publisher, "first");
         publisher.Send();
         var passingOn = Task.Run(() => channel.First.SetResult(new PublishResult(1, null)), TestContext.Current.CancellationToken);
@@ -50,7 +52,8 @@ public sealed class ChannelPublisherTests
         router.Subscribe("_INBOX.acks"u8, client);
         var backlog = NewBacklog();
         var publisher = new ChannelPublisher(
-            new ChannelName("foo"), ClientOf(channel), backlog, new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance);
+            new ChannelName("foo"), ClientOf(channel), backlog, new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance,
+            RecordEncryption.None);
         Send(publisher, "refused");
         Assert.Equal((1, 1), (client.AckCount, backlog.RefusedCount));
         channel.IsBroken = false;
@@ -113,7 +116,8 @@ public sealed class ChannelPublisherTests
         var router = new SubjectRouter();
         router.Subscribe("_INBOX.acks"u8, client);
         return new ChannelPublisher(
-            new ChannelName(name), ClientOf(channels), NewBacklog(), new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance);
+            new ChannelName(name), ClientOf(channels), NewBacklog(), new InternalPublishers(router), Acks, static _ => { }, NullLogger.Instance,
+            RecordEncryption.None);
     }
 
     private static void Send(ChannelPublisher publisher, string guid)

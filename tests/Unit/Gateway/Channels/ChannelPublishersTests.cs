@@ -1,6 +1,7 @@
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan;
+using Bayou.Records;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -55,7 +56,7 @@ public sealed class ChannelPublishersTests
     private void Add(ref ChannelPublisher publisher)
     {
         _client.OnPublishIssued(cost: 1);
-        Assert.True(_publishers.TryAdd(ref publisher, "foo"u8, _client, new IncomingMessage { Payload = "x"u8 }, ackInbox: []));
+        Assert.True(_publishers.TryAdd(ref publisher, "foo"u8, _client, NewRecord.Of([], [], [], [], "x"u8), ackInbox: []));
     }
 
     private void PassMinute()

@@ -40,11 +40,11 @@ internal sealed class InProcessGateway : IAsyncDisposable
         var router = _services.GetRequiredService<SubjectRouter>();
         var channels = ChannelPublisherTests.ClientOf(Channel);
         var replies = new InternalPublishers(router);
-        var stored = new StoredMessages(cipher: null, static () => false);
         router.Subscribe("s"u8, new StreamPublisher(
             new StreamSettings { Name = "S", Channel = "*S" }, domain: null,
-            acks => new ChannelPublisher(new ChannelName("*S"), channels, Backlog, replies, acks, static _ => { }, NullLogger.Instance),
-            stored, Backlog, replies, new BatchRoom(new BatchLimits(), TimeProvider.System), new Advisories(replies, "$G", domain: null, TimeProvider.System)));
+            acks => new ChannelPublisher(new ChannelName("*S"), channels, Backlog, replies, acks, static _ => { }, NullLogger.Instance, RecordEncryption.None),
+            static _ => true, Backlog, replies, new BatchRoom(new BatchLimits(), TimeProvider.System),
+            new Advisories(replies, "$G", domain: null, TimeProvider.System)));
 
         var service = new StreamingService(router, new StreamingOptions(), TimeProvider.System);
         var sessions = new SessionCache(DispatchProxy.Create<IGrainFactory, ChannelPublisherTests.NoGrains>(), static () => true, TimeProvider.System);
@@ -62,7 +62,7 @@ internal sealed class InProcessGateway : IAsyncDisposable
             TimeProvider.System, NullLogger.Instance);
         new JetStreamApi(
             accounts.Global, catalog, new GatewayOptions(), _services.GetRequiredService<ServerIdentity>(), grains, channels,
-            stored, new ApiCounts(),
+            new StoredMessages(RecordEncryption.None), new ApiCounts(),
                 _services.GetRequiredService<CurrentSettings>(), TimeProvider.System, NullLogger.Instance).Offer(service, InterestScope.OwnClients);
     }
 

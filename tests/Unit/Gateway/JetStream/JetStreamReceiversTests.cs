@@ -91,7 +91,7 @@ public sealed class JetStreamReceiversTests
             Name = "d", Stream = "S", Protocol = JetStreamReceivers.Protocol, Address = address, HasFlowControl = hasFlowControl,
             Config = ApiJson.Write(config),
         };
-        return new JetStreamReceivers(_router, new StoredMessages(cipher: null, static () => false), domain: null, TimeProvider.System)
+        return new JetStreamReceivers(_router, new StoredMessages(RecordEncryption.None), domain: null, TimeProvider.System)
             .Open(new ChannelName("*S"), consumer, address.Length > 0 ? address : "_INBOX.x.1");
     }
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Gateway.JetStream;
+using Bayou.Records;
 using Bayou.Records.Encryption;
 using Xunit;
 
@@ -10,7 +11,7 @@ public sealed class StoredMessagesTests
 {
     private static readonly PayloadCipher Cipher = new("key", CipherKind.Aes);
 
-    private readonly StoredMessages _messages = new(Cipher, static () => true);
+    private readonly RecordEncryption _encryption = new(Cipher, static _ => true);
 
     [Theory]
     [InlineData("NATS/1.0\r\nCard: secret\r\n\r\n", null)]
@@ -19,7 +20,7 @@ public sealed class StoredMessagesTests
     [InlineData("NATS/1.0\r\nA: secret\r\nKV-Operation: DEL\r\nB: secret\r\n\r\n", "NATS/1.0\r\nKV-Operation: DEL\r\nA: secret\r\nB: secret\r\n\r\n")]
     public void LinesOfApplications_AreHidden_AndComeBackBehindThoseForTheServer(string headers, string? expected)
     {
-        var stored = Seal(_messages, headers);
+        var stored = Seal(_encryption, headers);
         Assert.DoesNotContain("secret", stored, StringComparison.Ordinal);
         Assert.Equal(expected ?? headers, Open(stored));
     }
@@ -29,20 +30,32 @@ public sealed class StoredMessagesTests
     [InlineData("NATS/1.0\r\n\r\n")]
     [InlineData("NATS/1.0\r\nNats-Msg-Id: 1\r\nKV-Operation: PURGE\r\n\r\n")]
     [InlineData("no header block")]
-    public void BlockWithoutSuchLines_IsStoredAsItIs(string headers) => Assert.Equal((headers, headers), (Seal(_messages, headers), Open(headers)));
+    public void BlockWithoutSuchLines_IsStoredAsItIs(string headers) => Assert.Equal((headers, headers), (Seal(_encryption, headers), Open(headers)));
 
     [Theory]
     [InlineData("NATS/1.0\r\nCard: 7\r\n\r\n")]
     [InlineData("NATS/1.0\r\nBayou-Encrypted: !\r\n\r\n")]
     [InlineData("NATS/1.0\r\nBayou-Encrypted: AAAA\r\n\r\n")]
     public void BeforeAllServersKnowTheFormat_HeadersStayReadable_AndAreReadLater(string headers) =>
-        Assert.Equal((headers, headers), (Seal(new StoredMessages(Cipher, static () => false), headers), Open(headers)));
+        Assert.Equal((headers, headers), (Seal(new RecordEncryption(Cipher, static _ => false), headers), Open(headers)));
 
-    private static string Seal(StoredMessages messages, string headers) => Encoding.UTF8.GetString(messages.SealHeaders(Encoding.UTF8.GetBytes(headers)));
+    [Fact]
+    public void NumbersOfCounters_AreHidden_OnceAllServersCanCountWithThem()
+    {
+        const string Headers = "NATS/1.0\r\nNats-Incr: +7654321\r\nNats-Counter-Sources: 7654321\r\n\r\n";
+        var earlier = new RecordEncryption(Cipher, static part => part == HiddenPart.Headers);
+        Assert.Equal((Headers, "7654321"), (Seal(earlier, Headers), earlier.SealTotal("7654321")));
+
+        var (stored, total) = (Seal(_encryption, Headers), _encryption.SealTotal("7654321"));
+        Assert.DoesNotContain("7654321", stored + total, StringComparison.Ordinal);
+        Assert.Equal((Headers, "7654321"), (Open(stored), _encryption.OpenTotal(total)));
+    }
+
+    private static string Seal(RecordEncryption store, string headers) => Encoding.UTF8.GetString(store.SealHeaders(Encoding.UTF8.GetBytes(headers)));
 
     private string Open(string stored)
     {
-        using var headers = _messages.OpenHeaders(Encoding.UTF8.GetBytes(stored));
+        using var headers = new StoredMessages(_encryption).OpenHeaders(Encoding.UTF8.GetBytes(stored));
         return Encoding.UTF8.GetString(headers.Bytes);
     }
 }

@@ -127,10 +127,10 @@ public sealed class StreamingSide : IChannelPorts, IChannelPort, IDisposable
     /// <summary>Messages as a channel holds them.</summary>
     public static RecordBatch NewBatch(int count, int payloadBytes)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
         for (var i = 0; i < count; i++)
         {
-            builder.Add([], [], [], [], new byte[payloadBytes]);
+            builder.Add(NewRecord.Of([], [], [], [], new byte[payloadBytes]));
         }
 
         var bytes = builder.Build(origin: 1, batchNumber: 1);

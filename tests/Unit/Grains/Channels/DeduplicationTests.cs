@@ -171,10 +171,10 @@ public sealed class DeduplicationTests : IDisposable
     /// <summary>Publishes a batch; returns the ids of the messages that are stored.</summary>
     private List<string> Propose(int now, params string[] ids)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
         foreach (var id in ids)
         {
-            builder.Add([], [], Encoding.UTF8.GetBytes(id), [], "payload"u8);
+            builder.Add(NewRecord.Of([], [], Encoding.UTF8.GetBytes(id), [], "payload"u8));
         }
 
         var batch = ChannelReplica.Read(_tail.Stamp(builder.Build(origin: 1, ++_number), term: 1, now * Second));

@@ -284,7 +284,7 @@ public sealed class LeaderTailTests : IDisposable
 
     private RecordBatch Propose(long now, int count = 1, bool isLost = false)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
         for (var i = 0; i < count; i++)
         {
             if (isLost)
@@ -293,7 +293,7 @@ public sealed class LeaderTailTests : IDisposable
             }
             else
             {
-                builder.Add([], [], [], [], new byte[16]);
+                builder.Add(NewRecord.Of([], [], [], [], new byte[16]));
             }
         }
 

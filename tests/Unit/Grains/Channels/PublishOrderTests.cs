@@ -134,8 +134,8 @@ public sealed class PublishOrderTests
 
     private static RecordBatch Batch(ulong number, uint ahead)
     {
-        var builder = new RecordBatchBuilder();
-        builder.Add([], [], [], [], Sample.Bytes("payload"));
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        builder.Add(NewRecord.Of([], [], [], [], Sample.Bytes("payload")));
         Assert.Equal(RecordBatchError.None, RecordBatch.TryRead(builder.Build(Origin, number, ahead).ToArray(), out var batch));
         return batch;
     }

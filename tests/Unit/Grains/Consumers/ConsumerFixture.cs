@@ -82,10 +82,10 @@ internal sealed class ConsumerFixture : IAsyncDisposable
     /// <summary>Stores a message under each subject, all in one batch.</summary>
     public async Task PublishAsync(params string[] subjects)
     {
-        var batch = new RecordBatchBuilder();
+        var batch = new RecordBatchBuilder(RecordEncryption.None);
         foreach (var subject in subjects)
         {
-            batch.Add(Encoding.UTF8.GetBytes(subject), [], [], [], "message"u8);
+            batch.Add(NewRecord.Of(Encoding.UTF8.GetBytes(subject), [], [], [], "message"u8));
         }
 
         var published = Channel.Enqueue(new BatchBytes(batch.Build(0, 0)));

@@ -117,10 +117,10 @@ public sealed class DeadLettersTests : IAsyncDisposable, IPublishPort
         _host.Start();
         await _host.ReadyAsync(TestContext.Current.CancellationToken);
         var channel = (await _host.OpenChannelAsync(new ChannelName("orders.new"), maxChannels: 0)).Channel!;
-        var batch = new RecordBatchBuilder();
-        batch.Add([], [], "1"u8, [], "first"u8);
-        batch.Add([], [], "2"u8, [], "second"u8);
-        batch.AddAsIs([], [], "3"u8, [], "third"u8, isEncrypted: true);
+        var batch = new RecordBatchBuilder(RecordEncryption.None);
+        batch.Add(NewRecord.Of([], [], "1"u8, [], "first"u8));
+        batch.Add(NewRecord.Of([], [], "2"u8, [], "second"u8));
+        batch.Add(NewRecord.Of([], [], "3"u8, [], "third"u8, isEncrypted: true));
         batch.AddSkipped();
         var published = channel.Enqueue(new BatchBytes(batch.Build(0, 0)));
         channel.Run();

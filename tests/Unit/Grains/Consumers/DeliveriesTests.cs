@@ -86,10 +86,10 @@ public sealed class DeliveriesTests : IAsyncDisposable
         await _host.ReadyAsync(Cancellation);
         _deliveries.Start();
         var channel = (await _host.OpenChannelAsync(new ChannelName("foo"), maxChannels: 0)).Channel!;
-        var batch = new RecordBatchBuilder();
+        var batch = new RecordBatchBuilder(RecordEncryption.None);
         for (var i = 0; i < 3; i++)
         {
-            batch.Add([], [], [], [], "message"u8);
+            batch.Add(NewRecord.Of([], [], [], [], "message"u8));
         }
 
         var published = channel.Enqueue(new BatchBytes(batch.Build(0, 0)));

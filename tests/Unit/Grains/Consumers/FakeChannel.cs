@@ -163,8 +163,8 @@ internal sealed class FakeChannel : IChannelView, IReplicaScheduler
                 return false;
             }
 
-            var builder = new RecordBatchBuilder();
-            builder.Add([], [], [], [], "message"u8);
+            var builder = new RecordBatchBuilder(RecordEncryption.None);
+            builder.Add(NewRecord.Of([], [], [], [], "message"u8));
             var bytes = builder.Build(0, 0);
             RecordBatchStamp.Apply(bytes, NextSequence++, timestamp: 1, term: 1, accountedBytes: 0);
             return RecordBatch.TryRead(bytes, out batch) == RecordBatchError.None;

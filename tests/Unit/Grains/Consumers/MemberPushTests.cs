@@ -21,12 +21,12 @@ public sealed class MemberPushTests
     {
         using var disk = new MemoryDisk();
         using var store = Open(disk);
-        var builder = new RecordBatchBuilder();
-        builder.Add([], [], [], [], "1"u8);
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        builder.Add(NewRecord.Of([], [], [], [], "1"u8));
         builder.AddSkipped();
-        builder.Add([], [], [], [], "3"u8);
-        builder.Add([], [], [], [], "deleted"u8);
-        builder.Add([], [], [], [], "5"u8);
+        builder.Add(NewRecord.Of([], [], [], [], "3"u8));
+        builder.Add(NewRecord.Of([], [], [], [], "deleted"u8));
+        builder.Add(NewRecord.Of([], [], [], [], "5"u8));
         var log = Append(store, builder);
 
         var plan = new DeliveryPlan(isQueueGroup: false);
@@ -47,10 +47,10 @@ public sealed class MemberPushTests
     {
         using var disk = new MemoryDisk();
         using var store = Open(disk);
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
         for (var i = 0; i < 5; i++)
         {
-            builder.Add([], [], [], [], "1"u8);
+            builder.Add(NewRecord.Of([], [], [], [], "1"u8));
         }
 
         var log = Append(store, builder);

@@ -92,10 +92,10 @@ public sealed class ProgressReporterTests : IAsyncDisposable
         await _host.ReadyAsync(Cancellation);
         var channel = (await _host.OpenChannelAsync(new ChannelName("foo"), maxChannels: 0)).Channel!;
         await channel.ProposeAsync(new ChannelCommand { CreateSubscription = new SubscriptionRecord { Number = Number, DurableName = "durable" } });
-        var batch = new RecordBatchBuilder();
+        var batch = new RecordBatchBuilder(RecordEncryption.None);
         for (var i = 0; i < 10; i++)
         {
-            batch.Add([], [], [], [], "message"u8);
+            batch.Add(NewRecord.Of([], [], [], [], "message"u8));
         }
 
         var published = channel.Enqueue(new BatchBytes(batch.Build(0, 0)));

@@ -50,9 +50,9 @@ public sealed class GrainMetricsTests : IAsyncDisposable
         await _host.ReadyAsync(cancellation);
         var channel = (await _host.OpenChannelAsync(new ChannelName("orders"), maxChannels: 0)).Channel!;
         await channel.PassBarrierAsync();
-        var batch = new RecordBatchBuilder();
-        batch.Add([], [], [], [], new byte[100]);
-        batch.Add([], [], [], [], new byte[100]);
+        var batch = new RecordBatchBuilder(RecordEncryption.None);
+        batch.Add(NewRecord.Of([], [], [], [], new byte[100]));
+        batch.Add(NewRecord.Of([], [], [], [], new byte[100]));
         var published = channel.Enqueue(new BatchBytes(batch.Build(origin: 1, batchNumber: 1)));
         channel.Run();
         await published.WaitAsync(TimeSpan.FromSeconds(60), cancellation);

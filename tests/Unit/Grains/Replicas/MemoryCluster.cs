@@ -72,8 +72,8 @@ internal sealed class MemoryCluster : IAsyncDisposable
 
     public static async Task<PublishResult> SendAsync(ChannelReplica channel)
     {
-        var batch = new RecordBatchBuilder();
-        batch.Add("subject"u8, [], [], [], "message"u8);
+        var batch = new RecordBatchBuilder(RecordEncryption.None);
+        batch.Add(NewRecord.Of("subject"u8, [], [], [], "message"u8));
         var published = ((IChannelPort)channel).Enqueue(new BatchBytes(batch.Build(0, 0)));
         channel.Run();
         var result = await published;

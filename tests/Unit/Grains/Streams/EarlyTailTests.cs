@@ -47,8 +47,8 @@ public sealed class EarlyTailTests : IDisposable
     public void Publish_WaitsOnlyIfSubjectsDecideAboutIt(string kind, string header, bool isAdmitted)
     {
         _stream.LeadEarly(Kinds[kind]);
-        var builder = new RecordBatchBuilder();
-        builder.Add("orders.a"u8, [], [], Encoding.UTF8.GetBytes($"NATS/1.0\r\n{header}\r\n\r\n"), []);
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        builder.Add(NewRecord.Of("orders.a"u8, [], [], Encoding.UTF8.GetBytes($"NATS/1.0\r\n{header}\r\n\r\n"), []));
         Assert.Equal(isAdmitted, _stream.Early.CanAdmit(ChannelReplica.Read(builder.Build(origin: 1, batchNumber: 1))));
     }
 

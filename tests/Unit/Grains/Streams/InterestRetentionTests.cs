@@ -1,4 +1,5 @@
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Storage.Subjects;
@@ -56,8 +57,7 @@ public sealed class InterestRetentionTests : IDisposable
         _stream.Publish(["jobs.a", "jobs.b", "jobs.a", "jobs.a"]);
         Acknowledge(1, lastSent: 3, first: 1, last: 3);
         Assert.Equal([1, 3, 4], _stream.Messages);
-        _interest.OnCopied("COPY", last: 4);
-        RemoveDone();
+        Copy(after: 4, passedTo: 0);
         Assert.Equal([4], _stream.Messages);
         Acknowledge(1, lastSent: 4, first: 4, last: 4);
         Assert.Empty(_stream.Messages);
@@ -76,15 +76,65 @@ public sealed class InterestRetentionTests : IDisposable
         Assert.Equal(left, _stream.Messages);
     }
 
+    /// <summary>As with nats-server: the filter may have been a mistake.</summary>
     [Fact]
-    public void AConsumerThatWantsOtherMessages_LetsTheFormerOnesGo()
+    public void AConsumerThatWantsOtherMessages_LeavesTheFormerOnes()
     {
         Lead(StreamRetention.Interest);
         AddConsumer(1, "jobs.*");
         AddConsumer(2, "jobs.b");
         _stream.Publish(["jobs.a", "jobs.b", "jobs.c"]);
         Change(1, new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = 1, Consumer = new ConsumerRecord { Filters = { "jobs.c" } } } });
-        Assert.Equal([2, 3], _stream.Messages);
+        Assert.Equal([1, 2, 3], _stream.Messages);
+    }
+
+    [Theory]
+    [InlineData("jobs.*")]
+    [InlineData("jobs.b")]
+    public void AnotherFilter_AcknowledgesNothing_AndJobsInHandGoWithTheirAcks(string filter)
+    {
+        AddConsumer(1, "jobs.a");
+        _stream.Publish(["jobs.b", "jobs.b", "jobs.a", "jobs.b"]);
+        Acknowledge(1, lastSent: 3, first: 1, last: 2);
+        var changed = new ConsumerRecord { Filters = { filter }, PassedTo = 3 };
+        Change(1, new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = 1, Consumer = changed } });
+        Lead(StreamRetention.WorkQueue);
+        _interest.OnConsumersChanged();
+        RemoveDone();
+        Assert.Equal([1, 2, 3, 4], _stream.Messages);
+        Acknowledge(1, lastSent: 4, first: 1, last: 4);
+        Assert.Equal([1, 2], _stream.Messages);
+    }
+
+    [Fact]
+    public void JobsThatWereAcknowledged_GoAlthoughTheirConsumerGoesFirst()
+    {
+        AddConsumer(1, ">");
+        _stream.Publish(["jobs.a", "jobs.a"]);
+        var progress = Progress(1, lastSent: 2, first: 1, last: 1);
+        _stream.Apply(progress);
+        _interest.OnProgress(progress.Progress);
+        Change(1, new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = 1 } });
+        Assert.Equal([2], _stream.Messages);
+    }
+
+    [Fact]
+    public void ASubscriberThatBeginsAtTheEnd_AcknowledgesNoEarlierJob()
+    {
+        _stream.Publish(["jobs.a", "jobs.a"]);
+        Change(1, new ChannelCommand { CreateSubscription = new SubscriptionRecord { Number = 1, LastSent = 2 } });
+        _stream.Publish(["jobs.a"]);
+        Acknowledge(1, lastSent: 3, first: 3, last: 3);
+        Assert.Equal([1, 2], _stream.Messages);
+    }
+
+    [Fact]
+    public void ACopy_TakesOnlyWhatItHasStored()
+    {
+        _interest.Copiers = [new StreamCopier("COPY", [])];
+        _stream.Publish([.. Enumerable.Repeat("jobs.a", 6)]);
+        Copy(after: 5, passedTo: 3, new SequenceRange(2, 2));
+        Assert.Equal([1, 3, 6], _stream.Messages);
     }
 
     /// <summary>
@@ -251,7 +301,7 @@ public sealed class InterestRetentionTests : IDisposable
     /// <summary>Applies an entry about a consumer, as its channel does.</summary>
     private void Change(ulong consumer, ChannelCommand command)
     {
-        _interest.OnLeaving(consumer);
+        _interest.OnApplying(command);
         _stream.Apply(command);
         _interest.OnConsumerChanged(consumer);
         RemoveDone();
@@ -260,8 +310,15 @@ public sealed class InterestRetentionTests : IDisposable
     private void Acknowledge(ulong consumer, ulong lastSent, ulong first, ulong last)
     {
         var progress = Progress(consumer, lastSent, first, last);
+        _interest.OnApplying(progress);
         _stream.Apply(progress);
         _interest.OnProgress(progress.Progress);
+        RemoveDone();
+    }
+
+    private void Copy(ulong after, ulong passedTo, params SequenceRange[] stored)
+    {
+        _interest.OnCopied(new ExcerptRequest(after, Since: 0, Filters: [], "COPY") { Report = new CopyReport(default, LastTimestamp: 0, passedTo, stored) });
         RemoveDone();
     }
 

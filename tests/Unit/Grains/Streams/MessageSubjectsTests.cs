@@ -14,8 +14,8 @@ public sealed class MessageSubjectsTests
     [InlineData("EAST/orders.new", "other", "other")]
     public void AMessageWithoutASubject_HasTheNameOfItsChannel(string channel, string subject, string expected)
     {
-        var builder = new RecordBatchBuilder();
-        builder.Add(Encoding.UTF8.GetBytes(subject), [], [], [], []);
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        builder.Add(NewRecord.Of(Encoding.UTF8.GetBytes(subject), [], [], [], []));
         foreach (var record in ChannelReplica.Read(builder.Build(origin: 1, batchNumber: 1)))
         {
             Assert.Equal(expected, Encoding.UTF8.GetString(new MessageSubjects(channel).Of(record)));

@@ -164,7 +164,7 @@ public sealed class SegmentIndexTests : IDisposable
     /// <summary>Lists what the leader knows: each subject with its messages and their sizes, and the position in each source.</summary>
     private List<string> Knowledge()
     {
-        var lines = _stream.Stream.Sources.Select(static source => $"{source.Key}: {source.Value}").ToList();
+        var lines = _stream.Stream.Sources.Newest.Select(static source => $"{source.Key}: {source.Value}").ToList();
         for (var walk = _stream.Stream.Subjects.Subjects(SubjectFilter.All); walk.MoveNext();)
         {
             var messages = _stream.Stream.Subjects.MatchingMessages(new SubjectFilter(walk.Subject.ToArray()), ulong.MaxValue);

@@ -34,6 +34,8 @@ internal sealed class StreamFixture : IDisposable
         _tail = Lead(settings);
     }
 
+    public List<StreamEvent> Events { get; } = [];
+
     public MemoryDisk Disk => _disk;
 
     public IReadOnlyList<SegmentInfo> Segments => _log.Describe().Segments;
@@ -74,7 +76,10 @@ internal sealed class StreamFixture : IDisposable
     public Action LeadEarly(StreamSettings settings, long now = Second, int maxIds = MessageIds.MaxCount)
     {
         _tail?.End();
-        _tail = new LeaderTail(Machine, _log, new ChannelLimits { MaxMessages = 0, MaxBytes = 0 }, Machine.Name.Length, deduplicationWindow: TimeSpan.Zero);
+        _tail = new LeaderTail(Machine, _log, new ChannelLimits { MaxMessages = 0, MaxBytes = 0 }, Machine.Name.Length, deduplicationWindow: TimeSpan.Zero)
+        {
+            Report = Events.Add,
+        };
         var (first, last) = (Machine.FirstSequence, Machine.LastSequence);
         _tail.Early = StreamTail.ReadIdsAsync(settings, _log, last, now, PoolScheduler.Instance, maxIds).GetAwaiter().GetResult();
         return () => _tail.Begin(StreamTail.ReadSubjects(settings, _log, first, last, Machine.Removed.Contains, static (_, _) => { }));
@@ -106,10 +111,10 @@ internal sealed class StreamFixture : IDisposable
     /// <summary>Publishes a message on each subject in one batch, with the same headers and id; returns the refused ones with their reasons.</summary>
     public PublishVerdict[] Publish(string[] subjects, string headers = "", string id = "", long now = Second)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
         foreach (var subject in subjects)
         {
-            builder.Add(Encoding.UTF8.GetBytes(subject), [], Encoding.UTF8.GetBytes(id), Encoding.UTF8.GetBytes(headers), new byte[10]);
+            builder.Add(NewRecord.Of(Encoding.UTF8.GetBytes(subject), [], Encoding.UTF8.GetBytes(id), Encoding.UTF8.GetBytes(headers), new byte[10]));
         }
 
         return VerdictCodec.Decode(Append(builder.Build(origin: 1, batchNumber: ++_index), now).Verdicts.Span) ?? [];
@@ -118,10 +123,10 @@ internal sealed class StreamFixture : IDisposable
     /// <summary>Publishes a message with each number as its id, in one batch; returns the refused ones with their reasons.</summary>
     public PublishVerdict[] PublishIds(IEnumerable<int> ids)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
         foreach (var id in ids)
         {
-            builder.Add("orders.a"u8, [], BitConverter.GetBytes(id), [], []);
+            builder.Add(NewRecord.Of("orders.a"u8, [], BitConverter.GetBytes(id), [], []));
         }
 
         return VerdictCodec.Decode(Append(builder.Build(origin: 1, batchNumber: ++_index), Second).Verdicts.Span) ?? [];
@@ -130,11 +135,11 @@ internal sealed class StreamFixture : IDisposable
     /// <summary>Brings messages of another stream in one batch, by their subjects and sequences there; returns the refused ones with their reasons.</summary>
     public PublishVerdict[] Bring(StreamOrigin origin, string headers, params (string Subject, ulong Sequence)[] messages)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
         foreach (var (subject, sequence) in messages)
         {
             var written = SourceHeader.Write(Encoding.UTF8.GetBytes($"NATS/1.0\r\n{headers}\r\n\r\n"), origin, sequence);
-            builder.Add(Encoding.UTF8.GetBytes(subject), [], PublishHeaders.Read(written).MessageId, written, new byte[10]);
+            builder.Add(NewRecord.Of(Encoding.UTF8.GetBytes(subject), [], PublishHeaders.Read(written).MessageId, written, new byte[10]));
         }
 
         _index++;

@@ -62,7 +62,7 @@ public sealed class StreamTailTests : IDisposable
             _stream.Lead(settings);
         }
 
-        Assert.Equal((7ul, areGone ? 0ul : 1ul), _stream.Stream.Sources[origin.Key]);
+        Assert.Equal((7ul, areGone ? 0ul : 1ul), _stream.Stream.Sources.Find(origin));
     }
 
     /// <summary>Their publishers count ids each from 1, and what they expected was true there.</summary>
@@ -70,11 +70,46 @@ public sealed class StreamTailTests : IDisposable
     public void MessagesOfOtherStreams_AreTakenWhateverTheirHeadersSay()
     {
         var (one, other) = (new StreamOrigin { Name = "ONE" }, new StreamOrigin { Name = "OTHER" });
-        _stream.Lead(Settings with { Sources = [one, other] });
+        _stream.Lead(Settings with { Sources = [one, other], DuplicateWindow = TimeSpan.Zero });
         Assert.Empty(_stream.Publish(["orders.a"], id: "1"));
         Assert.Empty(_stream.Bring(one, "Nats-Msg-Id: 1\r\nNats-Rollup: all", ("orders.a", 1), ("orders.a", 2)));
         Assert.Empty(_stream.Bring(other, "Nats-Msg-Id: 1", ("orders.a", 1)));
         Assert.Equal([1, 2, 3, 4], _stream.Messages);
+    }
+
+    [Fact]
+    public void MessagesOfOtherStreams_AreDuplicatesWithinTheWindowOfTheCopy()
+    {
+        var (one, other) = (new StreamOrigin { Name = "ONE" }, new StreamOrigin { Name = "OTHER" });
+        _stream.Lead(Settings with { Sources = [one, other], DuplicateWindow = TimeSpan.FromMinutes(1) });
+        _stream.Bring(one, "Nats-Msg-Id: 1", ("orders.a", 1));
+        Assert.Equal([new PublishVerdict(0, PublishRefusal.Duplicate, 1)], _stream.Bring(other, "Nats-Msg-Id: 1", ("orders.a", 1)));
+    }
+
+    [Fact]
+    public void SourceThatWasRemoved_BringsNothingMore_AndKeepsItsPosition()
+    {
+        var origin = new StreamOrigin { Name = "OTHER" };
+        _stream.Lead(Settings with { Sources = [origin] });
+        _stream.Bring(origin, "X-Nats-Stream-Source: OTHER 1000 > >", ("orders.a", 4));
+        _stream.Lead(Settings);
+        Assert.Single(_stream.Bring(origin, "", ("orders.a", 5)));
+        Assert.Equal((4ul, 1ul), _stream.Stream.Sources.Find(origin));
+    }
+
+    [Fact]
+    public void PositionInAnEarlierIncarnation_DoesNotCount()
+    {
+        var origin = new StreamOrigin { Name = "OTHER" };
+        var settings = Settings with { Sources = [origin] };
+        _stream.Lead(settings);
+        _stream.Bring(origin, "", ("orders.a", 9));
+        _stream.Stream.Sources.Mark(origin.Key, new CopyMarks(new StreamIncarnation(7, 7), PassedTo: 0, From: 2), position: 0);
+        _stream.ApplyRemoved();
+        _stream.Lead(settings);
+        Assert.Empty(_stream.Bring(origin, "", ("orders.a", 1)));
+        _stream.Lead(settings);
+        Assert.Equal((1ul, 2ul), _stream.Stream.Sources.Find(origin));
     }
 
     /// <summary>A feed restarts after every failure, possibly before its last batch has arrived, so it may send a message twice.</summary>
@@ -105,7 +140,7 @@ public sealed class StreamTailTests : IDisposable
         _stream.Lead(Settings with { MaxMessagesPerSubject = 1, DiscardsNew = true, DiscardsNewPerSubject = true, Sources = [origin] });
         var verdicts = _stream.Bring(origin, "", ("orders.a", 1), ("orders.a", 2), ("orders.b", 3));
         Assert.Equal([new PublishVerdict(1, PublishRefusal.TooManyOfSubject), new PublishVerdict(2, PublishRefusal.TooManyOfSubject)], verdicts);
-        Assert.Equal((1ul, 1ul), _stream.Stream.Sources[origin.Key]);
+        Assert.Equal((1ul, 1ul), _stream.Stream.Sources.Find(origin));
     }
 
     [Theory]
@@ -123,7 +158,7 @@ public sealed class StreamTailTests : IDisposable
             _stream.Lead(settings);
         }
 
-        Assert.Equal((1ul, 1ul), _stream.Stream.Sources[origin.Key]);
+        Assert.Equal((1ul, 1ul), _stream.Stream.Sources.Find(origin));
     }
 
     [Fact]

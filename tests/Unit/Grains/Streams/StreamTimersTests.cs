@@ -38,6 +38,40 @@ public sealed class StreamTimersTests
         Assert.Equal([3UL], stream.Messages);
     }
 
+    /// <summary>The gateway refuses such a schedule, but earlier versions have stored it, and a backup may bring it.</summary>
+    [Fact]
+    public void ScheduleWhoseCopyCannotBeStored_IsSetAside_AndHoldsUpNoOther()
+    {
+        using var stream = new StreamFixture(Timed);
+        stream.Publish(["orders.bad"], Headers($"Nats-Schedule: @every 1s\r\nNats-Schedule-Target: orders.{new string('a', 70_000)}"));
+        stream.Publish(["orders.good"], Headers("Nats-Schedule: @every 1s\r\nNats-Schedule-Target: orders.due"));
+        Assert.Equal(["orders.due"], stream.RunTimers(2 * Second));
+        Assert.Equal(["orders.due"], stream.RunTimers(3 * Second));
+        Assert.Equal([1UL, 2, 3, 4], stream.Messages);
+        Assert.Equal(1UL, Assert.Single(stream.Events).Sequence);
+    }
+
+    [Fact]
+    public void ScheduleOnTheTargetOfAnother_Fires_AndLeavesTheCopyThere()
+    {
+        using var stream = new StreamFixture(Timed);
+        stream.Publish(["orders.second"], Headers("Nats-Schedule: @at 1970-01-01T00:00:05Z\r\nNats-Schedule-Target: orders.due"));
+        stream.Publish(["orders.first"], Headers("Nats-Schedule: @at 1970-01-01T00:00:02Z\r\nNats-Schedule-Target: orders.second"));
+        Assert.Equal(["orders.second"], stream.RunTimers(2 * Second));
+        Assert.Equal(["orders.due"], stream.RunTimers(5 * Second));
+        Assert.Equal([3UL, 4], stream.Messages);
+    }
+
+    /// <summary>The second message of the batch finds the first, which cannot be read from the log yet, on the subject that it names.</summary>
+    [Fact]
+    public void EndOfASchedule_RemovesNoOrdinaryMessage()
+    {
+        using var stream = new StreamFixture(Timed);
+        var verdicts = stream.Publish(["orders.a", "orders.b"], Headers("Nats-Schedule-Next: purge\r\nNats-Scheduler: orders.a"));
+        Assert.Equal(1, Assert.Single(verdicts).Place);
+        Assert.Equal([1UL], stream.Messages);
+    }
+
     [Fact]
     public void Times_AreFoundInTheIndexesOfSealedSegments()
     {

@@ -1,8 +1,7 @@
 using System.Buffers;
 using System.Buffers.Text;
-using Bayou.Records.Encryption;
 
-namespace Bayou.Grains.Interfaces.Streams;
+namespace Bayou.Records.Encryption;
 
 /// <summary>
 /// Headers in an encrypted store. The lines that instruct the server stay readable, since the leader of a stream acts on them. All others become the one line
@@ -14,12 +13,22 @@ public static class EncryptedHeaders
 
     private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
 
+    private static ReadOnlySpan<byte> Increment => "\r\nNats-Incr:"u8;
+
+    private static ReadOnlySpan<byte> CounterSources => "\r\nNats-Counter-Sources:"u8;
+
+    /// <summary>Whether the block of an encrypted message has the line that <see cref="Encrypt"/> writes.</summary>
+    internal static bool AreSealed(ReadOnlySpan<byte> stored) => stored.IndexOf(Name) >= 0;
+
+    /// <summary>Whether a block has lines with the numbers of a counter. They instruct the server, but are a user's data too.</summary>
+    internal static bool HaveCounter(ReadOnlySpan<byte> headers) => headers.IndexOf(Increment) >= 0 || headers.IndexOf(CounterSources) >= 0;
+
     /// <summary>Whether a block has lines that <see cref="Encrypt"/> would hide.</summary>
-    public static bool HaveSecrets(ReadOnlySpan<byte> headers)
+    internal static bool HaveSecrets(ReadOnlySpan<byte> headers, bool hidesCounters)
     {
         for (var rest = LinesOf(headers); TryTakeLine(ref rest, out var line);)
         {
-            if (!StaysReadable(line))
+            if (!StaysReadable(line, hidesCounters))
             {
                 return true;
             }
@@ -29,14 +38,14 @@ public static class EncryptedHeaders
     }
 
     /// <summary>Writes the encrypted form of a header block for which <see cref="HaveSecrets"/> is true.</summary>
-    public static void Encrypt(ReadOnlySpan<byte> headers, PayloadCipher cipher, ArrayBufferWriter<byte> target)
+    internal static void Encrypt(ReadOnlySpan<byte> headers, bool hidesCounters, PayloadCipher cipher, ArrayBufferWriter<byte> target)
     {
         var scratch = ArrayPool<byte>.Shared.Rent((2 * headers.Length) + PayloadCipher.OverheadBytes);
         var secretBytes = 0;
         target.Write(headers[..headers.IndexOf(LineEnd)]);
         for (var rest = LinesOf(headers); TryTakeLine(ref rest, out var line);)
         {
-            if (StaysReadable(line))
+            if (StaysReadable(line, hidesCounters))
             {
                 target.Write(line);
             }
@@ -83,7 +92,9 @@ public static class EncryptedHeaders
         return isRead;
     }
 
-    private static bool StaysReadable(ReadOnlySpan<byte> line) => line.StartsWith("\r\nNats-"u8) || line.StartsWith("\r\nKV-Operation:"u8);
+    private static bool StaysReadable(ReadOnlySpan<byte> line, bool hidesCounters) => line.StartsWith("\r\nNats-"u8)
+        ? !(hidesCounters && (line.StartsWith(Increment) || line.StartsWith(CounterSources)))
+        : line.StartsWith("\r\nKV-Operation:"u8);
 
     /// <summary>The lines between the version and the blank line, each with the line end before it.</summary>
     private static ReadOnlySpan<byte> LinesOf(ReadOnlySpan<byte> headers) =>

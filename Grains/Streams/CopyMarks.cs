@@ -1,0 +1,29 @@
+using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Grains.Streams;
+
+/// <summary>
+/// Facts that a mirror or source remembers of its origin beside its position. The log keeps the marks among the positions, each under the origin's key and a
+/// name after a line end, which no key has. So servers of format level 2 keep them too, although they do not use them.
+/// </summary>
+/// <param name="Origin">The incarnation that the position belongs to; the default if an earlier version has copied.</param>
+/// <param name="PassedTo">See <see cref="CopyReport.PassedTo"/>.</param>
+/// <param name="From">The first sequence of the copy since the origin was replaced; 0 if it never was.</param>
+internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong PassedTo, ulong From)
+{
+    public static bool IsMark(string key) => key.Contains('\n', StringComparison.Ordinal);
+
+    public static CopyMarks Read(IReadOnlyDictionary<string, ulong> logged, string key) => new(
+        new StreamIncarnation(logged.GetValueOrDefault($"{key}\ngroup"), (long)logged.GetValueOrDefault($"{key}\ncreated")),
+        logged.GetValueOrDefault($"{key}\npassed"),
+        logged.GetValueOrDefault($"{key}\nfrom"));
+
+    public SourcePosition[] ToRecords(string key) =>
+    [
+        new() { Source = $"{key}\ngroup", Sequence = Origin.Group },
+        new() { Source = $"{key}\ncreated", Sequence = (ulong)Origin.Created },
+        new() { Source = $"{key}\npassed", Sequence = PassedTo },
+        new() { Source = $"{key}\nfrom", Sequence = From },
+    ];
+}

@@ -1,0 +1,75 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Xunit;
+
+namespace Bayou.ProcessTests.Streams;
+
+/// <summary>A JetStream client that can send any bytes. Texts stand for their Latin-1 bytes.</summary>
+internal sealed class StreamClient(NatsConnection connection) : IAsyncDisposable
+{
+    public NatsConnection Connection => connection;
+
+    public static async Task<StreamClient> ConnectAsync(ServerProcess server) => new(await NatsConnection.ConnectAsync(server.Port));
+
+    /// <summary>Creates a stream on the subjects below its name.</summary>
+    public Task CreateAsync(string name, string settings = "") =>
+        connection.AskJetStreamAsync($"STREAM.CREATE.{name}", $$"""{ {{settings}}"name":"{{name}}","subjects":["{{name}}.>"]}""");
+
+    public Task PutConsumerAsync(string stream, string settings = "") => connection.AskJetStreamAsync(
+        $"CONSUMER.DURABLE.CREATE.{stream}.c", $$$"""{"stream_name":"{{{stream}}}","config":{ {{{settings}}}"durable_name":"c","ack_policy":"explicit"}}""");
+
+    /// <summary>Publishes with a header block, and returns the ack.</summary>
+    public async Task<JsonElement> PublishAsync(string subject, string payload, string block = "")
+    {
+        var acks = connection.Subscribe($"_INBOX.{Guid.NewGuid():N}");
+        Send(subject, payload, block, acks.Subject);
+        var ack = await acks.NextAsync();
+        connection.Unsubscribe(acks);
+        return JsonElement.Parse(ack.Payload);
+    }
+
+    public void Send(string subject, string payload, string block = "", string replyTo = "") => connection.Send(Encoding.Latin1.GetBytes(block.Length == 0
+        ? string.Create(CultureInfo.InvariantCulture, $"PUB {subject} {replyTo} {payload.Length}\r\n{payload}\r\n")
+        : string.Create(CultureInfo.InvariantCulture, $"HPUB {subject} {replyTo} {block.Length} {block.Length + payload.Length}\r\n{block}{payload}\r\n")));
+
+    public Task<NatsMessage> PullAsync(string stream) => connection.RequestAsync($"$JS.API.CONSUMER.MSG.NEXT.{stream}.c", "1"u8);
+
+    /// <summary>The payloads and the header blocks of all messages.</summary>
+    public async Task<List<(string Payload, string Headers)>> ReadAsync(string stream)
+    {
+        var messages = new List<(string, string)>();
+        for (var next = 1UL; ;)
+        {
+            var request = Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $$"""{"seq":{{next}},"next_by_subj":">"}"""));
+            var answer = await connection.RequestAsync($"$JS.API.STREAM.MSG.GET.{stream}", request);
+            if (!JsonElement.Parse(answer.Payload).TryGetProperty("message", out var message))
+            {
+                return messages;
+            }
+
+            messages.Add((Text(message, "data"), Text(message, "hdrs")));
+            next = message.GetProperty("seq").GetUInt64() + 1;
+        }
+
+        static string Text(JsonElement message, string name) =>
+            message.TryGetProperty(name, out var bytes) ? Encoding.Latin1.GetString(bytes.GetBytesFromBase64()) : "";
+    }
+
+    /// <summary>Waits until a stream has just these payloads. Nothing tells a client that a copy or a removal is done.</summary>
+    public async Task ExpectAsync(string stream, string payloads)
+    {
+        using var patience = new CancellationTokenSource(Patience.Long);
+        string found;
+        while ((found = string.Join(' ', (await ReadAsync(stream)).Select(static message => message.Payload))) != payloads && !patience.IsCancellationRequested)
+        {
+            await Task.Delay(20, TestContext.Current.CancellationToken);
+        }
+
+        Assert.Equal(payloads, found);
+    }
+
+    public ValueTask DisposeAsync() => connection.DisposeAsync();
+}
