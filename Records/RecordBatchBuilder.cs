@@ -31,9 +31,7 @@ public sealed class RecordBatchBuilder(RecordEncryption encryption, bool isKept 
     public void Add(in NewRecord message)
     {
         var cipher = message.IsEncrypted ? null : _cipher;
-        var headers = _cipher is null || (message.IsEncrypted && EncryptedHeaders.AreSealed(message.Headers))
-            ? message.Headers
-            : encryption.SealHeaders(message.Headers);
+        var headers = _cipher is null ? message.Headers : message.IsEncrypted ? encryption.SealAgain(message.Headers) : encryption.SealHeaders(message.Headers);
         var record = Begin(
             message.Subject, message.ReplyTo, message.MessageId, headers, message.Payload.Length + (cipher is null ? 0 : PayloadCipher.OverheadBytes),
             message.IsEncrypted || cipher is not null, out var target);

@@ -42,6 +42,13 @@ public sealed class RecordEncryption(PayloadCipher? cipher, Func<HiddenPart, boo
         return target.WrittenSpan;
     }
 
+    /// <summary>The same for the headers of a message that is encrypted already, perhaps at an earlier format level.</summary>
+    internal ReadOnlySpan<byte> SealAgain(ReadOnlySpan<byte> stored) =>
+        EncryptedHeaders.AreSealed(stored) && !(ShowsCounter(stored) && mayHide(HiddenPart.Counters)) ? stored : SealHeaders(OpenHeaders(stored));
+
+    /// <summary>Whether headers have readable numbers of a counter although the store is encrypted.</summary>
+    public bool ShowsCounter(ReadOnlySpan<byte> headers) => cipher is not null && EncryptedHeaders.HaveCounter(headers);
+
     /// <summary>Returns stored headers in plain text.</summary>
     public ReadOnlySpan<byte> OpenHeaders(ReadOnlySpan<byte> stored)
     {

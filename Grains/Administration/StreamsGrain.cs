@@ -161,10 +161,7 @@ public sealed partial class StreamsGrain(
         if (options.EncryptionKey.Length > 0)
         {
             // Raise the level before the first message. During an upgrade the stream is created anyway, and gateways ask for the level again.
-            if (await host.RequireLevelAsync(FormatLevels.EncryptedHeaders) is null && stream.IsCounter)
-            {
-                await host.RequireLevelAsync(FormatLevels.EncryptedCounters);
-            }
+            await host.RequireLevelAsync(FormatLevels.EncryptedHeaders);
         }
 
         return await host.CreateStreamAsync(stream);
@@ -184,6 +181,12 @@ public sealed partial class StreamsGrain(
             {
                 LogNotCompressed(stream.Name, reason);
                 stream = stream with { IsCompressed = false };
+            }
+
+            // Before the first increment, of a restored stream too. During an upgrade the stream counts anyway, and gateways ask for the level again.
+            if (stream.IsCounter && options.EncryptionKey.Length > 0)
+            {
+                await host.RequireLevelAsync(FormatLevels.EncryptedCounters);
             }
 
             // A single server keeps a placement in the configuration and ignores it, as nats-server does.

@@ -84,6 +84,12 @@ public sealed partial class ChannelGrain : IStreamGrain
         var copy = new StreamCopy(channel);
         await copy.BeginAsync();
 
+        // During an upgrade the backup is restored anyway, with its increments readable.
+        if (Array.Exists(messages, message => channel.Encryption.ShowsCounter(message.Headers)))
+        {
+            await host.RequireLevelAsync(FormatLevels.EncryptedCounters);
+        }
+
         // A call that is repeated after a change of leader finds some of its messages stored.
         if (Array.FindAll(messages, message => message.Sequence > copy.Last) is { Length: > 0 } missing)
         {
