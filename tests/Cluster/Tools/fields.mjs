@@ -97,8 +97,11 @@ for (const page of ["varz", "connz?auth=1&subs=detail", "routez", "subsz", "acco
 const succeed = (request) => until(request, (answer) => answer.success);
 await succeed(() => api("STREAM.LEADER.STEPDOWN.S"));
 await settle("STREAM.INFO.S");
-await succeed(() => api("CONSUMER.LEADER.STEPDOWN.S.C"));
-await settle("CONSUMER.INFO.S.C");
+do {
+  // Advisories are sent once, and one that is missed does not come again.
+  await succeed(() => api("CONSUMER.LEADER.STEPDOWN.S.C"));
+  await settle("CONSUMER.INFO.S.C");
+} while (!events.has("consumer_leader_elected"));
 await api("STREAM.PEER.REMOVE.S", { peer: "none" });
 await api("STREAM.PEER.REMOVE.P", { peer: (await api("STREAM.CREATE.P", { name: "P" })).cluster.leader });
 await api("STREAM.PURGE.S");
