@@ -19,9 +19,11 @@ public static class Accounting
     /// Accounted size of one message. <paramref name="channelNameBytes"/> is the length of the subject used for a message that has no subject of its own.
     /// </summary>
     public static uint SizeOf(in Record record, int channelNameBytes) => !record.Subject.IsEmpty
-        ? (uint)(StreamOverheadBytes + record.Subject.Length + record.Payload.Length
-            + (record.Headers.IsEmpty ? 0 : HeadersOverheadBytes + record.Headers.Length))
+        ? SizeInStream(record.Subject, record.Headers, record.Payload)
         : SizeOf(record.Sequence, record.Timestamp, channelNameBytes, record.ReplyTo.Length, record.Payload.Length);
+
+    /// <summary>Accounted size of a message that a stream is to store.</summary>
+    public static uint SizeOf(in NewRecord record) => SizeInStream(record.Subject, record.Headers, record.Payload);
 
     /// <summary>Accounted size of a message without its own subject, computed from the lengths of its parts.</summary>
     public static uint SizeOf(ulong sequence, long timestamp, int channelNameBytes, int replyToBytes, int payloadBytes) =>
@@ -43,6 +45,9 @@ public static class Accounting
 
         return total;
     }
+
+    private static uint SizeInStream(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload) =>
+        (uint)(StreamOverheadBytes + subject.Length + payload.Length + (headers.IsEmpty ? 0 : HeadersOverheadBytes + headers.Length));
 
     private static uint Field(int length) => length == 0 ? 0 : Varint(1, (ulong)length) + (uint)length;
 

@@ -22,10 +22,13 @@ public sealed record StreamOrigin
     /// <summary>A consumer of the origin that selects the messages, and keeps them there until they are copied; empty for none.</summary>
     [Id(4)] public string Consumer { get; init; } = string.Empty;
 
-    /// <summary>Distinguishes this origin from others of the same name, in the form that nats-server writes into headers.</summary>
+    /// <summary>
+    /// Distinguishes this origin from others of the same name, in the form that nats-server writes into headers. Blanks separate the parts of that header,
+    /// so the key ends at one in a function, as in <c>{{partition(3, 1)}}</c>.
+    /// </summary>
     public string Key => Mappings.Length == 0
         ? $"{Name} {(Consumer.Length > 0 ? $"C={Consumer}" : ">")} >"
-        : $"{Name} {Join(static mapping => mapping.Source)} {Join(static mapping => mapping.Destination)}";
+        : $"{Name} {Join(static mapping => mapping.Source)} {Join(static mapping => mapping.Destination).Split(' ')[0]}";
 
     /// <summary>Subjects or patterns of the messages to copy.</summary>
     public string[] Filters => [.. Mappings.Select(static mapping => mapping.Source is { Length: > 0 } source ? source : ">")];

@@ -167,7 +167,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         {
             return new ConsumerChange(ConsumerOutcome.Done, await delivery.ResetAsync(sequence));
         }
-        catch (ReplicaUnavailableException)
+        catch
         {
             Reopen(name, delivery);
             throw;
@@ -429,7 +429,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
                 delivery.Select(await CountMatchesAsync(settings), await NewestAsync(settings, delivery.NewestUntil));
             }
         }
-        catch (ReplicaUnavailableException)
+        catch
         {
             Reopen(settings.Name, delivery);
             throw;

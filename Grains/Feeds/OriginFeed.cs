@@ -19,7 +19,7 @@ internal abstract class OriginFeed(ChannelReplica channel, StreamSettings stream
 
     private CopyMarks _marks;
 
-    /// <summary>The time in the origin of the last message that was copied; 0 if it is not known.</summary>
+    /// <summary>No message that was copied is newer than this; 0 if that is not known.</summary>
     private long _lastTimestamp;
 
     protected ChannelReplica Channel => channel;
@@ -61,6 +61,8 @@ internal abstract class OriginFeed(ChannelReplica channel, StreamSettings stream
             }
             else
             {
+                // The consumer's filter may be changed, so a later run must not report again what the origin has been told by now.
+                await PassAsync(origin.Consumer.Length > 0 ? after : 0);
                 (after, stored, var isFull) = await CopyAsync(excerpt);
                 await Task.Delay(isFull ? FullPause : TimeSpan.Zero, time, end);
             }
@@ -69,7 +71,7 @@ internal abstract class OriginFeed(ChannelReplica channel, StreamSettings stream
         }
     }
 
-    /// <summary>The sequence in the origin up to which everything is copied, 0 for nothing; and the time of that message there, if it is known.</summary>
+    /// <summary>The sequence in the origin up to which everything is copied, 0 for nothing; and the time of that message, if it is known.</summary>
     protected abstract Task<(ulong After, long Timestamp)> BeginAsync(CopyMarks marks);
 
     /// <summary>A message of the origin as this stream would store it.</summary>
@@ -84,7 +86,7 @@ internal abstract class OriginFeed(ChannelReplica channel, StreamSettings stream
     /// <summary>Why a converted message cannot be stored; null if it can.</summary>
     private string? FindObstacle(StoredMessage original, StoredMessage converted)
     {
-        if (StreamCopy.Check(converted, out _) is not RecordFault.None and var fault)
+        if (StreamCopy.Check(converted, out var record) is not RecordFault.None and var fault)
         {
             return fault.Describe();
         }
@@ -93,6 +95,7 @@ internal abstract class OriginFeed(ChannelReplica channel, StreamSettings stream
             : original.IsEncrypted ? channel.Encryption.OpenHeaders(original.Headers).Length + original.Payload.Length - PayloadCipher.OverheadBytes
             : original.Headers.Length + original.Payload.Length;
         return size > stream.MaxMessageBytes ? "it is larger than max_msg_size"
+            : stream is { DiscardsNew: true, MaxBytes: > 0 } && Accounting.SizeOf(record) > stream.MaxBytes ? "it is larger than max_bytes"
             : stream.IsCounter && !Counters.IsTotal(original, channel.Encryption) ? "it is no message of a counter"
             : null;
     }

@@ -20,8 +20,10 @@ internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, 
     protected override async Task<(ulong After, long Timestamp)> BeginAsync(CopyMarks marks)
     {
         var (after, own) = await Channel.QueryStreamAsync(tail => tail.Sources.Find(Reader.Origin));
+
+        // The time at which the last message was copied stands in for its time in the origin, which is not stored.
         return await Channel.ReachesAsync(own, Patience)
-            ? (after, 0)
+            ? (after, own > 0 && marks.Origin != default ? MessageLookup.Read(Channel, own)?.Timestamp ?? 0 : 0)
             : throw new ReplicaUnavailableException("The last message of the other stream is not committed yet.") { Reason = ReplicaUnavailability.Unknown };
     }
 

@@ -67,6 +67,34 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
     }
 
     [Fact]
+    public async Task SourceByAConsumer_TakesNoJobThatAWiderFilterNowMatches()
+    {
+        await using var client = await FillAsync(Queue, "mail", "sms");
+        await client.PutConsumerAsync(_origin, $"\"filter_subject\":\"{_origin}.sms\",");
+        var sources = $$$"""  "sources":[{"name":"{{{_origin}}}","consumer":{"name":"c","deliver_subject":"unused"}}],""";
+        await client.CreateAsync(_copy, sources);
+        await client.ExpectAsync(_origin, "mail");
+        await PublishAsync(client, "sms");
+        await client.ExpectAsync(_copy, "sms sms");
+
+        await client.PutConsumerAsync(_origin);
+        await client.Connection.AskJetStreamAsync($"CONSUMER.RESET.{_origin}.c", """{"seq":1}""");
+        await client.Connection.AskJetStreamAsync($"STREAM.UPDATE.{_copy}", $$"""{ {{sources}}"name":"{{_copy}}","max_msgs":100}""");
+        await PublishAsync(client, "last");
+        await client.ExpectAsync(_copy, "sms sms last");
+        await client.ExpectAsync(_origin, "mail");
+    }
+
+    [Fact]
+    public async Task SourceWithABlankInItsTransform_Copies_AndPassesOverAMessageThatCanNeverFit()
+    {
+        await using var client = await FillAsync("", "a", new string('b', 1000), "c");
+        var transform = $"{{\"src\":\"{_origin}.*\",\"dest\":\"part.{{{{partition(3, 1)}}}}\"}}";
+        await client.CreateAsync(_copy, $$"""  "max_bytes":900,"discard":"new","sources":[{"name":"{{_origin}}","subject_transforms":[{{transform}}]}],""");
+        await client.ExpectAsync(_copy, "a c");
+    }
+
+    [Fact]
     public async Task WhatNoRecordCanHold_IsRefused()
     {
         await using var client = await FillAsync("\"allow_msg_schedules\":true,");
@@ -100,21 +128,21 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
     [Fact]
     public async Task AtomicBatchOnCountersThatAreNotUtf8_IsStoredWhole_AndNoNumberIsReadable()
     {
-        await using var client = await FillAsync("\"allow_msg_counter\":true,\"allow_atomic\":true,");
+        await using var own = new Server();
+        var server = await own.GetAsync();
+        await using var client = await StreamClient.ConnectAsync(server);
+        await client.CreateAsync(_origin, "\"allow_msg_counter\":true,\"allow_atomic\":true,");
         const string Increment = "Nats-Incr: +7000000000001\r\nNats-Batch-Id: b\r\nNats-Batch-Sequence:";
         client.Send($"{_origin}.\u00fe", "", Block($"{Increment} 1"));
         client.Send($"{_origin}.\u00ff", "", Block($"{Increment} 2"));
         var ack = await client.PublishAsync($"{_origin}.\u00fe", "", Block($"{Increment} 3\r\nNats-Batch-Commit: 1"));
         Assert.Equal((3, "14000000000002"), (ack.GetProperty("seq").GetInt32(), ack.GetProperty("val").GetString()));
 
-        var server = await running.GetAsync();
         await server.KillAsync();
         foreach (var file in Directory.EnumerateFiles(server.Launch.Directory, "*", SearchOption.AllDirectories).Where(static file => !IsBallast(file)))
         {
             Assert.Equal(-1, (await File.ReadAllBytesAsync(file, TestContext.Current.CancellationToken)).AsSpan().IndexOf("00000000000"u8));
         }
-
-        await running.KillAndRestartAsync();
 
         static bool IsBallast(string file) => Path.GetFileName(file) == "BALLAST";
     }

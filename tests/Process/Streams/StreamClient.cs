@@ -35,7 +35,13 @@ internal sealed class StreamClient(NatsConnection connection) : IAsyncDisposable
         ? string.Create(CultureInfo.InvariantCulture, $"PUB {subject} {replyTo} {payload.Length}\r\n{payload}\r\n")
         : string.Create(CultureInfo.InvariantCulture, $"HPUB {subject} {replyTo} {block.Length} {block.Length + payload.Length}\r\n{block}{payload}\r\n")));
 
-    public Task<NatsMessage> PullAsync(string stream) => connection.RequestAsync($"$JS.API.CONSUMER.MSG.NEXT.{stream}.c", "1"u8);
+    /// <summary>Pulls one message. It comes under its own subject, so it needs an inbox of its own.</summary>
+    public Task<NatsMessage> PullAsync(string stream)
+    {
+        var inbox = connection.Subscribe($"_INBOX.{Guid.NewGuid():N}");
+        connection.Publish($"$JS.API.CONSUMER.MSG.NEXT.{stream}.c", "1"u8, inbox.Subject);
+        return inbox.NextAsync();
+    }
 
     /// <summary>The payloads and the header blocks of all messages.</summary>
     public async Task<List<(string Payload, string Headers)>> ReadAsync(string stream)
