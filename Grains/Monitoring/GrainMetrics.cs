@@ -39,7 +39,7 @@ public sealed class GrainMetrics
             "bayou.streaming.messages.abandoned", () => host.Registry.GivenUp.Value, "{message}",
             "Messages that subscriptions and consumers have given up after their last delivery.");
         meter.CreateObservableCounter(
-            "bayou.streaming.messages.set_aside", () => host.Registry.Events.SetAsideCount, "{message}",
+            "bayou.streaming.messages.skipped", () => host.Registry.Events.SetAsideCount, "{message}",
             "Messages that a mirror, a source, a schedule or republishing could not store or publish, and has passed over.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.consumers.lag", () => census.LastBacklogs.Sum(static backlog => (long)backlog.Lag), "{message}",

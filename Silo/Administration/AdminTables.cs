@@ -119,8 +119,9 @@ internal static class AdminTables
         return Text(replica, "node_id") + (replica.GetProperty("leader").GetBoolean() ? "*" : "") + (remarks.Count > 0 ? $"({string.Join(',', remarks)})" : "");
     }
 
+    /// <summary>An older server lacks the newer flags.</summary>
     private static IEnumerable<string> Flags(JsonElement owner, params IReadOnlyList<string> names) =>
-        names.Where(name => owner.GetProperty(name).GetBoolean()).Select(name => name.Replace('_', '-'));
+        names.Where(name => owner.TryGetProperty(name, out var flag) && flag.GetBoolean()).Select(name => name.Replace('_', '-'));
 
     public static string Unanswered(JsonElement page) => page.GetProperty("unanswered").EnumerateArray().ToList() is { Count: > 0 } nodes
         ? $"Not complete: no answer from {string.Join(", ", nodes.Select(TextOf))}\n"

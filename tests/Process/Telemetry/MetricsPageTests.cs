@@ -123,7 +123,7 @@ public sealed partial class MetricsPageTests(RunningServer shared) : IClassFixtu
         return File.ReadAllText(Path.Combine([folder, .. path]));
     }
 
-    [GeneratedRegex(@"^\| `bayou\.[a-z._]+` \| `(?<name>[a-z_]+)` \| (?<type>[a-z]+) \|", RegexOptions.ExplicitCapture | RegexOptions.Multiline, 1000)]
+    [GeneratedRegex(@"^\| `bayou\.[a-z.]+` \| `(?<name>[a-z_]+)` \| (?<type>[a-z]+) \|", RegexOptions.ExplicitCapture | RegexOptions.Multiline, 1000)]
     private static partial Regex DocumentedRow();
 
     [GeneratedRegex("(bayou|dotnet)_[a-z_]+", RegexOptions.ExplicitCapture, 1000)]

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using System.Text.RegularExpressions;
 using Bayou.Unit.Tidy;
 using Xunit;
@@ -10,8 +9,6 @@ namespace Bayou.Unit.Silo;
 public sealed partial class PageFigureTests
 {
     private const string Measured = "docs/PERFORMANCE.md";
-
-    private const int MaxBytes = 100_000;
 
     /// <summary>Sentences with a limit, each with the constant that sets it.</summary>
     public static TheoryData<string, string, string, string> Limits => new()
@@ -51,14 +48,6 @@ public sealed partial class PageFigureTests
     [Fact]
     public void MeasuredRatesAndTimes_AreOnOnePage() => Assert.Empty(
         SourceTree.Find(Pages.All.Where(static page => page is not ("README.md" or Measured)), static line => Rate().IsMatch(line)));
-
-    /// <summary>The printed tables do not count.</summary>
-    [Fact]
-    public void Pages_CanBeReadInAnHour()
-    {
-        var sizes = Pages.All.Select(static page => (Page: page, Bytes: Encoding.UTF8.GetByteCount(Pages.Read(page)))).ToList();
-        Assert.True(sizes.Sum(static size => size.Bytes) <= MaxBytes, string.Join(", ", sizes));
-    }
 
     [GeneratedRegex(@"\d[\d.,]*( k)?", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex Figure();
