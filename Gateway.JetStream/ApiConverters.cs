@@ -60,7 +60,7 @@ internal sealed class Rfc3339 : JsonConverter<DateTimeOffset>
     /// </summary>
     public static DateTimeOffset Read(ref Utf8JsonReader reader) =>
         reader.GetString() is { Length: >= 20 } text && (text[^1] == 'Z' || text[^6] is '+' or '-')
-            ? reader.GetDateTimeOffset().AddTicks(PartOfTick(text).Length > 0 ? 1 : 0)
+            ? RoundUp(reader.GetDateTimeOffset(), text)
             : throw new JsonException();
 
     /// <summary>The digits of a time beyond those of a tick, without zeros at their end.</summary>
@@ -71,6 +71,10 @@ internal sealed class Rfc3339 : JsonConverter<DateTimeOffset>
 
     public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) =>
         writer.WriteStringValue(value.UtcDateTime);
+
+    /// <summary>The end of the year 9999, by which clients mean "never", has no next tick.</summary>
+    private static DateTimeOffset RoundUp(DateTimeOffset time, string text) =>
+        PartOfTick(text).Length > 0 && Math.Max(time.Ticks, time.UtcTicks) < DateTime.MaxValue.Ticks ? time.AddTicks(1) : time;
 }
 
 /// <summary>A time that is answered to the nanosecond, since Go clients compare it with the time that they sent.</summary>

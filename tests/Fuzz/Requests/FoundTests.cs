@@ -27,6 +27,17 @@ public sealed class FoundTests(FoundTests.Server server) : IClassFixture<FoundTe
         Assert.Equal(99, info.GetProperty("state").GetProperty("last_seq").GetInt32());
     }
 
+    [Fact]
+    public async Task LastNanosecondOfTheYear9999_IsATime()
+    {
+        await CreateAsync("\"max_msgs\":1");
+        var consumer = await server.Client.AskJetStreamAsync(
+            $"CONSUMER.CREATE.{_stream}.c",
+            $$$"""{"stream_name":"{{{_stream}}}","config":{"durable_name":"c","pause_until":"9999-12-31T23:59:59.999999999Z"}}""");
+
+        Assert.True(consumer.GetProperty("paused").GetBoolean());
+    }
+
     private Task<JsonElement> CreateAsync(string fields) =>
         server.Client.AskJetStreamAsync("STREAM.CREATE." + _stream, $$"""{"name":"{{_stream}}",{{fields}}}""");
 
