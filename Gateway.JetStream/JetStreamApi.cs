@@ -110,7 +110,7 @@ internal sealed partial class JetStreamApi
         }
 
         var call = CallOf(message, ApiSubject.Prefix.Length);
-        _ = AnswerAsync(ClientOf(message), Encoding.UTF8.GetString(message.ReplyTo), async () =>
+        _ = AnswerAsync(ClientOf(message), call.Subject, Encoding.UTF8.GetString(message.ReplyTo), async () =>
         {
             if (request is not var (operation, handle))
             {
@@ -163,7 +163,7 @@ internal sealed partial class JetStreamApi
     private StreamingConnection ClientOf(in PublishedMessage message) => message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : _server;
 
     /// <summary>Sends an answer when it is ready. If this server has sent the client away meanwhile, the answer follows it to its new server.</summary>
-    private async Task AnswerAsync(StreamingConnection client, string replyTo, Func<Task<ApiReply?>> find)
+    private async Task AnswerAsync(StreamingConnection client, string subject, string replyTo, Func<Task<ApiReply?>> find)
     {
         client.OnRequestIssued();
         try
@@ -178,7 +178,8 @@ internal sealed partial class JetStreamApi
                 await Replies.FollowAsync(departure, replyTo, _time);
             }
 
-            Replies.SendWithHeaders(replyTo, answer.Headers.Span, answer.Body);
+            var isUnserved = answer.Headers.Span.SequenceEqual(ServerWriter.NoResponders);
+            Replies.SendWithHeaders(replyTo, isUnserved ? ServerWriter.NoRespondersOn(Encoding.UTF8.GetBytes(subject)) : answer.Headers.Span, answer.Body);
         }
         finally
         {
@@ -329,7 +330,7 @@ internal sealed partial class JetStreamApi
                 }
 
                 var handle = () => hold is null ? api.HandleAsync(call, replyTo) : api.HandleEarlyAsync(hold(call.Body.Length), call, replyTo);
-                _ = api.AnswerAsync(sender, replyTo, isPull ? () => api._pulls.RunAsync(sender, call.Subject, handle) : handle);
+                _ = api.AnswerAsync(sender, call.Subject, replyTo, isPull ? () => api._pulls.RunAsync(sender, call.Subject, handle) : handle);
             }
         }
 
@@ -351,20 +352,20 @@ internal sealed partial class JetStreamApi
         public void OnMessage(in PublishedMessage message)
         {
             var client = api.ClientOf(message);
-            var replyTo = message.ReplyTo.IsEmpty ? null : Encoding.UTF8.GetString(message.ReplyTo);
+            var asked = message.ReplyTo.IsEmpty ? null : new Asked(Encoding.UTF8.GetString(message.Subject), Encoding.UTF8.GetString(message.ReplyTo));
 
             // If the account imports the subject, the consumer may be one of another account, which answers itself.
-            var isOwn = replyTo is null || api.Streams.Account.TakeRequests(message.Subject);
+            var isOwn = asked is null || api.Streams.Account.TakeRequests(message.Subject);
             if (!api.Streams.Account.AreAllowed || !AckSubject.TryParse(message.Subject, out var ack))
             {
-                Confirm(client, replyTo, isOwn ? false : null);
+                Confirm(client, asked, isOwn ? false : null);
                 return;
             }
 
             var body = AckBody.Parse(message.Payload);
             if (body.Kind == AckKind.Unknown)
             {
-                Confirm(client, replyTo, isOwn ? true : null);
+                Confirm(client, asked, isOwn ? true : null);
                 return;
             }
 
@@ -383,9 +384,9 @@ internal sealed partial class JetStreamApi
                 ? api.Advisories.PrepareRefusal(
                     Encoding.UTF8.GetString(ack.Stream), Encoding.UTF8.GetString(ack.Consumer), ack.Numbers, meaning == AckMeaning.Ended, body.Argument)
                 : null;
-            var isFirst = replyTo is null && advise is null ? target.Collector.Add(said, client)
-                : body.Kind == AckKind.Next ? AddAndPull(target, said, client, replyTo!, isOwn, body.Argument.ToArray())
-                : AddAndConfirm(target, said, client, replyTo, isOwn, advise);
+            var isFirst = asked is null && advise is null ? target.Collector.Add(said, client)
+                : body.Kind == AckKind.Next ? AddAndPull(target, said, client, asked!, isOwn, body.Argument.ToArray())
+                : AddAndConfirm(target, said, client, asked, isOwn, advise);
             if (isFirst)
             {
                 _touched.Enqueue(target.Collector);
@@ -405,17 +406,18 @@ internal sealed partial class JetStreamApi
             (Encoding.UTF8.GetString(stream), Encoding.UTF8.GetString(consumer)), static (key, api) => api.CollectAcks(key.Stream, key.Consumer), api));
 
         /// <summary>The pull waits for the ack: if it overtook that, it would bring the same message again.</summary>
-        private bool AddAndPull(Target target, in ConsumerAck ack, StreamingConnection client, string replyTo, bool isOwn, byte[] request)
+        private bool AddAndPull(Target target, in ConsumerAck ack, StreamingConnection client, Asked asked, bool isOwn, byte[] request)
         {
             var subject = $"{PullPrefix}{Encoding.UTF8.GetString(target.Stream)}.{Encoding.UTF8.GetString(target.Consumer)}";
             var call = new ApiCall(subject, request, static () => null);
-            var pull = () => api._pulls.RunAsync(client, subject, () => api.HandleAsync(call, replyTo));
-            return target.Collector.Add(ack, client, isTaken => _ = !isOwn && isTaken != true ? null : api.AnswerAsync(client, replyTo, pull));
+            var pull = () => api._pulls.RunAsync(client, subject, () => api.HandleAsync(call, asked.ReplyTo));
+            return target.Collector.Add(
+                ack, client, isTaken => _ = !isOwn && isTaken != true ? null : api.AnswerAsync(client, asked.Subject, asked.ReplyTo, pull));
         }
 
-        private bool AddAndConfirm(Target target, in ConsumerAck ack, StreamingConnection client, string? replyTo, bool isOwn, Action? advise)
+        private bool AddAndConfirm(Target target, in ConsumerAck ack, StreamingConnection client, Asked? asked, bool isOwn, Action? advise)
         {
-            return target.Collector.Add(ack, client, OnTaken, isConfirmed: replyTo is not null);
+            return target.Collector.Add(ack, client, OnTaken, isConfirmed: asked is not null);
 
             void OnTaken(bool? isTaken)
             {
@@ -424,18 +426,22 @@ internal sealed partial class JetStreamApi
                     advise?.Invoke();
                 }
 
-                Confirm(client, replyTo, isOwn || isTaken == true ? isTaken : null);
+                Confirm(client, asked, isOwn || isTaken == true ? isTaken : null);
             }
         }
 
         /// <summary>Replies to an ack. If the outcome is unknown there is no reply, and the client times out.</summary>
-        private void Confirm(StreamingConnection client, string? replyTo, bool? isTaken)
+        private void Confirm(StreamingConnection client, Asked? asked, bool? isTaken)
         {
-            if (replyTo is not null && isTaken is { } taken)
+            if (asked is not null && isTaken is { } taken)
             {
-                _ = api.AnswerAsync(client, replyTo, () => Task.FromResult<ApiReply?>(taken ? new ApiReply(default, []) : ApiReply.Status("503")));
+                var answer = taken ? new ApiReply(default, []) : ApiReply.Status("503");
+                _ = api.AnswerAsync(client, asked.Subject, asked.ReplyTo, () => Task.FromResult<ApiReply?>(answer));
             }
         }
+
+        /// <summary>An ack that asks for a reply.</summary>
+        private sealed record Asked(string Subject, string ReplyTo);
 
         /// <summary>A consumer by the names in its ack subjects, with the collector of its acks.</summary>
         private sealed record Target(byte[] Stream, byte[] Consumer, ConsumerAckCollector Collector);

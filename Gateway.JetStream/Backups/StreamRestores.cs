@@ -71,7 +71,7 @@ internal sealed partial class StreamRestores(
         // If the account imports the subject, the restore may be one of another account, which answers itself.
         if (!message.ReplyTo.IsEmpty && streams.Account.TakeRequests(message.Subject))
         {
-            replies.SendStatus(Encoding.UTF8.GetString(message.ReplyTo), "503");
+            replies.SendWithHeaders(message.ReplyTo, Protocol.ServerWriter.NoRespondersOn(message.Subject), payload: []);
         }
     }
 

@@ -117,7 +117,7 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
         var outcome = command.Headers.IsEmpty ? Connection.Dispatcher.Dispatch(MessageOf(command)) : DispatchWithHeaders(command);
         if (outcome.ReceiverCount == 0 && options.NoResponders && !command.ReplyTo.IsEmpty)
         {
-            session.SendNoResponders(command.ReplyTo);
+            session.SendNoResponders(command.Subject, command.ReplyTo);
         }
 
         return session.Reader.Watch(outcome.MostPending);

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Protocol;
 
@@ -189,7 +190,7 @@ internal sealed partial class ClientSession : IDisposable
     }
 
     /// <summary>Sends the requester a no-responders status, if one of its own subscriptions matches the reply subject.</summary>
-    public void SendNoResponders(ReadOnlySpan<byte> replyTo)
+    public void SendNoResponders(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> replyTo)
     {
         foreach (var subscription in Connection.Dispatcher.Match(replyTo).Plain)
         {
@@ -198,8 +199,9 @@ internal sealed partial class ClientSession : IDisposable
                 continue;
             }
 
-            var block = ServerWriter.NoResponders;
-            Connection.Dispatcher.Append(Connection, [.. "HMSG "u8, .. replyTo, (byte)' ', .. subscription.Sid, .. " 16 16\r\n"u8, .. block, .. "\r\n"u8]);
+            var block = ServerWriter.NoRespondersOn(subject);
+            var sizes = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $" {block.Length} {block.Length}\r\n"));
+            Connection.Dispatcher.Append(Connection, [.. "HMSG "u8, .. replyTo, (byte)' ', .. subscription.Sid, .. sizes, .. block, .. "\r\n"u8]);
             return;
         }
     }

@@ -18,8 +18,11 @@ public static class ServerWriter
 
     public static ReadOnlySpan<byte> Pong => "PONG\r\n"u8;
 
-    /// <summary>Header block that tells a requester that its request has no responders.</summary>
+    /// <summary>The status of a request without responders. Clients get it as <see cref="NoRespondersOn"/>.</summary>
     public static ReadOnlySpan<byte> NoResponders => "NATS/1.0 503\r\n\r\n"u8;
+
+    /// <summary>Header block that tells a requester that its request to a subject has no responders.</summary>
+    public static byte[] NoRespondersOn(ReadOnlySpan<byte> subject) => [.. "NATS/1.0 503\r\nNats-Subject: "u8, .. subject, .. "\r\n\r\n"u8];
 
     /// <summary>Bytes that <see cref="WriteMessage"/> writes.</summary>
     public static int MeasureMessage(in PublishedMessage message, ReadOnlySpan<byte> sid, ReadOnlySpan<byte> plainSizeDigits, bool withHeaders)

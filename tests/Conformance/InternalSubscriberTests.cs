@@ -29,7 +29,7 @@ public sealed class InternalSubscriberTests
         Assert.InRange(echo.ReadCount, 1, 2);
 
         router.Unsubscribe(subscription);
-        Assert.Equal("HMSG inbox 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n", await client.RoundTripAsync("PUB echo.a inbox 0\r\n\r\n"));
+        Assert.Equal("HMSG inbox 1 38 38\r\nNATS/1.0 503\r\nNats-Subject: echo.a\r\n\r\n\r\n", await client.RoundTripAsync("PUB echo.a inbox 0\r\n\r\n"));
     }
 
     [Fact]

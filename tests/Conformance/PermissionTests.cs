@@ -82,7 +82,8 @@ public sealed class PermissionTests(PermissionTests.Servers servers) : IClassFix
     public async Task Transcript_IsAnsweredAsByTheOracle(int index)
     {
         var expected = await PlayAsync(await servers.GetAsync(ServerKind.Oracle), Transcripts[index]);
-        Assert.Equal(expected, await PlayAsync(await servers.GetAsync(ServerKind.Gateway), Transcripts[index]));
+        var actual = await PlayAsync(await servers.GetAsync(ServerKind.Gateway), Transcripts[index]);
+        Assert.Equal(RawClient.WithBareStatuses(expected), RawClient.WithBareStatuses(actual));
     }
 
     [Theory]

@@ -1,11 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace Bayou.Conformance;
 
 /// <summary>A socket for bytes. Text is Latin-1, so that every byte survives.</summary>
-public sealed class RawClient : IDisposable
+public sealed partial class RawClient : IDisposable
 {
     public const string Quiet = "CONNECT {\"verbose\":false,\"pedantic\":false,\"headers\":true,\"no_responders\":true}\r\n";
 
@@ -98,6 +99,9 @@ public sealed class RawClient : IDisposable
         return answer[..^"PONG\r\n".Length];
     }
 
+    /// <summary>Takes the subjects out of the no-responders statuses, for a comparison with a nats-server that may be too old to name them.</summary>
+    public static string WithBareStatuses(string received) => NamedStatus().Replace(received, " 16 16\r\nNATS/1.0 503\r\n");
+
     /// <summary>Leaves in an orderly way, so that the server keeps nothing of this connection.</summary>
     public async Task LeaveAsync()
     {
@@ -106,6 +110,9 @@ public sealed class RawClient : IDisposable
     }
 
     public void Dispose() => _socket.Dispose();
+
+    [GeneratedRegex(@" \d+ \d+\r\nNATS/1\.0 503\r\nNats-Subject: [^\n]*\n", RegexOptions.None, 1000)]
+    private static partial Regex NamedStatus();
 
     private string Take(int length)
     {

@@ -189,7 +189,7 @@ public sealed class SubscriptionTests
         await using var server = await TestServer.StartAsync(kind);
         using var requester = await server.ConnectAsync();
         Assert.Equal("HMSG _INBOX.1 7 16 16\r\nNATS/1.0 503\r\n\r\n\r\n",
-            await requester.RoundTripAsync(RawClient.Quiet + "SUB _INBOX.* 7\r\nPUB help _INBOX.1 0\r\n\r\n"));
+            RawClient.WithBareStatuses(await requester.RoundTripAsync(RawClient.Quiet + "SUB _INBOX.* 7\r\nPUB help _INBOX.1 0\r\n\r\n")));
         using var responder = await server.ConnectAsync();
         await responder.RoundTripAsync(RawClient.Quiet + "SUB help 1\r\n");
         Assert.Equal("", await requester.RoundTripAsync("PUB help _INBOX.2 0\r\n\r\n"));
@@ -216,7 +216,7 @@ public sealed class SubscriptionTests
             answer = await requester.RoundTripAsync("PUB help r 0\r\n\r\n");
         }
         while (answer.Length == 0);
-        Assert.Equal("HMSG r 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n", answer);
+        Assert.Equal("HMSG r 1 16 16\r\nNATS/1.0 503\r\n\r\n\r\n", RawClient.WithBareStatuses(answer));
     }
 
     internal static int CountMessages(string received) => received.Split("MSG ").Length - 1;

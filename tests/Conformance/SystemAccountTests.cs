@@ -52,7 +52,7 @@ public sealed class SystemAccountTests
         const string Other = "{\"server_name\":\"other\"}";
         Assert.Equal("", await ours.RoundTripAsync($"PUB $SYS.REQ.SERVER.PING answer {Other.Length}\r\n{Other}\r\n"));
         var refusal = await same.RoundTripAsync("PUB $SYS.REQ.SERVER.PING answer 0\r\n\r\n");
-        Assert.StartsWith("HMSG answer 1 16 16\r\nNATS/1.0 503", refusal, StringComparison.Ordinal);
+        Assert.StartsWith("HMSG answer 1 16 16\r\nNATS/1.0 503", RawClient.WithBareStatuses(ReloadingServer.Heard(refusal)), StringComparison.Ordinal);
     }
 
     [Fact]

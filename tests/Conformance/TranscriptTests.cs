@@ -37,7 +37,7 @@ public sealed class TranscriptTests(ServerPair servers) : IClassFixture<ServerPa
         var expected = await TalkAsync(gateway, sent);
         using var client = await gateway.ConnectAsync();
         await client.TrickleAsync(sent);
-        Assert.Equal(expected, await client.RoundTripAsync());
+        Assert.Equal(expected, RawClient.WithBareStatuses(await client.RoundTripAsync()));
         await client.LeaveAsync();
     }
 
@@ -71,7 +71,7 @@ public sealed class TranscriptTests(ServerPair servers) : IClassFixture<ServerPa
         using var client = await server.ConnectAsync();
         var answer = await client.RoundTripAsync(sent);
         await client.LeaveAsync();
-        return answer;
+        return RawClient.WithBareStatuses(answer);
     }
 
     private static async Task<string> TalkToTheEndAsync(TestServer server, string sent)

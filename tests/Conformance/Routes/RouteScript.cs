@@ -88,7 +88,7 @@ internal sealed partial class RouteScript : IAsyncDisposable
     /// <summary>Received text without what timers send, and what concerns accounts that only one kind of server has.</summary>
     private static string Show(string receiver, string text)
     {
-        var shown = OfOtherAccounts().Replace(text, "").Replace("PING\r\n", "", StringComparison.Ordinal);
+        var shown = OfOtherAccounts().Replace(RawClient.WithBareStatuses(text), "").Replace("PING\r\n", "", StringComparison.Ordinal);
         return shown.Length == 0 ? "" : $"  {receiver}: {shown.Replace("\r\n", "\\r\\n\n", StringComparison.Ordinal)}";
     }
 
