@@ -27,6 +27,10 @@ internal sealed class AccountReceivers(Func<string, JetStreamApi> find) : IRecei
     public void Republish(StreamSettings stream, ReadOnlySpan<byte> subject, in Record message, ulong previous) =>
         find(ChannelKey.Parse(stream.Name).Account).Receivers.Republish(AccountStreams.Shown(stream), subject, message, previous);
 
+    public bool DeduplicatesSources(StreamSettings stream) => OwnWindow.IsOf(stream, find(ChannelKey.Parse(stream.Name).Account).Streams.Limits);
+
+    public bool SuitsCopies(ConsumerSettings consumer) => SettingsCodec.ConfigOf(consumer).AckPolicy == AckPolicy.FlowControl;
+
     /// <summary>Finds the receivers of the consumer's account, and changes the consumer's stream name to the one that clients know.</summary>
     private JetStreamReceivers Find(ref ConsumerSettings consumer)
     {

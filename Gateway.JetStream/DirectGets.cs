@@ -9,7 +9,7 @@ namespace Bayou.Gateway.JetStream;
 
 /// <summary>Answers <c>DIRECT.GET</c> with the messages themselves, plus headers that say where they are stored.</summary>
 internal sealed class DirectGets(
-    StreamRequests streams, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, CurrentSettings settings, TimeProvider time)
+    DirectReads reads, IGrainFactory grains, StoredMessages stored, InternalPublishers replies, CurrentSettings settings, TimeProvider time)
 {
     /// <summary>A batch goes on once the client's connection has fewer bytes than this waiting to be written.</summary>
     private const long RoomBytes = 2 << 20;
@@ -19,7 +19,7 @@ internal sealed class DirectGets(
     /// <summary>Returns the only message or the status that ends the request. The messages of a batch are sent before it.</summary>
     public async Task<ApiReply> HandleAsync(ApiSubject subject, byte[] body, string replyTo)
     {
-        if (await streams.FindAsync(subject.Stream) is not { } stream || !SettingsCodec.ConfigOf(stream).AllowDirect)
+        if (await reads.FindAsync(subject.Stream) is not { Length: > 0 } streams)
         {
             return ApiReply.Status("503");
         }
@@ -29,9 +29,18 @@ internal sealed class DirectGets(
             return ApiReply.Status(problem);
         }
 
-        return request.Batch > 0 || request.NewestOf is not null ? await SendBatchAsync(stream, request, Encoding.UTF8.GetBytes(replyTo))
-            : await streams.ReadAsync(stream, request) is { } message ? new ApiReply(HeadersOf(stream, request, message, ""), message.Payload)
-            : ApiReply.Status("404 Message Not Found");
+        try
+        {
+            return request.Batch > 0 || request.NewestOf is not null ? await SendBatchAsync(streams, request, Encoding.UTF8.GetBytes(replyTo))
+                : await reads.ReadAsync(subject.Stream, streams, request.ToQuery()) is not var (stream, found) ? ApiReply.Status("503")
+                : found.Sequence > 0 && stored.Open(found) is var message ? new ApiReply(HeadersOf(stream, request, message, ""), message.Payload)
+                : ApiReply.Status("404 Message Not Found");
+        }
+        catch (Exception exception) when (LeaderCalls.IsAbsent(exception))
+        {
+            // An error in JSON would look like a message.
+            return ApiReply.Status("503");
+        }
     }
 
     /// <summary>Reads a request. If its subject names a message's subject, its body may not select anything itself.</summary>
@@ -60,13 +69,19 @@ internal sealed class DirectGets(
         return ApiReply.Status($"204 EOB\r\n{Progress(pending, previous)}{upTo}");
     }
 
-    private async Task<ApiReply> SendBatchAsync(StreamSettings stream, MessageGetRequest request, byte[] inbox)
+    private async Task<ApiReply> SendBatchAsync(StreamSettings[] streams, MessageGetRequest request, byte[] inbox)
     {
         var (room, previous, pending) = (request.MaxBytes > 0 ? request.MaxBytes : settings.Options.MaxPendingBytes, 0UL, 0UL);
         var scan = request.ToScan() with { MaxBytes = room };
         while (true)
         {
-            var page = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ScanAsync(scan)) ?? new ScanPage([], 0);
+            if (await ScanAsync(streams, scan, isFirst: previous == 0) is not var (stream, page))
+            {
+                return previous == 0 ? ApiReply.Status("503") : End(scan, pending, previous);
+            }
+
+            // All pages of a batch come from one stream.
+            streams = [stream];
             if (previous == 0 && page is { Messages: [], UpTo: 0 })
             {
                 return ApiReply.Status(page.AreTooMany ? "413 Too Many Results" : scan.IsNewestOnly ? "404 No Results" : "404 Message Not Found");
@@ -95,6 +110,19 @@ internal sealed class DirectGets(
             {
                 return End(scan, pending, previous);
             }
+        }
+    }
+
+    /// <summary>Reads a page; null if the streams are gone. A batch whose stream is lost on the way ends early, with messages pending.</summary>
+    private async Task<(StreamSettings Stream, ScanPage Page)?> ScanAsync(StreamSettings[] streams, MessageScan scan, bool isFirst)
+    {
+        try
+        {
+            return await reads.AskInOrderAsync(streams, stream => LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ScanAsync(scan)));
+        }
+        catch (Exception exception) when (!isFirst && DirectReads.IsAway(exception))
+        {
+            return null;
         }
     }
 

@@ -61,7 +61,7 @@ internal sealed partial class JetStreamApi
             Advisories, Counts, replicas);
         Consumers = new ConsumerRequests(Streams, grains, channels, time, Advisories);
         _pulls = new PullQueues(time);
-        _gets = new DirectGets(Streams, grains, stored, Replies, settings, time);
+        _gets = new DirectGets(new DirectReads(Streams.Account, channels, time), grains, stored, Replies, settings, time);
         _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, Advisories, time);
         _restores = new StreamRestores(Streams, grains, stored, Replies, Advisories, time, logger);
     }

@@ -77,12 +77,18 @@ internal sealed record OriginInfo
 
     public IReadOnlyList<TransformConfig>? SubjectTransforms { get; init; }
 
-    public static OriginInfo Of(OriginConfig origin, OriginFigures? figures, DateTimeOffset now) => new()
+    public static OriginInfo Of(OriginConfig origin, OriginFigures? figures, DateTimeOffset now, bool isMirror = false) => new()
     {
         Name = origin.Name,
         Lag = figures?.Lag ?? 0,
         Active = figures is { LastActive: > 0 and var last } ? Math.Max(0, UnixTime.ToNanoseconds(now) - last) : -1,
-        Error = figures is { IsMissing: true } ? ApiErrors.StreamNotFound : null,
+        Error = figures switch
+        {
+            { LacksConsumer: true } => ApiErrors.ConsumerNotFound,
+            { IsMissing: true } => ApiErrors.StreamNotFound,
+            { HasWrongConsumer: true } => isMirror ? ApiErrors.MirrorConsumerRequiresAckFC : ApiErrors.SourceConsumerRequiresAckFC,
+            _ => null,
+        },
         FilterSubject = origin.FilterSubject,
         SubjectTransforms = origin.SubjectTransforms,
     };

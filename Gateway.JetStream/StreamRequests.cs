@@ -102,7 +102,8 @@ internal sealed class StreamRequests(
             return error;
         }
 
-        var change = await account.CreateAsync(SettingsCodec.ToSettings(config, ChannelWishes.ChannelOf(config), UnixTime.ToNanoseconds(Now)));
+        var settings = SettingsCodec.ToSettings(config, ChannelWishes.ChannelOf(config), UnixTime.ToNanoseconds(Now));
+        var change = await account.CreateAsync(OwnWindow.Write(settings, isOwn: true));
         if (change is { Outcome: StreamOutcome.Exists, Stream: { } existing })
         {
             return StreamRules.Repeats(config, SettingsCodec.ConfigOf(existing))
@@ -205,7 +206,7 @@ internal sealed class StreamRequests(
 
         // An unchanged configuration keeps its bytes, by which a cluster in the middle of an upgrade recognises it.
         var isSame = stream.IsCapturing && config.IsSameAs(SettingsCodec.ConfigOf(stream));
-        var change = await account.UpdateAsync(isSame ? settings with { Config = stream.Config } : settings);
+        var change = await account.UpdateAsync(isSame ? settings with { Config = stream.Config } : OwnWindow.Update(stream, settings, Limits));
         if (await FinishAsync(change) is { } refusal)
         {
             return refusal;
@@ -397,7 +398,7 @@ internal sealed class StreamRequests(
             },
             Domain = options.Domain,
             Cluster = DescribeCluster(GroupOf(figures)) ?? new ClusterInfo { Name = clusterName, Leader = serverName },
-            Mirror = config.Mirror is { } mirror ? OriginInfo.Of(mirror, figures?.Origins.FirstOrDefault(), Now) : null,
+            Mirror = config.Mirror is { } mirror ? OriginInfo.Of(mirror, figures?.Origins.FirstOrDefault(), Now, isMirror: true) : null,
             Sources = config.Sources?.Select((source, place) => OriginInfo.Of(source, figures?.Origins.ElementAtOrDefault(place), Now)).ToList(),
             Time = Now,
         };

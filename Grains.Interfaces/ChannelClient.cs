@@ -114,6 +114,12 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
             ? found
             : await CallAsync(channel, () => grains.GetStream(channel.Value).ReadAsync(query));
 
+    /// <summary>Reads a message if this process leads the channel, and asks no other server for it; null otherwise.</summary>
+    public ValueTask<StoredMessage?> TryReadHereAsync(ChannelName channel, MessageQuery query) => locals.Find(channel)?.TryReadAsync(query) ?? default;
+
+    /// <inheritdoc cref="IChannelPorts.IsAbsent"/>
+    public bool IsAbsent(ChannelName channel) => locals.IsAbsent(channel);
+
     /// <summary>Passes acks to a consumer; false if the consumer does not exist or takes no acks.</summary>
     public Task<bool> AcknowledgeAsync(ChannelName channel, string consumer, ConsumerAck[] acks, bool isConfirmed) => AskConsumerAsync(
         channel,

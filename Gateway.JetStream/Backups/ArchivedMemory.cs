@@ -11,6 +11,9 @@ internal sealed record ArchivedMemory
 
     public NextFiring[] Schedules { get; init => field = value ?? []; } = [];
 
+    /// <inheritdoc cref="JetStream.OwnWindow"/>
+    public bool? OwnWindow { get; init; }
+
     public bool IsValid => Array.TrueForAll(Sources, static place => place is { Source.Length: > 0, Sequence: < long.MaxValue })
         && Array.TrueForAll(Schedules, static firing => firing is not null);
 

@@ -250,6 +250,7 @@ internal sealed partial class StreamRestores(
             FirstSequence = 0,
             IsCapturing = backup.Channel is not { IsCapturing: false },
         };
+        wanted = OwnWindow.Write(wanted, backup.Memory?.OwnWindow);
         var created = await streams.Account.CreateAsync(Plain(wanted));
         if (created is not { Outcome: StreamOutcome.Done, Stream: { } stream })
         {

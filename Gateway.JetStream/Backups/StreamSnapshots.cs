@@ -136,7 +136,7 @@ internal sealed class StreamSnapshots(
 
             if (memory is not null)
             {
-                backup.Add(new ArchivedMemory { Sources = memory.Sources, Schedules = memory.Schedules });
+                backup.Add(new ArchivedMemory { Sources = memory.Sources, Schedules = memory.Schedules, OwnWindow = OwnWindow.Read(stream) });
                 await SendGoneIdsAsync(stream, last, backup, chunks);
             }
 

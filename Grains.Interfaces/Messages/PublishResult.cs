@@ -98,6 +98,9 @@ public enum PublishRefusal
 
     /// <summary>A message of an atomic batch would replace an earlier message of the batch; the verdict's detail is the kind of rollup.</summary>
     RollupInBatch,
+
+    /// <summary>The message comes from a stream that is no source of this one any more.</summary>
+    SourceRemoved,
 }
 
 /// <summary>Whether a batch that was not stored may be sent again, under the same number.</summary>

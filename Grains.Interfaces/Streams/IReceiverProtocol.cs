@@ -36,6 +36,12 @@ public interface IReceiverProtocol
     void Republish(StreamSettings stream, ReadOnlySpan<byte> subject, in Record message, ulong previous)
     {
     }
+
+    /// <summary>Whether a stream drops the messages of its sources whose ids it has seen within its duplicate window. None does by default.</summary>
+    bool DeduplicatesSources(StreamSettings stream) => false;
+
+    /// <summary>Whether a consumer is made for a mirror or source to read by. None is by default.</summary>
+    bool SuitsCopies(ConsumerSettings consumer) => false;
 }
 
 /// <summary>

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Unicode;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
 using Orleans.Concurrency;
 using Orleans.Metadata;
 
@@ -175,7 +176,15 @@ public sealed record StreamFigures
 /// </summary>
 [GenerateSerializer, Immutable, Alias("Bayou.MessageQuery")]
 public sealed record MessageQuery(
-    [property: Id(0)] ulong Sequence = 0, [property: Id(1)] string? Subject = null, [property: Id(2)] long Since = 0);
+    [property: Id(0)] ulong Sequence = 0, [property: Id(1)] string? Subject = null, [property: Id(2)] long Since = 0)
+{
+    /// <summary>The <see cref="StoredMessage.Fingerprint"/> of a message that the caller has, and whose content need not be sent; null for none.</summary>
+    [Id(3)] public ulong? Held { get; init; }
+
+    /// <summary>Leaves out the content of the found message if the caller has it.</summary>
+    public StoredMessage Shorten(StoredMessage found) =>
+        Held is { } held && found.Fingerprint() == held ? found with { Headers = [], Payload = [], IsHeld = true } : found;
+}
 
 /// <summary>Selects several messages, in the order of their sequences. Times in Unix nanoseconds.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.MessageScan")]
@@ -234,6 +243,13 @@ public sealed record StoredMessage(
 
     /// <summary>The subject's bytes where they are not UTF-8, so that <see cref="Subject"/> only shows them; otherwise null.</summary>
     [Id(6)] public byte[]? RawSubject { get; init; }
+
+    /// <summary>Whether the content is left out, because it is that of the <see cref="MessageQuery.Held"/> message.</summary>
+    [Id(7)] public bool IsHeld { get; init; }
+
+    /// <summary>Checksums of all that is stored, which are the same in a stream and in its mirror.</summary>
+    public ulong Fingerprint() => ((ulong)Checksum.Crc32C(EncodeSubject(), Sequence) << 32)
+        | Checksum.Crc32C(Payload, Checksum.Crc32C(Headers, (ulong)Timestamp));
 
     /// <summary>The subject as it is stored.</summary>
     public byte[] EncodeSubject() => RawSubject ?? Encoding.UTF8.GetBytes(Subject);

@@ -51,7 +51,14 @@ public sealed record StreamRepublish([property: Id(0)] SubjectMapping Mapping, [
 /// <param name="LastActive">When the origin was last heard from, in Unix nanoseconds; 0 for never.</param>
 /// <param name="IsMissing">Whether the origin does not exist.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.OriginFigures")]
-public sealed record OriginFigures([property: Id(0)] ulong Lag = 0, [property: Id(1)] long LastActive = 0, [property: Id(2)] bool IsMissing = false);
+public sealed record OriginFigures([property: Id(0)] ulong Lag = 0, [property: Id(1)] long LastActive = 0, [property: Id(2)] bool IsMissing = false)
+{
+    /// <summary>Whether the origin lacks the consumer by which it is to be read. <see cref="IsMissing"/> is set too, for older gateways.</summary>
+    [Id(3)] public bool LacksConsumer { get; init; }
+
+    /// <summary>Whether that consumer is not made for copying: see <see cref="IReceiverProtocol.SuitsCopies"/>.</summary>
+    [Id(4)] public bool HasWrongConsumer { get; init; }
+}
 
 /// <summary>Selects the messages that a copying stream wants next.</summary>
 /// <param name="After">The sequence after which to read.</param>
@@ -100,4 +107,10 @@ public sealed record StreamExcerpt([property: Id(0)] StoredMessage[] Messages, [
     /// sequence that the two can have in common.
     /// </summary>
     [Id(3)] public StreamIncarnation? Origin { get; init; }
+
+    /// <summary>Whether <see cref="Last"/> is not beyond the end of the backup from which the answering stream was restored.</summary>
+    [Id(4)] public bool IsRestored { get; init; }
+
+    /// <summary>Whether the messages are jobs, which go once they are reported as stored.</summary>
+    [Id(5)] public bool IsOfWorkQueue { get; init; }
 }

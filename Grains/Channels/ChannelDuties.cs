@@ -18,7 +18,7 @@ internal static class ChannelDuties
         || machine.HasActiveSubscription
         || machine.Mirror == MirrorStage.Copying
         || !machine.Erasing.IsEmpty
-        || (stream is not null && StreamTable.HasFeeds(stream))
+        || StreamCopiers.Copies(stream)
         || (machine.MessageCount > 0 && MayRemove(machine, stream, limits, retention))
         || machine.Consumers.Any(consumer => IsOwed(consumer, machine.LastSequence, now));
 

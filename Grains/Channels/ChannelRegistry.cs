@@ -48,6 +48,9 @@ internal sealed class ChannelRegistry(
     /// <summary>Events of the streams that this silo leads.</summary>
     public StreamEvents Events { get; } = new();
 
+    /// <summary>Messages that this silo is to republish, in a lane for each of some processors.</summary>
+    public RepublishLane[] Republishing { get; } = [.. Enumerable.Range(0, Math.Min(Environment.ProcessorCount, 4)).Select(static _ => new RepublishLane())];
+
     /// <summary>Announces new channels, on this silo or elsewhere.</summary>
     public ChannelArrivals Arrivals { get; } = new();
 
@@ -349,6 +352,7 @@ internal sealed class ChannelRegistry(
             GivenUp = GivenUp,
             Encryption = Encryption,
             Events = Events,
+            Republishing = Republishing[placement.Group.Value % (ulong)Republishing.Length],
             FindRoom = () => findRoom(name.Value, PlacementOf(name)?.Replicas.Count ?? 1),
         };
         channel.Replica.Stopping = IsolatesFaults ? exception => notices.Stopped(name, exception) : null;

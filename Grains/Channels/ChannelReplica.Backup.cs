@@ -1,4 +1,3 @@
-using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Replication;
@@ -32,22 +31,6 @@ public sealed partial class ChannelReplica
         return places.Length == 0 || (await ReachesAsync(last, CommitPatience) && await QueryStreamAsync(stream => stream == tail))
             ? places
             : throw new ReplicaUnavailableException("The messages of the sources are not committed yet.") { Reason = ReplicaUnavailability.Unknown };
-    }
-
-    /// <summary>Puts positions in sources into the log, as for messages that are trimmed.</summary>
-    internal async Task RestoreSourcesAsync(SourcePlace[] places)
-    {
-        var positions = places.DistinctBy(static place => place.Source).ToDictionary(static place => place.Source, static place => place.Sequence);
-        var remains = new Remains { Sources = { positions.Select(static place => new SourcePosition { Source = place.Key, Sequence = place.Value }) } };
-
-        // Nothing is trimmed by it, and whatever is kept for its id stays.
-        remains.KeptFrom = 1;
-        await ProposeAsync(new ChannelCommand { Trim = new Trim { Remains = remains } });
-        await QueryStreamAsync(stream =>
-        {
-            stream.Sources.Load(positions);
-            return true;
-        });
     }
 
     /// <summary>Notes the next times of schedules that are about to be restored. They reach the log with the next batch.</summary>

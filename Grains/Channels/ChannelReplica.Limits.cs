@@ -29,6 +29,17 @@ public sealed partial class ChannelReplica
         }
     }
 
+    /// <summary>Removes the messages whose TTL has run out since the leader's last tick, so that figures do not count them. Any thread.</summary>
+    /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel.</exception>
+    internal async Task ExpireAsync()
+    {
+        if (_stream is { AllowsTtl: true }
+            && await QueryStreamAsync(stream => _services.IsClockTrusted && (_isTurnUnderWay || stream.Timers.NextDue <= NowNanoseconds)))
+        {
+            await RunTimersAsync();
+        }
+    }
+
     private bool IsOverLimits(long now) =>
         (_machine.MessageCount > 1 && Limits.AreExceededBy(_machine.MessageCount, _machine.Bytes)) || StreamTail.MayHaveExcess
         || (_services.IsClockTrusted && (_isTurnUnderWay || StreamTail.Timers.NextDue <= now || _tail!.UntilExpiry(now) == TimeSpan.Zero));

@@ -30,7 +30,6 @@ public sealed partial class ChannelReplica
     /// <summary>State of the stream when this silo ceased to lead it, or the group went to sleep; for as long as nothing was applied since.</summary>
     private StreamTail? _known;
 
-    private RepublishQueue? _republished;
     private Task _removal = Task.CompletedTask;
     private bool _isRemoving;
     private bool _holdsPublish;
@@ -39,12 +38,6 @@ public sealed partial class ChannelReplica
 
     /// <summary>Settings of JetStream clients for the channel; null for a channel of NATS Streaming. Any thread.</summary>
     internal StreamSettings? Stream => _stream;
-
-    /// <summary>As the leader of a stream with a mirror or sources: the progress with each origin. Any thread.</summary>
-    internal OriginFigures[] Feeds { get; set; } = [];
-
-    /// <summary>Messages stored under this leader that wait to be republished. Any thread.</summary>
-    internal RepublishQueue Republished => LazyInitializer.EnsureInitialized(ref _republished);
 
     /// <summary>Whether a backup is being restored into the stream, which gets its subjects and origins only at the end. Any thread.</summary>
     internal bool IsBeingRestored => _stream is { Subjects: [], Mirror: null, Sources: [], IsPromoted: false };
@@ -141,7 +134,7 @@ public sealed partial class ChannelReplica
     internal T? ReadBlank<T>(Func<ChannelStateMachine, T> read)
         where T : class =>
         _replica is { IsAlone: true, IsAwake: false, HasUnapplied: false, IsDamaged: false } && _replica.Membership.Voters.Contains(_replica.Id.Value)
-            && _machine is { LastSequence: 0, IsEnded: false } && _stream is { } stream && !StreamTable.HasFeeds(stream)
+            && _machine is { LastSequence: 0, IsEnded: false } && _stream is { } stream && !StreamCopiers.Copies(stream)
             ? read(_machine)
             : null;
 
@@ -177,7 +170,7 @@ public sealed partial class ChannelReplica
             // Another silo that led meanwhile could have a newer message than what is found here.
             if (HoldsLease && !IsEnded && await MessageLookup.FindAsync(this, query) is var found && HoldsLease)
             {
-                return found;
+                return query.Shorten(found);
             }
         }
         catch (ReplicaUnavailableException)
@@ -312,7 +305,7 @@ public sealed partial class ChannelReplica
         }
 
         read.Settings = _stream!;
-        read.Republish = (sequence, previous) => Republished.Add(sequence, previous);
+        read.Republish = OnRepublishing;
         tail.Begin(read);
         KeepByInterest(read);
         RemoveDone();

@@ -345,6 +345,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         }
 
         _matches?.Tell();
+        PassOnRepublished();
     }
 
     void IReplicatedStateMachine.OnLeading(ulong term)
@@ -477,6 +478,10 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         NoteUse();
         _tail?.OnApplied(batch);
         _matches?.OnStored(batch);
+        if (!_machine.IsEnded)
+        {
+            _republished?.OnApplied(this, batch);
+        }
 
         if (_orders.TryGetValue(batch.Origin, out var order))
         {
@@ -595,7 +600,6 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         }
         else
         {
-            Interlocked.Exchange(ref _republished, null)?.EndAt(_machine.LastSequence);
             _ends.Tell();
         }
     }

@@ -28,10 +28,13 @@ internal abstract class OriginFeed(ChannelReplica channel, StreamSettings stream
 
     protected OriginReader Reader => reader;
 
+    /// <summary>Whether the stream has other settings by now, under which another feed goes on.</summary>
+    public bool IsOutdated => channel.Stream?.Version != stream.Version;
+
     /// <summary>The key under which the log has the position and the marks.</summary>
     protected abstract string Key { get; }
 
-    /// <summary>Copies until it is ended, or until the origin is found to be replaced. Then it has to be run again.</summary>
+    /// <summary>Copies until it is ended or outdated, or until the origin is found to be replaced. Then it has to be run again.</summary>
     public async Task RunAsync(CancellationToken end)
     {
         // The empty query waits until the stream has been read, and so until the entries of earlier leaders are applied.
@@ -48,11 +51,17 @@ internal abstract class OriginFeed(ChannelReplica channel, StreamSettings stream
         {
             // A new copy names no incarnation, so that the origin first tells where the start lies.
             var report = new CopyReport(isNew ? default : _marks.Origin, _lastTimestamp, _marks.PassedTo, stored ?? []);
-            var excerpt = await reader.ReadAsync(after, since, report, isResumed: stored is null).WaitAsync(end);
+            var excerpt = await reader.ReadAsync(after, since, report, isResumed: stored is null, end);
+            if (IsOutdated)
+            {
+                // A change holds from its answer on, and the messages may be newer than that.
+                return;
+            }
+
             if (excerpt.Origin is { } found && found != report.Origin)
             {
                 after = since == 0 ? after : excerpt.Last;
-                if (!await TryAdoptAsync(found, after, Math.Min(after, excerpt.Last), isNew))
+                if (!await TryAdoptAsync(found, after, excerpt, isNew))
                 {
                     return;
                 }
@@ -63,8 +72,9 @@ internal abstract class OriginFeed(ChannelReplica channel, StreamSettings stream
             {
                 // The consumer's filter may be changed, so a later run must not report again what the origin has been told by now.
                 await PassAsync(origin.Consumer.Length > 0 ? after : 0);
-                (after, stored, var isFull) = await CopyAsync(excerpt);
-                await Task.Delay(isFull ? FullPause : TimeSpan.Zero, time, end);
+                var step = await CopyAsync(excerpt);
+                (after, stored) = (step.After, step.StoredUpTo(origin.Consumer.Length > 0 ? ulong.MaxValue : _marks.PassedTo));
+                await Task.Delay(step.IsHeldUp ? FullPause : TimeSpan.Zero, time, end);
             }
 
             (isNew, since) = (false, 0);
@@ -102,11 +112,11 @@ internal abstract class OriginFeed(ChannelReplica channel, StreamSettings stream
 
     /// <summary>
     /// Meets an incarnation of the origin that the log does not name. True if it has what was copied so far, as after an upgrade or the restore of a current
-    /// backup. Otherwise the copy begins again at the end of what they have in <paramref name="common"/>.
+    /// backup. Otherwise the copy begins again at the end of what they have in common.
     /// </summary>
-    private async Task<bool> TryAdoptAsync(StreamIncarnation found, ulong after, ulong common, bool isNew)
+    private async Task<bool> TryAdoptAsync(StreamIncarnation found, ulong after, StreamExcerpt answer, bool isNew)
     {
-        var known = _marks.Origin;
+        var (known, common) = (_marks.Origin, Math.Min(after, answer.Last));
         var isAnother = known != default && known != found && (known.Created != found.Created || found.Created == 0);
         if (!isAnother && (isNew || common == after))
         {
@@ -114,85 +124,69 @@ internal abstract class OriginFeed(ChannelReplica channel, StreamSettings stream
             return true;
         }
 
-        // Without a time it is not known where an earlier state ends and its new messages begin. Copies that come twice are better than none.
-        var resume = isAnother || _lastTimestamp == 0 ? 0 : common;
-        await channel.RemoveAsync(tail =>
-        {
-            tail.Sources.Mark(Key, new CopyMarks(found, resume, From: tail.Messages.NextSequence), resume);
-            return 0;
-        });
+        // Where neither side knows where the earlier state ends and new messages begin, copies that come twice are better than none.
+        var resume = isAnother || (_lastTimestamp == 0 && !answer.IsRestored) ? 0 : common;
+        await MarkAsync(tail => new CopyMarks(found, resume, From: tail.Messages.NextSequence), resume);
         _lastTimestamp = 0;
         channel.Report(new StreamEvent(stream.Name, StreamEventKind.OriginReplaced, reader.Origin.Name, resume + 1));
         return false;
     }
 
-    /// <summary>Stores an excerpt. Returns the new position, the messages to report one by one, and whether there was no room for more.</summary>
-    private async Task<(ulong After, SequenceRange[] Stored, bool IsFull)> CopyAsync(StreamExcerpt excerpt)
+    /// <summary>Stores an excerpt, and has the log note what it passes over.</summary>
+    private async Task<CopyStep> CopyAsync(StreamExcerpt excerpt)
     {
-        var (taken, converted, aside) = (new List<StoredMessage>(), new List<StoredMessage>(), new List<(ulong Sequence, string Reason)>());
-        foreach (var message in excerpt.Messages)
+        var step = new CopyStep(excerpt.Last);
+        var offered = await SortAsync(excerpt, step);
+        await PassAsync(step.PassedTo);
+        step.Settle(offered.Length == 0 ? [] : await AppendAsync(offered));
+        _lastTimestamp = step.LastStored?.Timestamp ?? _lastTimestamp;
+
+        // No stored message shows a position behind the last one.
+        await PassAsync(step.PassedTo, step.PassedTo > (step.LastStored?.Sequence ?? 0) ? PositionToLog(step.PassedTo) : null);
+        foreach (var (sequence, reason) in step.Aside)
         {
-            var copy = Convert(message);
-            if (FindObstacle(message, copy) is { } reason)
+            channel.Report(StreamEvent.SetAside(stream.Name, reader.Origin.Name, sequence, reason));
+        }
+
+        return step;
+    }
+
+    /// <summary>Converts the messages of an excerpt, and sets aside those that cannot be stored.</summary>
+    private async Task<StoredMessage[]> SortAsync(StreamExcerpt excerpt, CopyStep step)
+    {
+        var converted = Array.ConvertAll(excerpt.Messages, Convert);
+
+        // A stream of interest drops at once what no reader wants. A job would then be in neither stream.
+        var areWanted = excerpt.IsOfWorkQueue && stream.Retention == StreamRetention.Interest && converted.Length > 0
+            ? await channel.QueryStreamAsync(tail => Array.ConvertAll(converted, message => tail.Interest?.IsWanted(message.EncodeSubject()) != false))
+            : null;
+        var offered = new List<StoredMessage>(converted.Length);
+        foreach (var (place, message) in excerpt.Messages.Index())
+        {
+            if ((areWanted?[place] == false ? "no consumer wants it" : FindObstacle(message, converted[place])) is { } reason)
             {
-                aside.Add((message.Sequence, reason));
+                step.SetAside(message.Sequence, reason);
             }
             else
             {
-                taken.Add(message);
-                converted.Add(copy);
+                step.Take(message);
+                offered.Add(converted[place]);
             }
         }
 
-        await PassAsync(aside.LastOrDefault().Sequence);
-        var verdicts = converted.Count == 0 ? [] : await AppendAsync([.. converted]);
-        var (after, isFull) = (excerpt.Last, false);
-        if (Array.FindIndex(verdicts, static verdict => verdict.Reason != PublishRefusal.Duplicate) is >= 0 and var first)
-        {
-            // All behind a refused message are refused with it, and come again.
-            var refused = taken[verdicts[first].Place].Sequence;
-            isFull = verdicts[first].Reason != PublishRefusal.CounterBroken;
-            after = isFull ? refused - 1 : refused;
-            aside.RemoveAll(message => message.Sequence > refused);
-            aside.AddRange(isFull ? [] : [(refused, "the counter of its subject is broken")]);
-        }
-
-        var notStored = verdicts.Select(verdict => taken[verdict.Place].Sequence).ToHashSet();
-        taken.RemoveAll(message => notStored.Contains(message.Sequence));
-        _lastTimestamp = taken.Count > 0 ? taken[^1].Timestamp : _lastTimestamp;
-        var passed = Math.Max(aside.LastOrDefault().Sequence, notStored.Where(sequence => sequence <= after).DefaultIfEmpty().Max());
-        if (passed > (taken.LastOrDefault()?.Sequence ?? 0))
-        {
-            await MarkAsync(_marks with { PassedTo = Math.Max(_marks.PassedTo, passed) }, PositionToLog(passed));
-        }
-
-        await PassAsync(passed);
-        if (aside is [var (sequence, why), ..])
-        {
-            channel.Report(StreamEvent.SetAside(stream.Name, reader.Origin.Name, sequence, why, aside.Count));
-        }
-
-        var stored = new RangeSet();
-        foreach (var message in taken.Where(message => message.Sequence <= _marks.PassedTo || reader.Origin.Consumer.Length > 0))
-        {
-            stored.Add(new SequenceRange(message.Sequence, message.Sequence));
-        }
-
-        return (after, [.. stored.Ranges], isFull);
+        return [.. offered];
     }
 
-    private Task PassAsync(ulong sequence) => sequence > _marks.PassedTo ? MarkAsync(_marks with { PassedTo = sequence }) : Task.CompletedTask;
+    private Task PassAsync(ulong sequence, ulong? position = null) => MarkAsync(_marks with { PassedTo = Math.Max(_marks.PassedTo, sequence) }, position);
 
-    private async Task MarkAsync(CopyMarks marks, ulong? position = null)
+    private Task MarkAsync(CopyMarks marks, ulong? position = null) =>
+        marks == _marks && position is null ? Task.CompletedTask : MarkAsync(_ => marks, position);
+
+    /// <summary>Logs the marks that <paramref name="make"/> gives at the moment of the proposal, and a position that no message shows.</summary>
+    private async Task MarkAsync(Func<StreamTail, CopyMarks> make, ulong? position)
     {
-        if (marks != _marks || position is not null)
-        {
-            await channel.RemoveAsync(tail =>
-            {
-                tail.Sources.Mark(Key, marks, position);
-                return 0;
-            });
-            _marks = marks;
-        }
+        var marks = _marks;
+        await channel.LogSourcesAsync(tail => tail.Sources.Mark(Key, marks = make(tail), position));
+        _marks = marks;
     }
 }

@@ -6,7 +6,8 @@ using Bayou.Records;
 namespace Bayou.Grains.Feeds;
 
 /// <summary>Reads the messages of another stream from its leader, and maps their subjects for this stream.</summary>
-internal sealed class OriginReader(string stream, StreamOrigin origin, IGrainFactory grains, TimeProvider time, Action<OriginFigures> show)
+internal sealed class OriginReader(
+    string stream, StreamOrigin origin, IGrainFactory grains, TimeProvider time, Func<ConsumerSettings, bool> suitsCopies, Action<OriginFigures> show)
 {
     private readonly string[] _filters = origin.Filters;
 
@@ -14,6 +15,7 @@ internal sealed class OriginReader(string stream, StreamOrigin origin, IGrainFac
         [.. origin.Mappings.Where(static mapping => mapping.Destination.Length > 0).Select(static mapping => SubjectTransform.Of(mapping))];
 
     private string? _channel;
+    private bool _hasWrongConsumer;
 
     public StreamOrigin Origin => origin;
 
@@ -22,22 +24,22 @@ internal sealed class OriginReader(string stream, StreamOrigin origin, IGrainFac
     /// <param name="since">The time from which to read, in place of the position; 0 for none.</param>
     /// <param name="report">What is stored of the messages up to there.</param>
     /// <param name="isResumed">Whether the position is that of an earlier run, which may not have reported its last messages.</param>
-    /// <exception cref="InvalidOperationException">There is no such stream, or no such consumer.</exception>
-    public async Task<StreamExcerpt> ReadAsync(ulong after, long since, CopyReport report, bool isResumed)
+    /// <param name="end">Ends the wait for the origin.</param>
+    /// <exception cref="InvalidOperationException">There is no such stream, or no consumer that suits.</exception>
+    public async Task<StreamExcerpt> ReadAsync(ulong after, long since, CopyReport report, bool isResumed, CancellationToken end)
     {
-        _channel ??= (await grains.GetGrain<IStreamsGrain>(0).FindAsync(origin.KeyBeside(stream)))?.Channel;
-        var excerpt = _channel is null ? null
-            : origin.Consumer.Length > 0 ? await ReadByConsumerAsync(grains.GetStream(_channel), after, report, isResumed)
-            : await grains.GetStream(_channel).CopyAsync(new ExcerptRequest(after, since, _filters, origin.CopierOf(stream)) { Report = report });
-        if (excerpt is null)
-        {
-            _channel = null;
-            show(new OriginFigures(IsMissing: true));
-            throw new InvalidOperationException($"There is no stream {origin.Name}.");
-        }
-
-        show(new OriginFigures(excerpt.PendingCount, UnixTime.ToNanoseconds(time.GetUtcNow())));
+        // A new origin has no leader for a moment, and an old one gets another now and then.
+        var excerpt = await LeaderCalls.RetryAsync(time, TryReadAsync, end) ?? throw Fail(new(IsMissing: true), $"There is no stream {origin.Name}.");
+        show(new OriginFigures(excerpt.PendingCount, UnixTime.ToNanoseconds(time.GetUtcNow())) { HasWrongConsumer = _hasWrongConsumer });
         return excerpt;
+
+        async Task<StreamExcerpt?> TryReadAsync()
+        {
+            _channel ??= (await grains.GetGrain<IStreamsGrain>(0).FindAsync(origin.KeyBeside(stream)))?.Channel;
+            return _channel is null ? null
+                : origin.Consumer.Length > 0 ? await ReadByConsumerAsync(grains.GetStream(_channel), after, report, isResumed)
+                : await grains.GetStream(_channel).CopyAsync(new ExcerptRequest(after, since, _filters, origin.CopierOf(stream)) { Report = report });
+        }
     }
 
     /// <summary>A message under the subject that the origin's transforms give it.</summary>
@@ -57,11 +59,21 @@ internal sealed class OriginReader(string stream, StreamOrigin origin, IGrainFac
     /// <summary>Reads what a prepared consumer selects, and moves that consumer up to the position. The report is what acknowledges.</summary>
     private async Task<StreamExcerpt?> ReadByConsumerAsync(IStreamGrain source, ulong after, CopyReport report, bool isResumed)
     {
-        if (await source.InspectConsumersAsync(origin.Consumer) is not [var consumer])
+        if (await source.InspectConsumersAsync(origin.Consumer) is not { } consumers)
         {
-            _channel = null;
-            show(new OriginFigures(IsMissing: true));
-            throw new InvalidOperationException($"Stream {origin.Name} has no consumer {origin.Consumer}.");
+            return null;
+        }
+
+        if (consumers is not [var consumer])
+        {
+            throw Fail(new(IsMissing: true) { LacksConsumer = true }, $"Stream {origin.Name} has no consumer {origin.Consumer}.");
+        }
+
+        // Such a consumer may have clients, whose messages a copy would take away. Earlier versions read by any, and what they have begun goes on.
+        _hasWrongConsumer = !suitsCopies(consumer.Settings);
+        if (_hasWrongConsumer && after == 0)
+        {
+            throw Fail(new() { HasWrongConsumer = true }, $"Consumer {origin.Consumer} of stream {origin.Name} needs the ack policy flow_control.");
         }
 
         var reported = Math.Max(report.PassedTo, consumer.AckFloor);
@@ -74,5 +86,13 @@ internal sealed class OriginReader(string stream, StreamOrigin origin, IGrainFac
         }
 
         return excerpt;
+    }
+
+    /// <summary>Shows why the origin cannot be read, and has the next try look for it again.</summary>
+    private InvalidOperationException Fail(OriginFigures figures, string reason)
+    {
+        _channel = null;
+        show(figures);
+        return new InvalidOperationException(reason);
     }
 }

@@ -1,5 +1,5 @@
+using System.Runtime.CompilerServices;
 using System.Text;
-using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
@@ -7,64 +7,97 @@ using Bayou.Records;
 
 namespace Bayou.Grains.Feeds;
 
-/// <summary>Republishes the messages of a stream once they are stored. Runs on the stream's leader.</summary>
-internal sealed class Republisher(ChannelReplica channel, StreamSettings stream, IReadOnlyList<IReceiverProtocol> protocols)
+/// <summary>Republishes the stored messages of one lane, each under the settings that its stream had when it was accepted.</summary>
+internal sealed class Republisher(RepublishLane lane, IReadOnlyList<IReceiverProtocol> protocols)
 {
-    /// <summary>How long to wait for a message before looking again.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private readonly ConditionalWeakTable<StreamRepublish, SubjectTransform> _transforms = [];
 
-    private readonly SubjectTransform _transform = SubjectTransform.Of(stream.Republish!.Mapping);
-    private readonly RepublishQueue _due = channel.Republished;
-
-    /// <summary>Republishes until it is ended, and then what is stored by then: the next leader does not know of it.</summary>
+    /// <summary>Republishes until it is ended, and then what is stored by then: no other silo would.</summary>
     public async Task RunAsync(CancellationToken end)
     {
-        using var reader = new RecordReader(channel.OpenReader());
-        while (true)
+        while (!end.IsCancellationRequested)
         {
-            var isOver = end.IsCancellationRequested;
-            var last = channel.LastSequence;
-            for (; _due.TryPeek(last, out var next); _due.RemoveFirst())
-            {
-                // A message that was replaced meanwhile can usually still be read from the log.
-                if (reader.TryRead(next.Sequence, out var record) && Publish(record, next.Previous) is { } reason)
-                {
-                    channel.Report(StreamEvent.SetAside(stream.Name, origin: null, next.Sequence, $"it cannot be republished: {reason}"));
-                }
-            }
+            await lane.WaitAsync(end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+            PublishWaiting();
+        }
+    }
 
-            if (isOver)
+    public void PublishWaiting()
+    {
+        while (lane.Take() is { } due)
+        {
+            if (due.Batch is { } batch)
             {
-                return;
+                PublishHeld(due, batch);
             }
+            else
+            {
+                PublishFromLog(due);
+            }
+        }
+    }
 
-            await ((Task)channel.ReachesAsync(last + 1, Patience)).WaitAsync(end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private static void SetAside(DueBatch due, ulong sequence, string? reason)
+    {
+        if (reason is not null)
+        {
+            due.Channel.Report(StreamEvent.SetAside(due.Stream.Name, origin: null, sequence, $"it cannot be republished: {reason}"));
+        }
+    }
+
+    private void PublishHeld(DueBatch due, in RecordBatch batch)
+    {
+        var place = 0;
+        foreach (var record in batch)
+        {
+            if (place < due.Messages.Length && record.Sequence == due.Messages[place].Sequence)
+            {
+                SetAside(due, record.Sequence, Publish(due, record, due.Messages[place++].Previous));
+            }
+        }
+    }
+
+    private void PublishFromLog(DueBatch due)
+    {
+        using var reader = new RecordReader(due.Channel.OpenReader());
+        foreach (var (sequence, previous) in due.Messages)
+        {
+            try
+            {
+                SetAside(due, sequence, reader.TryRead(sequence, out var record) ? Publish(due, record, previous) : "it was removed meanwhile");
+            }
+            catch (Exception exception)
+            {
+                // Waiting for a repair would hold up the other streams of the lane.
+                SetAside(due, sequence, exception.Message);
+            }
         }
     }
 
     /// <summary>Republishes one message; returns why it cannot be.</summary>
-    private string? Publish(in Record record, ulong previous)
+    private string? Publish(DueBatch due, in Record record, ulong previous)
     {
-        if (!_transform.TryApply(channel.Subjects.Of(record), out var subject))
-        {
-            return null;
-        }
-
-        if (NewRecord.CheckSubject(subject) is not RecordFault.None and var fault)
-        {
-            return fault.Describe();
-        }
-
-        if (!ChannelPattern.IsValid(Encoding.UTF8.GetString(subject)))
-        {
-            return RecordFault.SubjectInvalid.Describe();
-        }
-
         try
         {
+            var transform = _transforms.GetValue(due.Stream.Republish!, static republish => SubjectTransform.Of(republish.Mapping));
+            if (!transform.TryApply(due.Channel.Subjects.Of(record), out var subject))
+            {
+                return null;
+            }
+
+            if (NewRecord.CheckSubject(subject) is not RecordFault.None and var fault)
+            {
+                return fault.Describe();
+            }
+
+            if (!ChannelPattern.IsValid(Encoding.UTF8.GetString(subject)))
+            {
+                return RecordFault.SubjectInvalid.Describe();
+            }
+
             foreach (var protocol in protocols)
             {
-                protocol.Republish(stream, subject, record, previous);
+                protocol.Republish(due.Stream, subject, record, previous);
             }
 
             return null;

@@ -7,8 +7,8 @@ using Bayou.Replication;
 
 namespace Bayou.Grains.Feeds;
 
-/// <summary>Appends the messages of a source stream as if they were published here.</summary>
-internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, OriginReader reader, TimeProvider time)
+/// <summary>Appends the messages of a source stream as if they were published here. Their ids count only if it <c>deduplicates</c>.</summary>
+internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, OriginReader reader, TimeProvider time, bool deduplicates)
     : OriginFeed(channel, stream, reader, time)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
@@ -31,7 +31,7 @@ internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, 
     {
         var copy = Reader.Transform(message);
         copy = _transform?.TryApply(copy.EncodeSubject(), out var subject) == true ? copy.WithSubject(subject) : copy;
-        return copy with { Headers = SourceHeader.Write(message.Headers, Reader.Origin, message.Sequence, Stream.IsCounter ? message.Subject : null) };
+        return copy with { Headers = SourceHeader.Write(message.Headers, Reader.Origin, message.Sequence, message.Subject) };
     }
 
     protected override async Task<PublishVerdict[]> AppendAsync(StoredMessage[] messages)
@@ -39,7 +39,7 @@ internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, 
         var builder = new RecordBatchBuilder(Channel.Encryption);
         foreach (var message in messages)
         {
-            StreamCopy.Add(builder, message);
+            StreamCopy.Add(builder, message, withId: deduplicates);
         }
 
         var appended = Channel.Enqueue(new BatchBytes(builder.Build(origin: 0, batchNumber: 0)));

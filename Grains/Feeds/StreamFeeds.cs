@@ -13,8 +13,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Feeds;
 
 /// <summary>
-/// Background work of streams: mirrors, sources and republishing. Each stream's leader does it, and a new leader goes on from what is stored. Checks for work
-/// when channels change, and once a second.
+/// Background work of streams: mirrors, sources and republishing. Each stream's leader copies, and a new leader goes on from what is stored. Checks for work
+/// when channels change or get their leader here, and once a second.
 /// </summary>
 public sealed partial class StreamFeeds(
     ReplicaHost host, IGrainFactory grains, IEnumerable<IReceiverProtocol> protocols, IHostApplicationLifetime application, TimeProvider time,
@@ -27,36 +27,58 @@ public sealed partial class StreamFeeds(
 
     private readonly IReadOnlyList<IReceiverProtocol> _protocols = [.. protocols];
     private readonly Dictionary<GroupId, Running> _running = [];
+    private TaskCompletionSource _woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         // End the feeds before the silo stops, because the silo waits for calls that are under way.
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, application.ApplicationStopping);
         var announcing = AnnounceAsync(end.Token);
+
+        // A server that stops still stores messages until it has handed its streams over.
+        var republishing = Task.WhenAll(host.Registry.Republishing.Select(lane => new Republisher(lane, _protocols).RunAsync(stoppingToken)));
+        host.ChannelLed += OnLed;
         try
         {
             while (true)
             {
                 await Task.Delay(ShortestPause, time, end.Token);
+                var woken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                Interlocked.Exchange(ref _woken, woken);
                 var changed = host.Registry.Changed;
-                Look();
-                var ending = _running.Values.Where(static running => running.IsOver).Select(static running => running.Feeds);
-                await Task.WhenAny([changed, Task.Delay(Pause, time, end.Token), .. ending]);
+                if (Look())
+                {
+                    var ending = _running.Values.Where(static running => running.End.IsCancellationRequested).Select(static running => running.Feeds);
+                    await Task.WhenAny([changed, woken.Task, Task.Delay(Pause, time, end.Token), .. ending]);
+                }
             }
         }
         finally
         {
+            host.ChannelLed -= OnLed;
             foreach (var running in _running.Values)
             {
                 await running.End.CancelAsync();
             }
 
+            await republishing;
             await announcing;
         }
     }
 
-    private void Look()
+    private void OnLed(ChannelReplica channel)
     {
+        if (StreamCopiers.Copies(channel.Stream))
+        {
+            Volatile.Read(ref _woken).TrySetResult();
+        }
+    }
+
+    /// <summary>Ends and begins feeds. False if a stream has yet to get its newest settings from its worker, which tells no one.</summary>
+    private bool Look()
+    {
+        var isSettled = true;
+
         // New feeds begin only when the former ones have ended: two at a time would repeat messages, or change their order.
         foreach (var (group, running) in _running.Where(static pair => pair.Value.IsOver).ToList())
         {
@@ -68,13 +90,24 @@ public sealed partial class StreamFeeds(
             }
         }
 
-        foreach (var channel in host.Registry.Streams.WithFeeds.Select(stream => host.FindChannel(new ChannelName(StreamChannels.ChannelOf(stream)))))
+        foreach (var newest in host.Registry.Streams.WithFeeds)
         {
-            if (channel is { IsLeading: true, IsEnded: false, Stream: { } stream } && StreamTable.HasFeeds(stream) && !_running.ContainsKey(channel.Group))
+            if (host.FindChannel(new ChannelName(StreamChannels.ChannelOf(newest))) is not { IsLeading: true, IsEnded: false } channel)
             {
-                _running.Add(channel.Group, Begin(channel, stream));
+                continue;
+            }
+
+            if (channel.Stream?.Version != newest.Version || _running.GetValueOrDefault(channel.Group) is { IsOver: true, End.IsCancellationRequested: false })
+            {
+                isSettled = false;
+            }
+            else if (!_running.ContainsKey(channel.Group))
+            {
+                _running.Add(channel.Group, Begin(channel, newest));
             }
         }
+
+        return isSettled;
     }
 
     private Running Begin(ChannelReplica channel, StreamSettings stream)
@@ -84,22 +117,21 @@ public sealed partial class StreamFeeds(
         var origins = stream.Mirror is { } mirror ? [mirror] : stream.Sources;
         OriginFigures[] figures = [.. origins.Select(static _ => new OriginFigures())];
         channel.Feeds = figures;
+        var deduplicates = stream.Sources.Length > 0 && _protocols.Any(protocol => protocol.DeduplicatesSources(stream));
         var feeds = new List<Task>();
-        for (var i = 0; i < origins.Length; i++)
+        foreach (var (place, origin) in origins.Index())
         {
-            var place = i;
-            var reader = new OriginReader(stream.Name, origins[i], grains, time, news => figures[place] = news);
-            OriginFeed feed = stream.Mirror is null ? new SourceFeed(channel, stream, reader, time) : new MirrorFeed(channel, stream, reader, time);
-            feeds.Add(RunAsync(stream.Name, feed.RunAsync, end.Token));
-        }
-
-        if (stream.Republish is not null)
-        {
-            feeds.Add(RunAsync(stream.Name, new Republisher(channel, stream, _protocols).RunAsync, end.Token));
+            var reader = new OriginReader(stream.Name, origin, grains, time, SuitsCopies, news => figures[place] = news);
+            OriginFeed feed = stream.Mirror is null
+                ? new SourceFeed(channel, stream, reader, time, deduplicates)
+                : new MirrorFeed(channel, stream, reader, time);
+            feeds.Add(RunAsync(stream.Name, origin.KeyBeside(stream.Name), feed, end.Token));
         }
 
         return new Running(channel, stream.Version, end, listening, Task.WhenAll(feeds));
     }
+
+    private bool SuitsCopies(ConsumerSettings consumer) => _protocols.Any(protocol => protocol.SuitsCopies(consumer));
 
     private async Task AnnounceAsync(CancellationToken end)
     {
@@ -121,15 +153,16 @@ public sealed partial class StreamFeeds(
         }
     }
 
-    /// <summary>Runs a feed until it is cancelled, and retries after every failure. A repeated failure is logged once.</summary>
-    private async Task RunAsync(string stream, Func<CancellationToken, Task> feed, CancellationToken end)
+    /// <summary>Runs a feed until it is cancelled or outdated, and retries after every failure. A repeated failure is logged once.</summary>
+    private async Task RunAsync(string stream, string origin, OriginFeed feed, CancellationToken end)
     {
         var trouble = "";
-        while (!end.IsCancellationRequested)
+        while (!end.IsCancellationRequested && !feed.IsOutdated)
         {
+            var known = host.Registry.Streams.Find(origin);
             try
             {
-                await feed(end);
+                await feed.RunAsync(end);
             }
             catch (OperationCanceledException) when (end.IsCancellationRequested)
             {
@@ -143,8 +176,19 @@ public sealed partial class StreamFeeds(
                     LogTrouble(stream, trouble);
                 }
 
-                await Task.Delay(Pause, time, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await PauseAsync(origin, known, end);
             }
+        }
+    }
+
+    /// <summary>Pauses after a failure, but only until the origin is created, changed or deleted: its first messages may not live long.</summary>
+    private async Task PauseAsync(string origin, StreamSettings? known, CancellationToken end)
+    {
+        var pause = Task.Delay(Pause, time, end);
+        for (var changed = host.Registry.Changed; !pause.IsCompleted && host.Registry.Streams.Find(origin)?.Version == known?.Version;
+            changed = host.Registry.Changed)
+        {
+            await Task.WhenAny(pause, changed);
         }
     }
 

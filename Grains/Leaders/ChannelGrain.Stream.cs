@@ -36,7 +36,7 @@ public sealed partial class ChannelGrain : IStreamGrain
     });
 
     public Task<StoredMessage?> ReadAsync(MessageQuery query) =>
-        AskStreamAsync(async channel => (StoredMessage?)await MessageLookup.FindAsync(channel, query), underLease: true);
+        AskStreamAsync(async channel => (StoredMessage?)query.Shorten(await MessageLookup.FindAsync(channel, query)), underLease: true);
 
     public Task<ScanPage?> ScanAsync(MessageScan scan) =>
         AskStreamAsync(async channel => (ScanPage?)await MessageScans.ReadAsync(channel, scan), underLease: true);
@@ -53,8 +53,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         var after = request.Since == 0 ? request.After : StreamExcerpts.FindBefore(channel, request.Since);
         if (request.Report is { } report && report.Origin != origin)
         {
-            var common = report.LastTimestamp > 0 ? StreamExcerpts.FindBefore(channel, report.LastTimestamp + 1) : channel.LastSequence;
-            return new StreamExcerpt([], Math.Min(after, common), channel.CountAfter(Math.Min(after, common))) { Origin = origin };
+            return await StreamExcerpts.IntroduceAsync(channel, origin, report, after);
         }
 
         if (request.Copier.Length > 0 || request.Consumer is not null)
@@ -63,8 +62,8 @@ public sealed partial class ChannelGrain : IStreamGrain
         }
 
         // A consumer is moved on after the answer, which therefore does not wait.
-        await channel.ReachesAsync(after + 1, request is { Consumer: not null, Report.Stored.Length: > 0 } ? TimeSpan.Zero : StreamPatience);
-        return (StreamExcerpt?)(StreamExcerpts.Read(channel, after, request.Filters) with { Origin = origin });
+        await channel.WaitForMessageAsync(after, request is { Consumer: not null, Report.Stored.Length: > 0 } ? TimeSpan.Zero : StreamPatience);
+        return channel.IsEnded ? null : StreamExcerpts.Read(channel, after, request.Filters) with { Origin = origin };
     });
 
     public Task<ulong?> PurgeAsync(StreamPurge purge) => AskStreamAsync(async channel =>
@@ -104,7 +103,7 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<bool?> RestoreSourcesAsync(SourcePlace[] sources) => AskStreamAsync(async channel =>
     {
-        await channel.RestoreSourcesAsync(sources);
+        await channel.LogSourcesAsync(stream => stream.Sources.Restore(sources));
         return (bool?)true;
     });
 
@@ -117,6 +116,11 @@ public sealed partial class ChannelGrain : IStreamGrain
         if (copy.Last < last)
         {
             await copy.SkipAsync(last, lastTime);
+        }
+
+        if (channel.Stream is not null)
+        {
+            await channel.LogSourcesAsync(stream => stream.Sources.Mark(new RestoreMark(channel.Group.Value, copy.Last)));
         }
 
         var account = ChannelKey.Parse(Name.Value);

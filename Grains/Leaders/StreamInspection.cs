@@ -17,11 +17,7 @@ internal static class StreamInspection
     /// <summary>The caller has made sure that this silo leads the channel and knows its newest settings.</summary>
     public static async Task<StreamFigures> ReadAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, StreamQuestion question)
     {
-        if (question.FollowsChange)
-        {
-            await channel.EnforceLimitsAsync();
-        }
-
+        await (question.FollowsChange ? channel.EnforceLimitsAsync() : channel.ExpireAsync());
         await channel.WhenRemovedAsync();
         await channel.FinishPromotionAsync();
         var sources = question.WantsMemory && channel.Stream is not null ? await channel.ReadSourcesAsync() : null;

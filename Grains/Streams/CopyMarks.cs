@@ -27,3 +27,19 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
         new() { Source = $"{key}\nfrom", Sequence = From },
     ];
 }
+
+/// <summary>
+/// Where the backup ended from which a stream was restored: copies of an earlier incarnation have nothing in common with it beyond. Kept in the log like the
+/// <see cref="CopyMarks"/>.
+/// </summary>
+/// <param name="Group">The incarnation that the restore has made. Backups of the stream take the mark along, where it does not count.</param>
+/// <param name="Last">The last sequence of the backup.</param>
+internal readonly record struct RestoreMark(ulong Group, ulong Last)
+{
+    private const string GroupKey = "\nrestored as";
+    private const string LastKey = "\nrestored to";
+
+    public static RestoreMark Read(IReadOnlyDictionary<string, ulong> logged) => new(logged.GetValueOrDefault(GroupKey), logged.GetValueOrDefault(LastKey));
+
+    public SourcePosition[] ToRecords() => [new() { Source = GroupKey, Sequence = Group }, new() { Source = LastKey, Sequence = Last }];
+}

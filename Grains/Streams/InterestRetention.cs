@@ -44,6 +44,17 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     {
         set
         {
+            // Like a consumer, a copy that leaves a stream of interest takes along what only it wanted.
+            foreach (var (_, need) in _copiers.ExceptBy(value.Select(static copier => copier.Name), static known => known.Key))
+            {
+                if (stream.Settings.Retention == StreamRetention.Interest)
+                {
+                    var all = new RangeSet();
+                    all.Add(new SequenceRange(1, machine.LastSequence));
+                    _finished.Add(new Finished(need.Filter, all, By: null));
+                }
+            }
+
             _copiers = value.DistinctBy(static copier => copier.Name).ToDictionary(
                 static copier => copier.Name, copier => _copiers.GetValueOrDefault(copier.Name) ?? new Need(FilterOf(copier.Filters), subscription: null),
                 StringComparer.Ordinal);

@@ -4,8 +4,8 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// The header <c>Nats-Stream-Source: ORDERS 7 orders.* &gt;</c> names a message's source stream and its sequence there. A stream thus learns its position in
-/// each source from its own messages.
+/// The header <c>Nats-Stream-Source: ORDERS 7 orders.* &gt; orders.eu</c> names a message's source stream, and its sequence and subject there. A stream thus
+/// learns its position in each source from its own messages.
 /// </summary>
 internal static class SourceHeader
 {
@@ -34,13 +34,12 @@ internal static class SourceHeader
 
     /// <summary>
     /// Copies headers and adds the source header. Drops an earlier source header, and the expectations and batch headers that were meant for the other stream.
-    /// A counter needs the <paramref name="subject"/> there too.
     /// </summary>
-    public static byte[] Write(ReadOnlySpan<byte> headers, StreamOrigin origin, ulong sequence, string? subject = null)
+    public static byte[] Write(ReadOnlySpan<byte> headers, StreamOrigin origin, ulong sequence, string subject)
     {
         var line = string.Create(
             CultureInfo.InvariantCulture,
-            $"Nats-Stream-Source: {origin.Name} {sequence}{origin.Key.AsSpan(origin.Name.Length)}{(subject is null ? "" : " ")}{subject}\r\n");
+            $"Nats-Stream-Source: {origin.Name} {sequence}{origin.Key.AsSpan(origin.Name.Length)} {subject}\r\n");
         return HeaderBlock.Rewrite(headers, line, "Nats-Stream-Source:", "Nats-Expected-", "Nats-Batch-");
     }
 }

@@ -38,6 +38,17 @@ internal sealed class SourcePositions
         }
     }
 
+    /// <summary>Has the positions and marks of a backup written into the log.</summary>
+    public void Restore(SourcePlace[] places)
+    {
+        var positions = places.DistinctBy(static place => place.Source).ToDictionary(static place => place.Source, static place => place.Sequence);
+        _news.AddRange(positions.Select(static place => new SourcePosition { Source = place.Key, Sequence = place.Value }));
+        Load(positions);
+    }
+
+    /// <summary>Has the end of the stream's own backup written into the log.</summary>
+    public void Mark(RestoreMark mark) => _news.AddRange(mark.ToRecords());
+
     /// <summary>Whether a message between two sequences is the only record of a position.</summary>
     public bool AreShownBy(ulong first, ulong last) => _newest.Values.Any(source => first <= source.Own && source.Own <= last);
 

@@ -19,15 +19,16 @@ internal sealed class StreamCopy(ChannelReplica channel)
     public ulong Last { get; private set; }
 
     /// <summary>Passes a message of another stream, or of a backup, through the gate. An id that no record can hold stays in the headers alone.</summary>
-    public static RecordFault Check(StoredMessage message, out NewRecord record) => NewRecord.Check(
-        message.EncodeSubject(), replyTo: [], PublishHeaders.Read(message.Headers).MessageId is { Length: <= NewRecord.MaxNameBytes } id ? id : [],
+    public static RecordFault Check(StoredMessage message, out NewRecord record, bool withId = true) => NewRecord.Check(
+        message.EncodeSubject(), replyTo: [], withId && PublishHeaders.Read(message.Headers).MessageId is { Length: <= NewRecord.MaxNameBytes } id ? id : [],
         message.Headers, message.Payload, message.IsEncrypted, out record);
 
     /// <summary>Adds such a message to a batch.</summary>
     /// <exception cref="InvalidDataException">The message cannot be stored.</exception>
-    public static void Add(RecordBatchBuilder batch, StoredMessage message) => batch.Add(Check(message, out var record) is not RecordFault.None and var fault
-        ? throw new InvalidDataException($"message {message.Sequence} cannot be stored: {fault.Describe()}")
-        : record);
+    public static void Add(RecordBatchBuilder batch, StoredMessage message, bool withId = true) => batch.Add(
+        Check(message, out var record, withId) is not RecordFault.None and var fault
+            ? throw new InvalidDataException($"message {message.Sequence} cannot be stored: {fault.Describe()}")
+            : record);
 
     /// <summary>Begins the copy; from here on clients cannot publish to the stream.</summary>
     public async Task BeginAsync()

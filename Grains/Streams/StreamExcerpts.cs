@@ -34,7 +34,17 @@ internal static class StreamExcerpts
             }
         }
 
-        return new StreamExcerpt([.. messages], after, channel.CountAfter(after));
+        return new StreamExcerpt([.. messages], after, channel.CountAfter(after)) { IsOfWorkQueue = channel.Stream?.Retention == StreamRetention.WorkQueue };
+    }
+
+    /// <summary>Answers a stream that has copied another incarnation, or none yet: up to which sequence the two can have the same messages.</summary>
+    public static async Task<StreamExcerpt> IntroduceAsync(ChannelReplica channel, StreamIncarnation origin, CopyReport report, ulong after)
+    {
+        var restored = await channel.QueryAsync(static machine => RestoreMark.Read(machine.Sources));
+        var isRestored = restored.Group == origin.Group && report.Origin != default;
+        var common = Math.Min(after, isRestored ? restored.Last : channel.LastSequence);
+        common = report.LastTimestamp > 0 ? Math.Min(common, FindBefore(channel, report.LastTimestamp + 1)) : common;
+        return new StreamExcerpt([], common, channel.CountAfter(common)) { Origin = origin, IsRestored = isRestored };
     }
 
     /// <summary>The last sequence before the messages that are not older than a time.</summary>

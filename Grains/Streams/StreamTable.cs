@@ -34,10 +34,8 @@ internal sealed class StreamTable
         }
     }
 
-    /// <summary>The streams that mirror, source or republish.</summary>
+    /// <summary>The streams that mirror or source others.</summary>
     public IEnumerable<StreamSettings> WithFeeds => _withFeeds.Select(static entry => entry.Value);
-
-    public static bool HasFeeds(StreamSettings stream) => stream.Republish is not null || StreamCopiers.Copies(stream);
 
     public StreamSettings? Find(string name) => _byName.GetValueOrDefault(name);
 
@@ -54,7 +52,7 @@ internal sealed class StreamTable
             _sorted = null;
             _byVersion.Add((stream.Version, stream.Name));
             _newest = Math.Max(_newest, stream.Version);
-            if (HasFeeds(stream))
+            if (StreamCopiers.Copies(stream))
             {
                 _withFeeds[stream.Name] = stream;
             }

@@ -87,7 +87,7 @@ internal sealed partial class StreamTail
             // A source that was removed may have had messages under way.
             if (!_sourceKeys.Contains(source))
             {
-                return new(place, PublishRefusal.Sealed);
+                return new(place, PublishRefusal.SourceRemoved);
             }
 
             if (Sources.Newest.TryGetValue(source, out var known) && sequence <= known.Origin)

@@ -33,7 +33,7 @@ public sealed class StreamsOfStreamsTests
         Assert.Equal("ORDERS 2 0", $"{second.Headers!["Nats-Stream"]} {second.Headers["Nats-Sequence"]} {second.Headers["Nats-Last-Sequence"]}");
         Assert.Equal((1ul, "seen.us", "one", ""), await ReadAsync(streams, "SEEN", skip: 0));
         Assert.Equal((2ul, "orders.eu", "two", ""), await ReadAsync(streams, "COPY", skip: 1));
-        Assert.Equal((1ul, "orders.eu", "two", "ORDERS 2 orders.eu >"), await ReadAsync(streams, "ALL", skip: 0));
+        Assert.Equal((1ul, "orders.eu", "two", "ORDERS 2 orders.eu > orders.eu"), await ReadAsync(streams, "ALL", skip: 0));
     }
 
     private static async Task<(ulong Sequence, string Subject, string? Data, string Source)> ReadAsync(NatsJSContext streams, string stream, int skip)

@@ -70,14 +70,14 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
     public async Task SourceByAConsumer_TakesNoJobThatAWiderFilterNowMatches()
     {
         await using var client = await FillAsync(Queue, "mail", "sms");
-        await client.PutConsumerAsync(_origin, $"\"filter_subject\":\"{_origin}.sms\",");
+        await client.PutCopierAsync(_origin, $"\"filter_subject\":\"{_origin}.sms\",");
         var sources = $$$"""  "sources":[{"name":"{{{_origin}}}","consumer":{"name":"c","deliver_subject":"unused"}}],""";
         await client.CreateAsync(_copy, sources);
         await client.ExpectAsync(_origin, "mail");
         await PublishAsync(client, "sms");
         await client.ExpectAsync(_copy, "sms sms");
 
-        await client.PutConsumerAsync(_origin);
+        await client.PutCopierAsync(_origin);
         await client.Connection.AskJetStreamAsync($"CONSUMER.RESET.{_origin}.c", """{"seq":1}""");
         await client.Connection.AskJetStreamAsync($"STREAM.UPDATE.{_copy}", $$"""{ {{sources}}"name":"{{_copy}}","max_msgs":100}""");
         await PublishAsync(client, "last");

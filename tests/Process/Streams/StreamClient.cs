@@ -18,8 +18,40 @@ internal sealed class StreamClient(NatsConnection connection) : IAsyncDisposable
     public Task CreateAsync(string name, string settings = "") =>
         connection.AskJetStreamAsync($"STREAM.CREATE.{name}", $$"""{ {{settings}}"name":"{{name}}","subjects":["{{name}}.>"]}""");
 
-    public Task PutConsumerAsync(string stream, string settings = "") => connection.AskJetStreamAsync(
-        $"CONSUMER.DURABLE.CREATE.{stream}.c", $$$"""{"stream_name":"{{{stream}}}","config":{ {{{settings}}}"durable_name":"c","ack_policy":"explicit"}}""");
+    /// <summary>Creates or updates a stream without subjects.</summary>
+    public Task<JsonElement> PutCopyAsync(string name, string settings, string verb = "CREATE") =>
+        connection.AskJetStreamAsync($"STREAM.{verb}.{name}", $$"""{ {{settings}}"name":"{{name}}"}""");
+
+    public Task PutConsumerAsync(string stream, string settings = "", string acks = "explicit") => connection.AskJetStreamAsync(
+        $"CONSUMER.DURABLE.CREATE.{stream}.c", $$$"""{"stream_name":"{{{stream}}}","config":{ {{{settings}}}"durable_name":"c","ack_policy":"{{{acks}}}"}}""");
+
+    /// <summary>Creates or changes the consumer as one that a mirror or source can read by.</summary>
+    public Task PutCopierAsync(string stream, string settings = "") =>
+        PutConsumerAsync(stream, settings + "\"deliver_subject\":\"unused\",\"flow_control\":true,\"idle_heartbeat\":1000000000,", "flow_control");
+
+    /// <summary>Takes a backup of a stream, and returns the way to put it in the stream's place.</summary>
+    public async Task<Func<Task>> SaveAsync(string stream)
+    {
+        var (inbox, chunks) = (connection.Subscribe(UniqueName.Inbox()), new List<byte[]>());
+        var saved = await connection.AskJetStreamAsync($"STREAM.SNAPSHOT.{stream}", $$"""{"deliver_subject":"{{inbox.Subject}}"}""");
+        for (var chunk = await inbox.NextAsync(); chunk.Payload.Length > 0; chunk = await inbox.NextAsync())
+        {
+            chunks.Add(chunk.Payload);
+            connection.Publish(chunk.ReplyTo, []);
+        }
+
+        return async () =>
+        {
+            await connection.AskJetStreamAsync($"STREAM.DELETE.{stream}");
+            var begun = await connection.AskJetStreamAsync(
+                $"STREAM.RESTORE.{stream}", $$"""{"config":{{saved.GetProperty("config")}},"state":{{saved.GetProperty("state")}} }""");
+            foreach (var chunk in chunks.Append([]))
+            {
+                var answer = await connection.RequestAsync(begun.GetProperty("deliver_subject").GetString()!, chunk);
+                Assert.DoesNotContain("\"error\"", answer.Text, StringComparison.Ordinal);
+            }
+        };
+    }
 
     /// <summary>Publishes with a header block, and returns the ack.</summary>
     public async Task<JsonElement> PublishAsync(string subject, string payload, string block = "")

@@ -47,6 +47,20 @@ public sealed class InterestRetentionTests : IDisposable
     }
 
     [Theory]
+    [InlineData(StreamRetention.Interest, 1)]
+    [InlineData(StreamRetention.WorkQueue, 2)]
+    public void ACopyThatLeaves_ReleasesWhatOnlyItWanted_ButNoJob(StreamRetention retention, int left)
+    {
+        Lead(retention);
+        _interest.Copiers = [new StreamCopier("COPY", [])];
+        AddConsumer(1, "jobs.b");
+        _stream.Publish(["jobs.a", "jobs.b"]);
+        _interest.Copiers = [];
+        RemoveDone();
+        Assert.Equal((left, 2ul), (_stream.Messages.Count(), _stream.Messages.Last()));
+    }
+
+    [Theory]
     [InlineData(StreamRetention.Interest)]
     [InlineData(StreamRetention.WorkQueue)]
     public void AStreamThatTakesMessages_WantsThemUntilItHasThem(StreamRetention retention)

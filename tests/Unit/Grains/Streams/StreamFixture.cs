@@ -138,12 +138,21 @@ internal sealed class StreamFixture : IDisposable
         var builder = new RecordBatchBuilder(RecordEncryption.None);
         foreach (var (subject, sequence) in messages)
         {
-            var written = SourceHeader.Write(Encoding.UTF8.GetBytes($"NATS/1.0\r\n{headers}\r\n\r\n"), origin, sequence);
+            var written = SourceHeader.Write(Encoding.UTF8.GetBytes($"NATS/1.0\r\n{headers}\r\n\r\n"), origin, sequence, subject);
             builder.Add(NewRecord.Of(Encoding.UTF8.GetBytes(subject), [], PublishHeaders.Read(written).MessageId, written, new byte[10]));
         }
 
         _index++;
         return VerdictCodec.Decode(Append(builder.Build(origin: 0, batchNumber: 0), now: Second).Verdicts.Span) ?? [];
+    }
+
+    /// <summary>Stores a message unjudged, as a restore does.</summary>
+    public void Restore(string subject, string headers)
+    {
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        StreamCopy.Add(builder, new StoredMessage(0, 0, subject, Encoding.UTF8.GetBytes(headers), []));
+        _index++;
+        Append(builder.Build(origin: 0, batchNumber: 0), Second, isOwn: true);
     }
 
     /// <summary>Runs one turn of the timers, and returns the subjects of the messages that it has stored.</summary>

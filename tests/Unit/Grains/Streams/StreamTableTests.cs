@@ -40,7 +40,7 @@ public sealed class StreamTableTests
     public void Removal_SparesTheStreamThatHasTakenTheName()
     {
         var former = Put("s", 1);
-        var next = Put("s", 2, republishes: true);
+        var next = Put("s", 2, copies: true);
         _table.Remove(former);
         Assert.Same(next, _table.Find("s"));
         Assert.Equal([next], _table.Since(0).Changed);
@@ -74,21 +74,21 @@ public sealed class StreamTableTests
     [Fact]
     public void Feeds_EndWithTheirSettingOrTheirStream()
     {
-        Put("updated", 1, republishes: true);
-        var deleted = Put("deleted", 2, republishes: true);
+        Put("updated", 1, copies: true);
+        var deleted = Put("deleted", 2, copies: true);
         Put("updated", 3);
         _table.Remove(deleted);
         Assert.Empty(_table.WithFeeds);
     }
 
-    private StreamSettings Put(string name, ulong version, bool republishes = false)
+    private StreamSettings Put(string name, ulong version, bool copies = false)
     {
         var stream = new StreamSettings
         {
             Name = name,
             Channel = "*" + name,
             Version = version,
-            Republish = republishes ? new StreamRepublish(new SubjectMapping(">", "again.>"), HasHeadersOnly: false) : null,
+            Mirror = copies ? new StreamOrigin { Name = "origin" } : null,
         };
         _table.Put(stream);
         return stream;

@@ -49,8 +49,8 @@ public sealed class StreamTailTests : IDisposable
         var origin = new StreamOrigin { Name = "OTHER", Mappings = [new SubjectMapping("a.*", "")] };
         var settings = Settings with { Sources = [origin] };
         _stream.Lead(settings);
-        var headers = SourceHeader.Write("NATS/1.0\r\nK: v\r\nNats-Expected-Stream: OTHER\r\nNats-Stream-Source: X 1 > >\r\n\r\n"u8, origin, 7);
-        Assert.Equal("NATS/1.0\r\nK: v\r\nNats-Stream-Source: OTHER 7 a.* >\r\n\r\n", Encoding.UTF8.GetString(headers));
+        var headers = SourceHeader.Write("NATS/1.0\r\nK: v\r\nNats-Expected-Stream: OTHER\r\nNats-Stream-Source: X 1 > >\r\n\r\n"u8, origin, 7, "a.b");
+        Assert.Equal("NATS/1.0\r\nK: v\r\nNats-Stream-Source: OTHER 7 a.* > a.b\r\n\r\n", Encoding.UTF8.GetString(headers));
         _stream.Bring(origin, "K: v", ("orders.a", 7));
         if (areGone)
         {
@@ -93,8 +93,17 @@ public sealed class StreamTailTests : IDisposable
         _stream.Lead(Settings with { Sources = [origin] });
         _stream.Bring(origin, "X-Nats-Stream-Source: OTHER 1000 > >", ("orders.a", 4));
         _stream.Lead(Settings);
-        Assert.Single(_stream.Bring(origin, "", ("orders.a", 5)));
+        Assert.Equal([new PublishVerdict(0, PublishRefusal.SourceRemoved)], _stream.Bring(origin, "", ("orders.a", 5)));
         Assert.Equal((4ul, 1ul), _stream.Stream.Sources.Find(origin));
+    }
+
+    [Fact]
+    public void ShortSourceHeader_IsAPositionInARestoredMessage_AndNoneFromAClient()
+    {
+        var origin = new StreamOrigin { Name = "OTHER", Mappings = [new SubjectMapping("a.*", "")] };
+        _stream.Restore("orders.a", "NATS/1.0\r\nNats-Stream-Source: OTHER 4\r\n\r\n");
+        _stream.Publish(["orders.a"], "NATS/1.0\r\nNats-Stream-Source: OTHER 9\r\n\r\n");
+        Assert.Equal((4ul, 1ul), _stream.Lead(Settings with { Sources = [origin] }).Stream!.Sources.Find(origin));
     }
 
     [Fact]
@@ -152,7 +161,7 @@ public sealed class StreamTailTests : IDisposable
         var settings = Settings with { Sources = [origin] };
         _stream.Lead(settings);
         _stream.Bring(origin, "", ("orders.a", 1));
-        _stream.Publish(["orders.a"], Encoding.UTF8.GetString(SourceHeader.Write([], origin, 9)));
+        _stream.Publish(["orders.a"], Encoding.UTF8.GetString(SourceHeader.Write([], origin, 9, "a")));
         if (isLedByAnother)
         {
             _stream.Lead(settings);
