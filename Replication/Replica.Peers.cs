@@ -72,7 +72,7 @@ internal sealed partial class Replica
     {
         if (!_isRetired && request.To == Id.Value)
         {
-            Send(new ReplicaId(request.From).Silo, PeerLane.Control, FrameItem.LogStatus, LogRecovery.Answer(request, Wake().Node));
+            Send(new ReplicaId(request.From).Silo, PeerLane.Control, FrameItem.LogStatus, LogRecovery.Answer(request, Wake().Node, IsVoteless));
         }
     }
 

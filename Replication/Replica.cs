@@ -80,7 +80,7 @@ internal sealed partial class Replica
     /// <summary>Called when the replica finds that it differs from its leader, and again until it is renewed.</summary>
     public Action<Replica> RenewalWanted { get; set; } = static _ => { };
 
-    /// <summary>Called, again and again, when no member of the group has a copy of it any more.</summary>
+    /// <summary>Called, again and again, when no member of the group has a whole copy of it any more.</summary>
     public Action<Replica> AllCopiesLost { get; set; } = static _ => { };
 
     /// <summary>Called when the group goes on without lost voters; with true if committed entries may be lost with them.</summary>
@@ -88,6 +88,9 @@ internal sealed partial class Replica
 
     /// <summary>Whether the replica has a vote, needs none of the voters that it replaces, and is not fetching a snapshot. Any thread.</summary>
     public bool IsCurrent => Membership is { VotersOutgoing.Count: 0 } members && members.Voters.Contains(Id.Value) && _driver is not { IsFetching: true };
+
+    /// <summary>Whether the replica has no vote, and only a leader could give it one.</summary>
+    public bool IsVoteless => AppliedIndex >= CommitIndex && !IsDamaged && !Membership.Voters.Concat(Membership.VotersOutgoing).Contains(Id.Value);
 
     public ulong AppliedIndex => _position.AppliedIndex;
 

@@ -199,6 +199,10 @@ internal sealed record ClusterKnowledge(
     /// <summary>Whether a replica was added to its group, and has got nothing of it yet.</summary>
     public bool IsBlank(ulong group, ulong replica) => Find(group, replica) is { AppliedIndex: 0, Term: 0 } figures && !figures.Voters.Contains(replica);
 
+    /// <summary>Whether a replica has no vote yet, so that it has at most a part of its group.</summary>
+    public bool IsVoteless(ulong group, ulong replica) => Find(group, replica) is { IsDamaged: false } figures && figures.AppliedIndex >= figures.CommitIndex
+        && !figures.Voters.Concat(figures.VotersOutgoing).Contains(replica);
+
     /// <summary>Whether more than half of these voters are alive; also true if there are no voters.</summary>
     public bool HasMajority(IReadOnlyCollection<ulong> voters) =>
         voters.Count == 0 || voters.Count(voter => IsAlive(new ReplicaId(voter).Silo)) > voters.Count / 2;

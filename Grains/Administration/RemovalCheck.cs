@@ -67,7 +67,7 @@ internal static class RemovalCheck
         foreach (var (channel, placement) in known.Metadata.Channels.Where(channel => channel.Value.On(silo) is not null))
         {
             var holders = placement.Replicas.Concat(placement.Leaving).Distinct().ToList();
-            if (holders.TrueForAll(replica => new ReplicaId(replica).Silo == silo || known.IsBlank(placement.Group.Value, replica)))
+            if (holders.TrueForAll(replica => new ReplicaId(replica).Silo == silo || known.IsVoteless(placement.Group.Value, replica)))
             {
                 losses.Emptied.Add(channel);
             }
@@ -104,7 +104,7 @@ internal static class RemovalCheck
     private static string Name(List<string> channels, int limit) =>
         string.Join(", ", channels.Take(limit).Select(StreamChannels.Describe)) + (channels.Count > limit ? $" and {channels.Count - limit} more" : "");
 
-    /// <param name="Emptied">Channels of which no other silo has a copy.</param>
+    /// <param name="Emptied">Channels of which no other silo has a whole copy.</param>
     /// <param name="Released">Channels that would keep the removal waiting for other lost silos, or for a majority.</param>
     /// <param name="Warnings">The same for the operator.</param>
     internal sealed record Losses(List<string> Emptied, List<string> Released, List<string> Warnings);

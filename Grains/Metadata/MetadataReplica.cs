@@ -11,7 +11,7 @@ using Google.Protobuf;
 namespace Bayou.Grains.Metadata;
 
 /// <summary>The metadata group on this silo: silos, channels and where they are, and the rows of grain state.</summary>
-public sealed class MetadataReplica : IReplicatedStateMachine
+public sealed partial class MetadataReplica : IReplicatedStateMachine
 {
     /// <summary>Ticks between two checks for leaving silos that hold nothing any more.</summary>
     private const int ForgetTicks = 10;
@@ -160,42 +160,6 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     internal Task<MetadataResult> DeleteChannelAsync(GroupId group) =>
         ProposeAsync(new MetadataCommand { DeleteChannel = new DeleteChannel { Group = group.Value } });
 
-    /// <summary>
-    /// Replaces a channel by an empty one with the same settings. It takes two commands that every version knows, since no format level can be raised while a
-    /// server is lost. They are sent together, so that they share one write.
-    /// </summary>
-    internal async Task RecreateAsync(string name, ChannelPlacement lost)
-    {
-        var now = UnixTime.ToNanoseconds(_services.Time.GetUtcNow());
-        var create = new MetadataCommand
-        {
-            CreateChannel = new CreateChannel
-            {
-                Name = name,
-                Replicas = lost.Wanted,
-                Stream = lost.Stream is { } stream ? StreamCodec.ToRecord(stream with { Created = now }) : null,
-                Absent = { Absent() },
-            },
-        };
-        while (true)
-        {
-            var (deleting, creating) = (DeleteChannelAsync(lost.Group), ProposeAsync(create));
-            try
-            {
-                // After a change of leader the two may have arrived in the other order.
-                if ((await Task.WhenAll(deleting, creating))[1].Group != lost.Group)
-                {
-                    return;
-                }
-            }
-            catch (ReplicaUnavailableException)
-            {
-                // Both can be repeated, and must be: once the deletion is applied, only this call has the settings.
-                await Task.Delay(_services.Options.Tick, _services.Time);
-            }
-        }
-    }
-
     /// <summary>Writes a row if it has <paramref name="expectedVersion"/>; 0 for a row that is not there.</summary>
     public Task<MetadataResult> PutRowAsync(string key, ulong expectedVersion, ReadOnlyMemory<byte> value) =>
         ProposeAsync(new MetadataCommand
@@ -312,6 +276,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
             return;
         }
 
+        ResumeRecreations();
         foreach (var rename in DueRenames)
         {
             _replica.Propose(rename.ToByteArray());
@@ -324,7 +289,7 @@ public sealed class MetadataReplica : IReplicatedStateMachine
     }
 
     TimeSpan? IReplicatedStateMachine.UntilDue() =>
-        _machine.Silos.Leaving.Any() || HasToNote ? _services.Options.Tick * ForgetTicks : null;
+        _machine.Silos.Leaving.Any() || _machine.Recreations.Count > 0 || HasToNote ? _services.Options.Tick * ForgetTicks : null;
 
     byte[] IReplicatedStateMachine.Save() => _machine.Save();
 

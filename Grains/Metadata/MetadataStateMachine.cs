@@ -12,12 +12,16 @@ public sealed class MetadataStateMachine
     /// <summary>The row that holds Orleans' membership table.</summary>
     internal const string MembershipKey = "orleans/membership";
 
+    /// <summary>Begins the key of a row with the creation of a channel that is to replace a lost one. The lost group's number follows.</summary>
+    internal const string RecreationPrefix = "recreation/";
+
     /// <summary>More voters would make the metadata slower without making it safer in practice.</summary>
     private const int MaxVoters = 5;
 
     private readonly SiloRegistry _silos = new();
     private readonly ChannelDirectory _channels;
     private readonly SortedDictionary<string, MetadataRow> _rows = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _recreations = new(StringComparer.Ordinal);
     private List<ulong> _voters = [];
     private ulong _nextVersion = 1;
 
@@ -37,6 +41,9 @@ public sealed class MetadataStateMachine
     internal int Level { get; private set; } = 1;
 
     internal SiloRegistry Silos => _silos;
+
+    /// <summary>The keys of the rows with <see cref="RecreationPrefix"/>.</summary>
+    internal IReadOnlyCollection<string> Recreations => _recreations;
 
     /// <summary>Replicas of the metadata group that are to vote.</summary>
     internal IReadOnlyList<ulong> Voters => _voters;
@@ -168,9 +175,10 @@ public sealed class MetadataStateMachine
         StreamingId = state.StreamingId;
         Level = Math.Max(1, (int)state.Level);
         _rows.Clear();
+        _recreations.Clear();
         foreach (var row in state.Rows)
         {
-            _rows.Add(row.Key, new MetadataRow(row.Version, row.Value.Memory));
+            Keep(row.Key, new MetadataRow(row.Version, row.Value.Memory));
         }
 
         PlacementVersion++;
@@ -350,8 +358,17 @@ public sealed class MetadataStateMachine
         }
 
         var version = _nextVersion++;
-        _rows[command.Key] = new MetadataRow(version, command.Value.Memory);
+        Keep(command.Key, new MetadataRow(version, command.Value.Memory));
         return MetadataResult.Of(version);
+    }
+
+    private void Keep(string key, MetadataRow row)
+    {
+        _rows[key] = row;
+        if (key.StartsWith(RecreationPrefix, StringComparison.Ordinal))
+        {
+            _recreations.Add(key);
+        }
     }
 
     private MetadataResult Remove(RemoveRow command)
@@ -363,6 +380,7 @@ public sealed class MetadataStateMachine
         }
 
         _rows.Remove(command.Key);
+        _recreations.Remove(command.Key);
         return MetadataResult.Of(0);
     }
 

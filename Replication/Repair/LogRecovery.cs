@@ -25,7 +25,7 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
     private int _ticks;
 
     /// <summary>Builds this replica's answer to another replica's log status request.</summary>
-    public static LogStatus Answer(LogStatusRequest request, RaftNode node) => new()
+    public static LogStatus Answer(LogStatusRequest request, RaftNode node, bool isVoteless) => new()
     {
         Group = request.Group,
         From = node.Id,
@@ -36,6 +36,7 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
         LastIndex = node.LastIndex,
         FloorTerm = node.VoteRestriction.IsNoVote ? 0 : node.VoteRestriction.Term,
         FloorIndex = node.VoteRestriction.IsNoVote ? 0 : node.VoteRestriction.Index,
+        IsVoteless = isVoteless,
     };
 
     public void Tick(RaftNode node)

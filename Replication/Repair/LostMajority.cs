@@ -15,6 +15,9 @@ internal sealed class LostMajority(Replica replica, ReplicaServices services)
     private const int TicksBetweenLooks = 5;
 
     private Dictionary<ulong, LogStatus>? _answers;
+
+    /// <summary>The logs of the last round of answers, if no member had a vote in it.</summary>
+    private List<(ulong Member, ulong Term, ulong Index)>? _voteless;
     private ulong _nonce;
     private int _ticks;
 
@@ -35,15 +38,15 @@ internal sealed class LostMajority(Replica replica, ReplicaServices services)
             node.DoWithout(Dropped = []);
         }
 
-        var isBlank = node is { LastIndex: 0, Leader: 0, VoteRestriction.IsNone: true } && !voters.Contains(node.Id);
-        if (!(isBlank || (node.IsPromotable && voters.Any(IsGone))) || replica.WantedMembers() is not { } wanted)
+        var isVoteless = node.Leader == 0 && replica.IsVoteless;
+        if (!(isVoteless || (node.IsPromotable && voters.Any(IsGone))) || replica.WantedMembers() is not { } wanted)
         {
-            _answers = null;
+            (_answers, _voteless) = (null, null);
             return;
         }
 
         var others = voters.Concat(wanted.Voters).Concat(wanted.Leaving).Where(member => member != node.Id && !IsGone(member)).Distinct();
-        if (isBlank)
+        if (isVoteless)
         {
             LookForCopy(node, wanted, [.. others.Except(voters.Except(wanted.Voters).Except(wanted.Leaving))], [.. voters]);
         }
@@ -61,10 +64,23 @@ internal sealed class LostMajority(Replica replica, ReplicaServices services)
         }
     }
 
-    /// <summary>The first of the wanted replicas reports a group of which no member has ever held anything, and whose founders have all left.</summary>
-    private void LookForCopy(RaftNode node, WantedMembers wanted, List<ulong> others, List<ulong> founders)
+    /// <summary>
+    /// The first of the wanted replicas reports a group whose voters have all left, so that the others hold nothing, or a part that they were being sent. The
+    /// answers are of different moments, between which a leader could have passed its vote on: so it takes two rounds with the same logs.
+    /// </summary>
+    private void LookForCopy(RaftNode node, WantedMembers wanted, List<ulong> others, List<ulong> voters)
     {
-        if (wanted.Voters is [var first, ..] && first == node.Id && !others.Exists(founders.Contains) && IsNoneAhead(node, others))
+        if (wanted.Voters is not [var first, ..] || first != node.Id || others.Exists(voters.Contains)
+            || !HaveAllSaid(node, others, static answer => answer is { IsVoteless: true } or { LastIndex: 0, FloorTerm: 0, FloorIndex: 0 }))
+        {
+            return;
+        }
+
+        var before = _voteless;
+        _voteless = others.ConvertAll(other => (other, _answers![other].LastTerm, _answers[other].LastIndex));
+        _answers!.Clear();
+        _nonce = unchecked(_nonce + 1);
+        if (others.Count == 0 || before?.SequenceEqual(_voteless) == true)
         {
             replica.AllCopiesLost(replica);
         }
@@ -93,17 +109,23 @@ internal sealed class LostMajority(Replica replica, ReplicaServices services)
         int Spare(IReadOnlyList<ulong> voters) => voters.Count == 0 ? 1 : voters.Count - (2 * voters.Count(gone.Contains));
     }
 
-    /// <summary>Whether each of the other members has told of a log that is no longer than this one. Asks those that have not.</summary>
+    /// <summary>Whether each of the other members has told of a log that is no longer than this one.</summary>
     private bool IsNoneAhead(RaftNode node, List<ulong> others)
+    {
+        var own = (node.LastTerm, node.LastIndex);
+        return HaveAllSaid(
+            node, others, answer => own.CompareTo((answer.LastTerm, answer.LastIndex)) >= 0 && own.CompareTo((answer.FloorTerm, answer.FloorIndex)) >= 0);
+    }
+
+    /// <summary>Whether each of the other members has given such an answer. Asks those that have not.</summary>
+    private bool HaveAllSaid(RaftNode node, List<ulong> others, Func<LogStatus, bool> isWanted)
     {
         if (_answers is null)
         {
             (_answers, _nonce) = ([], unchecked((ulong)services.Random.NextInt64()));
         }
 
-        var own = (node.LastTerm, node.LastIndex);
-        var open = others.FindAll(other => !_answers.TryGetValue(other, out var answer)
-            || own.CompareTo((answer.LastTerm, answer.LastIndex)) < 0 || own.CompareTo((answer.FloorTerm, answer.FloorIndex)) < 0);
+        var open = others.FindAll(other => !_answers.TryGetValue(other, out var answer) || !isWanted(answer));
         foreach (var other in open)
         {
             var request = new LogStatusRequest { Group = replica.Group.Value, From = node.Id, To = other, Nonce = _nonce };

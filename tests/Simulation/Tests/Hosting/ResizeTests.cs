@@ -52,4 +52,29 @@ public sealed class ResizeTests
 
         static int Voters(Machine machine) => machine.Program?.ViewOf(QuietCluster.Channel)?.Voters.Count ?? 0;
     }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void ChannelWhoseOnlyVoterIsLostWhileItIsCopied_BeginsEmpty(int seed)
+    {
+        using var cluster = new QuietCluster(seed, static workload => workload);
+        cluster.Publish("lost");
+        cluster.Resize(1);
+        Assert.True(cluster.RunUntil(() => cluster.Machines.Count(static machine => ViewOf(machine) is not null) == 1, Moment));
+        var source = cluster.Machines.Single(static machine => ViewOf(machine) is not null);
+        var group = ViewOf(source)!.Group;
+
+        cluster.Resize(3);
+        Assert.True(cluster.RunUntil(() => cluster.Machines.Any(machine => machine != source && cluster.Read(machine) is [_]), Moment));
+        Assert.Equal([source.Name], ViewOf(source)!.Voters);
+        source.LoseDisk();
+        source.Start();
+
+        Assert.True(cluster.RunUntil(() => cluster.Machines.All(machine => ViewOf(machine)?.Group > group), Moment));
+        Assert.Equal(1UL, cluster.Publish("new"));
+
+        static ReplicaView? ViewOf(Machine machine) => machine.Program?.ViewOf(QuietCluster.Channel);
+    }
 }

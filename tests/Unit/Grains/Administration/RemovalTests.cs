@@ -1,5 +1,6 @@
 using Bayou.Grains.Administration;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Replication.Peers;
@@ -38,6 +39,18 @@ public sealed class RemovalTests
         Assert.Equal(["*ONE"], losses.Emptied);
         Assert.Empty(losses.Released);
         Assert.StartsWith("silo1 has the only copy of stream ONE. ", Assert.Single(losses.Warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(4, true)]
+    [InlineData(5, false)]
+    public void HalfCopiedReplica_IsNoCopy_UnlessItMayStillApplyItsVote(ulong committed, bool isEmptied)
+    {
+        var cluster = new TestCluster(3).With("orders", replicas: 2).Kill(1);
+        ref var learner = ref cluster.Replica("orders", 2);
+        var source = new ReplicaId(new SiloNumber(1)).Value;
+        learner = learner with { Role = ReplicaRole.Follower, Voters = [source], AppliedIndex = 4, CommitIndex = committed };
+        Assert.Equal(isEmptied, Losses(cluster, 1).Emptied.Contains("orders"));
     }
 
     [Fact]
