@@ -58,6 +58,9 @@ public sealed partial class ChannelPublisher(
 
     private int _isSendQueued;
     private volatile bool _isRefused;
+
+    /// <summary>Whether the outcome of the last batch is unknown. Under <c>_answering</c>.</summary>
+    private bool _isInDoubt;
     private volatile bool _isForgotten;
 
     /// <summary>Whether a publish has arrived since the last call of <see cref="TryForget"/>.</summary>
@@ -300,15 +303,20 @@ public sealed partial class ChannelPublisher(
         catch (Exception exception)
         {
             // Only log it: the later batches must still be answered.
-            LogNotPassedOn(exception, channel);
+            LogNotPassedOn(exception, channel.Shown);
         }
     }
 
     private void Answer(OpenBatch batch, InternalPublisher publisher)
     {
         var result = batch.Result!.Value;
-        PublishVerdict? error = result.Error is { } text ? Refusals.Read(text) : null;
-        _isRefused = error is not null;
+        PublishVerdict? error = result.Error is { } text ? Refusals.Read(text) with { IsInDoubt = result.IsInDoubt } : null;
+        if (result.IsInDoubt && !_isInDoubt)
+        {
+            LogInDoubt(channel.Shown);
+        }
+
+        (_isRefused, _isInDoubt) = (error is not null, result.IsInDoubt);
         if (_isRefused)
         {
             backlog.CountRefused(channel, batch.PublishCount, result.Error!);
@@ -384,7 +392,7 @@ public sealed partial class ChannelPublisher(
         catch (Exception exception)
         {
             // Only log it: the publishes must still be marked completed below, or callers that wait for them would hang.
-            LogNotPassedOn(exception, channel);
+            LogNotPassedOn(exception, channel.Shown);
         }
 
         answers.Sender.OnPublishesCompleted(answers.Count);
@@ -464,7 +472,10 @@ public sealed partial class ChannelPublisher(
     }
 
     [LoggerMessage(3103, LogLevel.Error, "Publish acknowledgements of channel {Channel} could not be sent")]
-    private partial void LogNotPassedOn(Exception exception, ChannelName channel);
+    private partial void LogNotPassedOn(Exception exception, string channel);
+
+    [LoggerMessage(3121, LogLevel.Warning, "The leader of {Channel} was lost while publishes were under way: they may be stored or not")]
+    private partial void LogInDoubt(string channel);
 
     /// <summary>Deferred pub acks for one sender.</summary>
     /// <param name="Sender">The connection that published.</param>

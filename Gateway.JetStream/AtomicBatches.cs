@@ -176,7 +176,7 @@ internal sealed class AtomicBatches(StreamPublisher publisher, BatchRoom room, A
             InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence,
             PublishVerdict? verdict)
         {
-            if (++_answered == count)
+            if (++_answered == count && verdict is not { IsInDoubt: true })
             {
                 publisher.Publish(
                     ackInbox, replyTo: [],

@@ -86,6 +86,10 @@ internal sealed class StreamPublisher(
         {
             Fast.OnAnswered(ackInbox, sequence, verdict);
         }
+        else if (verdict is { IsInDoubt: true })
+        {
+            // An error would tell the client that the message is not stored. It times out instead, as with nats-server.
+        }
         else if (verdict is { Reason: not PublishRefusal.Duplicate } given)
         {
             publisher.Publish(ackInbox, replyTo: [], given.IsStored ? Ack.Describe(sequence, given.Detail) : Ack.Refuse(PubAck.ErrorOf(given)));

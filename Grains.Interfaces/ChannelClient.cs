@@ -11,9 +11,6 @@ namespace Bayou.Grains.Interfaces;
 /// </summary>
 public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts locals, TimeProvider time, ILogger<ChannelClient> logger)
 {
-    /// <summary>How often a request under way checks whether its channel has become absent.</summary>
-    private static readonly TimeSpan WatchPause = TimeSpan.FromMilliseconds(250);
-
     /// <summary>Whether this process holds replicas of channels. A standalone gateway forwards everything.</summary>
     public bool HasReplicas => locals.HasReplicas;
 
@@ -21,7 +18,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
     public TimeProvider Time => time;
 
     /// <summary>The route to one channel, for a caller that sends it many batches.</summary>
-    public ChannelRoute RouteTo(ChannelName channel) => new(channel, grains, locals);
+    public ChannelRoute RouteTo(ChannelName channel) => new(channel, grains, locals, time);
 
     /// <summary>
     /// The route for acks to a subscription or, if <paramref name="channel"/> is given, to the part of a wildcard subscription on that channel.
@@ -55,7 +52,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
             await search.PauseAsync();
             try
             {
-                result = await again();
+                result = (await again()).After(result);
             }
             catch (Exception exception)
             {
@@ -92,20 +89,7 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
             await (search.IsOver(majorityIsAway: true) ? throw LeaderMovedException.Absent() : search.PauseAsync());
         }
 
-        var answer = request();
-        while (!answer.IsCompleted)
-        {
-            if (search.IsOver(majorityIsAway: true) && locals.IsAbsent(channel))
-            {
-                answer.Ignore();
-                throw LeaderMovedException.Absent();
-            }
-
-            await ((Task)answer).WaitAsync(WatchPause, time)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        }
-
-        return await answer;
+        return await search.WatchAsync(request(), () => search.IsOver(majorityIsAway: true) && locals.IsAbsent(channel));
     }
 
     /// <summary>Reads a message from the current state; <see cref="StoredMessage.None"/> if none matches, null if the channel does not exist.</summary>
@@ -154,9 +138,8 @@ public sealed partial class ChannelClient(IGrainFactory grains, IChannelPorts lo
         }
     });
 
-    /// <summary>Retries a call that is too frequent to have a timer of its own. Each try checks first whether the channel is absent.</summary>
     private Task<T> CallAsync<T>(ChannelName channel, Func<Task<T>> call) =>
-        LeaderCalls.RetryAsync(time, () => locals.IsAbsent(channel) ? throw LeaderMovedException.Absent() : call());
+        UnlessAbsentAsync(channel, () => LeaderCalls.RetryAsync(time, () => locals.IsAbsent(channel) ? throw LeaderMovedException.Absent() : call()));
 
     [LoggerMessage(3102, LogLevel.Debug, "Publish to channel {Channel} is looking for another leader")]
     private partial void LogSiloLost(Exception exception, ChannelName channel);

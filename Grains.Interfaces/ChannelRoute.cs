@@ -12,14 +12,16 @@ public sealed class ChannelRoute
     private readonly ChannelName _channel;
     private readonly IGrainFactory _grains;
     private readonly IChannelPorts _locals;
+    private readonly TimeProvider _time;
     private IChannelPort? _local;
     private Task<PublishResult?>? _creation;
 
-    internal ChannelRoute(ChannelName channel, IGrainFactory grains, IChannelPorts locals)
+    internal ChannelRoute(ChannelName channel, IGrainFactory grains, IChannelPorts locals, TimeProvider time)
     {
         _channel = channel;
         _grains = grains;
         _locals = locals;
+        _time = time;
     }
 
     /// <summary>
@@ -69,8 +71,9 @@ public sealed class ChannelRoute
 
         try
         {
-            var result = await _grains.GetChannel(_channel.Value).PublishAsync(batch);
-            return result.Retry == PublishRetry.Elsewhere ? await _locals.TryForwardAsync(_channel, batch) ?? result : result;
+            var call = _grains.GetChannel(_channel.Value).PublishAsync(batch);
+            var result = _locals.HasReplicas ? await new LeaderSearch(_time).WatchAsync(call.AsTask(), () => _locals.IsAbsent(_channel)) : await call;
+            return result.Retry == PublishRetry.Elsewhere ? (await _locals.TryForwardAsync(_channel, batch))?.After(result) ?? result : result;
         }
         catch (Exception exception) when (LeaderCalls.IsPassing(exception))
         {
@@ -79,7 +82,7 @@ public sealed class ChannelRoute
                 throw;
             }
 
-            return forwarded;
+            return forwarded.After(PublishResult.Lost);
         }
     }
 }

@@ -42,7 +42,7 @@ public interface IChannelPorts
     Task<bool> TryPullAsync(ChannelName channel, string consumer, PullOrder order) => Task.FromResult(false);
 
     /// <summary>
-    /// Forwards a batch to a channel without a local replica, when its grain cannot take it; null if no server with a replica leads the channel.
+    /// Forwards a batch to a channel without a local replica, when its grain cannot take it; null if no server with a replica is alive.
     /// </summary>
     Task<PublishResult?> TryForwardAsync(ChannelName channel, BatchBytes batch) => Task.FromResult<PublishResult?>(null);
 

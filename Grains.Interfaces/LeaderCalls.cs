@@ -104,6 +104,24 @@ internal sealed class LeaderSearch(TimeProvider time)
     /// <summary>Whether time is up, so that the last failure is final.</summary>
     public bool IsOver(bool majorityIsAway = false) => time.GetElapsedTime(_start) >= (majorityIsAway ? QuorumPatience : Patience);
 
+    /// <summary>Waits for the answer to a call, unless its channel is found absent. Orleans would wait for a silent server much longer.</summary>
+    /// <exception cref="LeaderMovedException">The channel is absent, and the outcome of the call is unknown.</exception>
+    public async Task<T> WatchAsync<T>(Task<T> answer, Func<bool> isAbsent)
+    {
+        while (!answer.IsCompleted)
+        {
+            await ((Task)answer).WaitAsync(LongestPause, time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            if (!answer.IsCompleted && isAbsent())
+            {
+                answer.Ignore();
+                throw LeaderMovedException.Absent();
+            }
+        }
+
+        return await answer;
+    }
+
     /// <summary>Waits before the next try, each time longer.</summary>
     public Task PauseAsync(CancellationToken givenUp = default)
     {

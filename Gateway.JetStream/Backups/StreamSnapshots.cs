@@ -45,9 +45,10 @@ internal sealed class StreamSnapshots(
         }
 
         // Consumers are read first: a consumer that is ahead of the backup's messages would miss messages published after a restore.
-        var places = request.NoConsumers ? [] : await consumers.DescribeAllAsync(stream!);
-        var channel = await FindChannelAsync(stream!);
-        var figures = await InspectAsync(stream!, new StreamQuestion(WantsMemory: true));
+        var (places, channel, figures) = await streams.UnlessAbsentAsync(stream!, async () => (
+            request.NoConsumers ? [] : await consumers.DescribeAllAsync(stream!),
+            await FindChannelAsync(stream!),
+            await InspectAsync(stream!, new StreamQuestion(WantsMemory: true))));
         var info = streams.Describe(stream!, figures);
         answer(ApiAnswer.Write(ApiOperation.StreamSnapshot, new SnapshotResult(info.Config, info.State)));
         var tellEnd = advisories.TellTransfer(name, call, info.State);

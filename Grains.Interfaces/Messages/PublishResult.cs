@@ -12,10 +12,22 @@ public readonly record struct PublishResult(
     public static PublishResult Lost => new(0, Refusals.LeadershipLost, PublishRetry.Elsewhere);
 
     /// <summary>Too many of the channel's servers are down; the batch was not proposed.</summary>
-    public static PublishResult Absent => new(0, Refusals.LeadershipLost, PublishRetry.NoQuorum);
+    public static PublishResult Absent => new(0, Refusals.LeadershipLost, PublishRetry.NoQuorum) { IsUntaken = true };
+
+    /// <summary>The server that was asked does not lead, and has done nothing with the batch.</summary>
+    public static PublishResult NotHere => Lost with { IsUntaken = true };
 
     /// <summary>Records of a stream that were not stored, or were counted, in their order; null for none.</summary>
     [Id(3)] public PublishVerdict[]? Verdicts { get; init; }
+
+    /// <summary>With <see cref="Refusals.LeadershipLost"/>: no leader has put the batch into its log. Released servers do not say that.</summary>
+    [Id(4)] public bool IsUntaken { get; init; }
+
+    /// <summary>Whether the batch may be stored, now or later, although it has failed.</summary>
+    public bool IsInDoubt => Error == Refusals.LeadershipLost && !IsUntaken;
+
+    /// <summary>The result of two tries of a batch. Only a leader can settle the doubt about the earlier one.</summary>
+    public PublishResult After(in PublishResult earlier) => earlier.IsInDoubt ? this with { IsUntaken = false } : this;
 }
 
 /// <summary>Why a record of a batch was not stored or, for a counter, with which value it was.</summary>
@@ -29,6 +41,9 @@ public readonly record struct PublishVerdict(
 {
     /// <summary>Whether the record has a sequence of its own in the channel.</summary>
     public bool IsStored => Reason == PublishRefusal.None;
+
+    /// <summary>Whether the record may be stored all the same. Only the gateway that sent it knows of all its tries.</summary>
+    [Id(4)] public bool IsInDoubt { get; init; }
 }
 
 /// <summary>
@@ -64,7 +79,7 @@ public enum PublishRefusal
     /// <summary>The channel takes no messages any more.</summary>
     Sealed,
 
-    /// <summary>No leader answered, and it is not known whether the message is stored.</summary>
+    /// <summary>No leader answered. <see cref="PublishVerdict.IsInDoubt"/> says whether the message may be stored.</summary>
     LeadershipLost,
 
     /// <summary>The account has reached its storage limit.</summary>

@@ -37,20 +37,22 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
         return true;
     }
 
-    /// <summary>Offers a batch to one silo after the other, where this silo has no replica that knows the leader; null if none leads. Any thread.</summary>
+    /// <summary>Offers a batch to one silo after the other, where this silo has no replica that knows the leader; null if none is alive. Any thread.</summary>
     public async Task<PublishResult?> TryForwardAsync(ChannelRegistry channels, GroupId group, ReplicaWorker worker, BatchBytes batch)
     {
+        PublishResult? result = null;
         foreach (var silo in channels.RemoteCandidates(group))
         {
             var (request, answer) = _underWay.Add(() => !channels.RemoteCandidates(group).Contains(silo));
             worker.Post(Sending(group, silo, request, batch));
-            if (await answer is { Retry: not PublishRetry.Elsewhere } result)
+            result = (await answer).After(result ?? PublishResult.NotHere);
+            if (result is { Retry: not PublishRetry.Elsewhere })
             {
-                return result;
+                break;
             }
         }
 
-        return null;
+        return result;
     }
 
     /// <summary>Handles the result of a batch. Any thread.</summary>
@@ -70,6 +72,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
         FirstSequence = result.FirstSequence,
         Error = result.Error ?? string.Empty,
         Retry = (uint)result.Retry,
+        IsUntaken = result.IsUntaken,
         Verdicts = result.Verdicts is { } verdicts ? UnsafeByteOperations.UnsafeWrap(VerdictCodec.Encode(verdicts)) : ByteString.Empty,
     };
 
@@ -78,6 +81,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
         new(answer.FirstSequence, answer.Error.Length > 0 ? answer.Error : null, (PublishRetry)answer.Retry)
         {
             Verdicts = VerdictCodec.Decode(answer.Verdicts.Span),
+            IsUntaken = answer.IsUntaken,
         };
 
     private static WorkerAction Sending(GroupId group, SiloNumber target, ulong request, BatchBytes batch)
@@ -89,7 +93,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
 
     private static async Task AnswerAsync(ChannelReplica channel, SiloNumber from, Publish publish)
     {
-        var result = PublishResult.Lost;
+        var result = PublishResult.NotHere;
         if (channel.IsLeading)
         {
             try
@@ -99,7 +103,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
             catch (InvalidDataException)
             {
                 // The sender runs another version. Its client is only told that the message is not stored.
-                result = PublishResult.Lost with { Retry = PublishRetry.No };
+                result = PublishResult.NotHere with { Retry = PublishRetry.No };
             }
         }
 

@@ -16,6 +16,9 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
     private readonly TaskCompletionSource<PublishResult> _applied = new();
     private PublishProposal? _attached;
 
+    /// <summary>Whether the batch is in the log, or repeats one that is on its way there.</summary>
+    private bool _isTaken;
+
     public Task<PublishResult> Applied => _applied.Task;
 
     public override bool MayBlock => batch.Length >= LargeBatchBytes;
@@ -33,6 +36,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
         }
 
         last._attached = copy;
+        copy._isTaken = true;
     }
 
     public override void Release(List<Proposal> due) => channel.Sequence(this, due);
@@ -45,6 +49,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
             return false;
         }
 
+        _isTaken = true;
         channel.Prepare(batch, term, commands);
         return true;
     }
@@ -82,7 +87,8 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
 
     public override void Fail(ReplicaUnavailableException reason)
     {
-        _applied.TrySetResult(new PublishResult(0, ErrorOf(reason), RetryOf(reason)));
+        var error = ErrorOf(reason);
+        _applied.TrySetResult(new PublishResult(0, error, RetryOf(reason)) { IsUntaken = !_isTaken && error == Refusals.LeadershipLost });
         _attached?.Fail(reason);
     }
 

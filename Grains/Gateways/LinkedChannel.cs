@@ -22,7 +22,7 @@ internal sealed class LinkedChannel(ChannelName name, LinkedChannels channels) :
     {
         if (Volatile.Read(ref _silo) is not { } silo)
         {
-            return PublishResult.Lost;
+            return PublishResult.NotHere;
         }
 
         var answer = await silo.Ask(ChannelRequestKind.Append, _name, batch.Bytes.Span);

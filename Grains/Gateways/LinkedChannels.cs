@@ -56,6 +56,9 @@ public sealed class LinkedChannels(LinkOptions options, TimeProvider time, ILogg
         _ = removed?.DisposeAsync().AsTask();
     }
 
+    /// <summary>Whether a silo has stood still for many seconds, with its connections open.</summary>
+    public bool IsHanging(string silo) => _silos.GetValueOrDefault(silo) is { IsHanging: true };
+
     public IChannelPort? Find(ChannelName channel)
     {
         if (_silos.Count == 0)

@@ -19,6 +19,12 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
     /// <summary>After this much silence the silo is tried again.</summary>
     private static readonly TimeSpan LongestMistrust = TimeSpan.FromSeconds(5);
 
+    /// <summary>A silo that has answered nothing for this long is asked something, to see whether it hangs.</summary>
+    private static readonly TimeSpan ProbeAfter = TimeSpan.FromSeconds(2);
+
+    /// <summary>As long as the other silos wait before they take over the grains of a silent one.</summary>
+    private static readonly TimeSpan GiveUpAfter = TimeSpan.FromSeconds(7);
+
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(250);
     private static readonly PublishAnswer Lost = new() { Error = Refusals.LeadershipLost, Retry = (uint)PublishRetry.Elsewhere };
 
@@ -30,6 +36,9 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
 
     /// <summary>Timestamp of the first request since the silo last answered; 0 if there was none.</summary>
     private long _askedAt;
+
+    /// <summary>Ticks since the silo last answered. Counted and not timed, so that a pause of this process is not taken for its silence.</summary>
+    private int _silentTicks;
 
     public LinkedSilo(string name, LinkAddress address, LinkOptions options, TimeProvider time, ILogger logger)
     {
@@ -45,6 +54,9 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
 
     /// <summary>Whether the silo is connected and not suspected of hanging.</summary>
     public bool IsAnswering => _link.IsConnected && !(SilentFor > LongestSilence && SilentFor < LongestMistrust);
+
+    /// <summary>Whether the silo keeps its connection open, and has answered nothing for so long that no call should go through it.</summary>
+    public bool IsHanging => Volatile.Read(ref _silentTicks) * TickInterval >= GiveUpAfter;
 
     private TimeSpan SilentFor => Volatile.Read(ref _askedAt) is var asked and not 0 ? _time.GetElapsedTime(asked) : TimeSpan.Zero;
 
@@ -73,6 +85,7 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
     public void OnAnswer(ReadOnlyMemory<byte> frame)
     {
         Volatile.Write(ref _askedAt, 0);
+        Volatile.Write(ref _silentTicks, 0);
         var answer = PublishAnswer.Parser.ParseFrom(frame.Span);
         _requests.Answer(answer.Request, answer);
     }
@@ -89,6 +102,16 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
     private void Tick()
     {
         _requests.Tick();
+        if (_isLost())
+        {
+            // A link that a firewall keeps out says nothing about the silo.
+            Volatile.Write(ref _silentTicks, 0);
+        }
+        else if (Interlocked.Increment(ref _silentTicks) % (int)(ProbeAfter / TickInterval) == 0)
+        {
+            _ = Ask(ChannelRequestKind.Locate, channel: default, content: default);
+        }
+
         _link.Flush();
     }
 }

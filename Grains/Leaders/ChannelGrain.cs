@@ -47,7 +47,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         catch (ReplicaUnavailableException exception)
         {
             Follow(exception.Leader);
-            return host.Registry.IsAbsent(Name) ? PublishResult.Absent : PublishResult.Lost;
+            return host.Registry.IsAbsent(Name) ? PublishResult.Absent : PublishResult.NotHere;
         }
 
         var result = await AppendAsync(channel, batch);

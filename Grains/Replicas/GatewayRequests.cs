@@ -28,7 +28,7 @@ internal sealed class GatewayRequests(ReplicaHost host)
                 _ = AcknowledgeAsync(request, answers);
                 break;
             default:
-                Say(answers, request.Number, PublishResult.Lost, LeaderOf(host.Registry.PlacementOf(request.Channel)));
+                Say(answers, request.Number, PublishResult.NotHere, LeaderOf(host.Registry.PlacementOf(request.Channel)));
                 answers.Flush();
                 break;
         }
@@ -47,7 +47,7 @@ internal sealed class GatewayRequests(ReplicaHost host)
         catch (InvalidDataException)
         {
             // The gateway is of another version. Refuse for good, so that its client at least learns that the message is not stored.
-            result = PublishResult.Lost with { Retry = PublishRetry.No };
+            result = PublishResult.NotHere with { Retry = PublishRetry.No };
         }
 
         Say(answers, request.Number, result, channel.IsLeading ? null : channel.LeaderName);

@@ -331,7 +331,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         }
         catch (ReplicaUnavailableException)
         {
-            return PublishResult.Lost;
+            return PublishResult.NotHere;
         }
     }
 

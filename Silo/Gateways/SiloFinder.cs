@@ -20,7 +20,7 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
     private readonly ConcurrentDictionary<string, IPEndPoint> _silos = new(StringComparer.Ordinal);
 
     /// <summary>Node names of the silos that answer over links, by server id.</summary>
-    private readonly Dictionary<string, string> _nodes = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string> _nodes = new(StringComparer.Ordinal);
     private volatile IList<Uri> _last = [];
 
     /// <inheritdoc/>
@@ -59,7 +59,7 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
     public void OnPeerLost(RoutePeer peer)
     {
         _silos.TryRemove(peer.ServerId, out _);
-        if (_nodes.Remove(peer.ServerId, out var node) && !_nodes.ContainsValue(node))
+        if (_nodes.TryRemove(peer.ServerId, out var node) && !_nodes.Values.Contains(node))
         {
             links.Remove(node);
         }
@@ -70,10 +70,14 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
 
     public Task InitializeGatewayListProvider() => Task.CompletedTask;
 
-    /// <summary>Lists the known silos. If none is left, returns the last list, since Orleans gives up on an empty one.</summary>
+    /// <summary>
+    /// Lists the known silos, without those that hang: Orleans would go on sending a share of all calls through them. If none is left, returns the last list,
+    /// since Orleans gives up on an empty one.
+    /// </summary>
     public Task<IList<Uri>> GetGateways()
     {
-        IList<Uri> found = [.. _silos.Values.Select(static silo => silo.ToGatewayUri())];
+        IList<Uri> found =
+            [.. _silos.Where(silo => !(_nodes.TryGetValue(silo.Key, out var node) && links.IsHanging(node))).Select(static silo => silo.Value.ToGatewayUri())];
         return Task.FromResult(found.Count > 0 ? _last = found : _last);
     }
 }

@@ -22,8 +22,10 @@ internal sealed class Exchange(Request request, NatsConnection connection)
     /// <summary>Whether the answer tells the client to try again.</summary>
     public bool IsPutOff => Answer.IsCompleted && (Answer.Result.IsNoResponders || Answer.Result.Text.Contains("\"err_code\":10008", StringComparison.Ordinal));
 
+    public bool IsPublish => request.Subject[0] is not ('$' or '_');
+
     /// <summary>The request without its names.</summary>
-    public string Operation => request.Subject[0] is '$' or '_'
+    public string Operation => !IsPublish
         ? string.Join('.', request.Subject.Split('.')
             .TakeWhile(static (token, place) => place < 2 || (token.Length is > 2 and < 10 && token.All(char.IsAsciiLetterUpper))))
         : "a publish";

@@ -149,6 +149,10 @@ internal sealed class Session(Servers servers, TimeSpan patience) : IAsyncDispos
         await connection.DisposeAsync().AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    /// <summary>A publish whose leader was lost gets no answer. On a busy machine that happens without a restart.</summary>
+    private bool MayBeInDoubt(Exchange exchange) =>
+        servers.Count > 1 && exchange.IsPublish && servers.Logs.Contains("they may be stored or not", StringComparison.Ordinal);
+
     private async Task AwaitAsync(Exchange exchange)
     {
         if (exchange.Request.Answers == Answers.Any || exchange.Answer.IsCompleted)
@@ -157,7 +161,7 @@ internal sealed class Session(Servers servers, TimeSpan patience) : IAsyncDispos
         }
 
         await ((Task)Task.WhenAny(exchange.Answer, exchange.Connection.Closed).WaitAsync(patience)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!exchange.Answer.IsCompleted && !exchange.Connection.Closed.IsCompleted)
+        if (!exchange.Answer.IsCompleted && !exchange.Connection.Closed.IsCompleted && !MayBeInDoubt(exchange))
         {
             // Others may follow, and each would take the whole patience.
             throw new FindingException(new($"no answer to {exchange.Operation}", exchange.ToString()) { IsFatal = true });

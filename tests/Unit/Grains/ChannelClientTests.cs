@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Placement;
+using Bayou.TestKit;
 using Bayou.Unit.Gateway.Stan;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -43,6 +44,43 @@ public sealed class ChannelClientTests
         (var alone, patience) = await AppendAgainAsync(Alone, static () => Alone);
         Assert.Equal(Alone, alone);
         Assert.InRange(patience.TotalSeconds, 1.2, 1.4);
+    }
+
+    [Fact]
+    public async Task BatchThatMayHaveReachedALeader_StaysInDoubtWhenLaterTriesFindNone()
+    {
+        Assert.True((await AppendAgainAsync(PublishResult.Lost, static () => PublishResult.Absent)).Result.IsInDoubt);
+        Assert.False((await AppendAgainAsync(PublishResult.NotHere, static () => PublishResult.Absent)).Result.IsInDoubt);
+        Assert.False((await AppendAgainAsync(PublishResult.Lost, static () => new(0, Refusals.AccountFull))).Result.IsInDoubt);
+    }
+
+    [Fact]
+    public async Task CallsToAServerThatStandsStill_EndWithinTwoSeconds_OnceTheirChannelIsAbsent()
+    {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var links = new AckTaker { Forwarded = null };
+        var client = new ChannelClient(DispatchProxy.Create<IGrainFactory, MuteGrains>(), links, _time, NullLogger<ChannelClient>.Instance);
+        var publishing = client.AppendAsync(Channel, new BatchBytes(new byte[1]));
+        Task[] requests = [client.ReadAsync(Channel, new MessageQuery(1, "")).AsTask(), client.AcknowledgeAsync(Channel, "worker", [], isConfirmed: true)];
+        Pass(5);
+        Assert.DoesNotContain(requests.Append(publishing), static request => request.IsCompleted);
+
+        links.HasLostServers = true;
+        Pass(10);
+        Assert.True((await publishing.WaitAsync(Patience.Long, TestContext.Current.CancellationToken)).IsInDoubt);
+        foreach (var request in requests)
+        {
+            var failure = await Assert.ThrowsAsync<LeaderMovedException>(() => request.WaitAsync(Patience.Long, TestContext.Current.CancellationToken));
+            Assert.True(failure.IsAbsent);
+        }
+
+        void Pass(int tenths)
+        {
+            while (tenths-- > 0)
+            {
+                _time.Advance(TimeSpan.FromMilliseconds(100));
+            }
+        }
     }
 
     /// <summary>A failure without a change of the leader would happen again the next time.</summary>
@@ -99,11 +137,29 @@ public sealed class ChannelClientTests
         return (await appending, _time.GetElapsedTime(start));
     }
 
+    /// <summary>A factory of grains that never answer.</summary>
+    public class MuteGrains : DispatchProxy
+    {
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => targetMethod!.Name switch
+        {
+            nameof(IGrainFactory.GetGrain) => Create(targetMethod.ReturnType, typeof(MuteGrains)),
+            nameof(IChannelGrain.PublishAsync) => new ValueTask<PublishResult>(new TaskCompletionSource<PublishResult>().Task),
+            nameof(IStreamGrain.ReadAsync) => new TaskCompletionSource<StoredMessage?>().Task,
+            _ => new TaskCompletionSource<bool?>().Task,
+        };
+    }
+
     private sealed class AckTaker : IChannelPorts
     {
         public List<ConsumerAck> Taken { get; } = [];
 
         public List<PullOrder> Pulls { get; } = [];
+
+        public PublishResult? Forwarded { get; init; } = ChannelClientTests.Taken;
+
+        public bool HasLostServers { get; set; }
+
+        public bool IsAbsent(ChannelName channel) => HasLostServers;
 
         public Task<bool> TryPullAsync(ChannelName channel, string consumer, PullOrder order)
         {
@@ -119,7 +175,7 @@ public sealed class ChannelClientTests
 
         public Task<bool> TryAcknowledgeAsync(SubscriptionId subscription, AckBatch acks) => Task.FromResult(false);
 
-        public Task<PublishResult?> TryForwardAsync(ChannelName channel, BatchBytes batch) => Task.FromResult<PublishResult?>(ChannelClientTests.Taken);
+        public Task<PublishResult?> TryForwardAsync(ChannelName channel, BatchBytes batch) => Task.FromResult(Forwarded);
 
         public Task<bool> TryForwardAsync(SubscriptionId subscription, AckBatch acks)
         {

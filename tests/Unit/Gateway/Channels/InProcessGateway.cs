@@ -43,7 +43,7 @@ internal sealed class InProcessGateway : IAsyncDisposable
         router.Subscribe("s"u8, new StreamPublisher(
             new StreamSettings { Name = "S", Channel = "*S" }, domain: null,
             acks => new ChannelPublisher(new ChannelName("*S"), channels, Backlog, replies, acks, static _ => { }, NullLogger.Instance, RecordEncryption.None),
-            static _ => true, Backlog, replies, new BatchRoom(new BatchLimits(), TimeProvider.System),
+            level => level <= KnownLevel, Backlog, replies, new BatchRoom(new BatchLimits(), TimeProvider.System),
             new Advisories(replies, "$G", domain: null, TimeProvider.System)));
 
         var service = new StreamingService(router, new StreamingOptions(), TimeProvider.System);
@@ -67,6 +67,9 @@ internal sealed class InProcessGateway : IAsyncDisposable
     }
 
     public SlowChannel Channel { get; } = new();
+
+    /// <summary>The format level of the oldest server in the cluster.</summary>
+    public int KnownLevel { get; set; } = int.MaxValue;
 
     public SlowStreams Streams { get; }
 
