@@ -80,6 +80,12 @@ public sealed record GatewayOptions
     /// </summary>
     public int MaxSockets { get; init; } = int.MaxValue;
 
+    /// <summary>
+    /// Callers that have said nothing yet, on each of the ports between servers, for monitoring and for the dashboard (<c>bayou { max_silent_callers }</c>).
+    /// Default 0: a sixteenth of <see cref="MaxSockets"/>, from 8 to 1,024.
+    /// </summary>
+    public int MaxSilentCallers { get; init; }
+
     /// <summary>Clients that may be connected at once. Some sockets are kept free for other servers and for monitoring.</summary>
     internal int MaxClients => Math.Clamp(MaxConnections, 0, MaxSockets - Math.Min(SocketsForOthers, MaxSockets / 4));
 

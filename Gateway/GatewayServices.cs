@@ -240,7 +240,7 @@ public static class GatewayServices
         {
             kestrel.Listen(monitoring, page =>
             {
-                page.Use(room.Hold).Use(new Lobby(options.MaxSockets).Hold);
+                page.Use(room.Hold).Use(new Lobby(options).Hold);
                 if (options is { IsMonitoringEncrypted: true, Tls: { } tls })
                 {
                     page.UseTlsOfPages(tls);
@@ -252,7 +252,7 @@ public static class GatewayServices
         {
             kestrel.Listen(cluster, route =>
             {
-                route.Use(room.Hold).Use(new Lobby(options.MaxSockets).Hold);
+                route.Use(room.Hold).Use(new Lobby(options).Hold);
                 if (options.Cluster?.Tls is { } tls)
                 {
                     route.UseTlsOfRoutes(tls);
@@ -264,7 +264,7 @@ public static class GatewayServices
 
         if (endpoints.Dashboard is { } dashboard)
         {
-            kestrel.Listen(dashboard, page => page.Use(room.Hold).Use(new Lobby(options.MaxSockets).Hold).Use(DashboardConnection.Mark));
+            kestrel.Listen(dashboard, page => page.Use(room.Hold).Use(new Lobby(options).Hold).Use(DashboardConnection.Mark));
         }
     }
 }

@@ -6,14 +6,16 @@ namespace Bayou.Gateway.Listeners;
 /// The callers of a port that have not said who they are. When it is full, the one that has waited longest is closed, and never the newcomer: a real caller
 /// speaks at once, so callers that say nothing displace only each other. Any thread.
 /// </summary>
-/// <param name="maxSockets">The value of <see cref="GatewayOptions.MaxSockets"/>, of which a lobby takes a small part.</param>
-public sealed class Lobby(int maxSockets)
+/// <param name="options">Give the number of places, or the sockets of which a lobby takes a small part.</param>
+public sealed class Lobby(GatewayOptions options)
 {
     private const int PartOfSockets = 16;
     private const int FewestPlaces = 8;
     private const int MostPlaces = 1024;
 
-    private readonly int _places = Math.Clamp(maxSockets / PartOfSockets, FewestPlaces, MostPlaces);
+    private readonly int _places =
+        options.MaxSilentCallers > 0 ? options.MaxSilentCallers : Math.Clamp(options.MaxSockets / PartOfSockets, FewestPlaces, MostPlaces);
+
     private readonly LinkedList<Action> _waiting = [];
     private readonly Lock _gate = new();
 

@@ -32,4 +32,7 @@ public sealed record RoutePeer(string ServerId, string ServerName, IPAddress? Ad
 {
     /// <summary>The endpoint at which this server reaches the peer's route port; null if unknown.</summary>
     public EndPoint? RoutePort { get; init; }
+
+    /// <summary>The version of nats-server that the peer names in its INFO; null if that is no version.</summary>
+    public Version? NatsVersion { get; init; }
 }

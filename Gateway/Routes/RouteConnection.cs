@@ -62,13 +62,16 @@ public sealed class RouteConnection : Connection
     internal bool TakesHeaders => Remote is { Headers: true };
 
     /// <summary>Whether the other server traces messages, as servers do from version 2.11 on.</summary>
-    internal bool TakesTraces => TakesHeaders && Version.TryParse(Remote!.Version.Split('-')[0], out var version) && version >= new Version(2, 11);
+    internal bool TakesTraces => TakesHeaders && NatsVersion >= new Version(2, 11);
 
     internal RouteSubscriptions Subscriptions { get; }
 
     internal RoundTrips RoundTrips { get; }
 
-    internal RoutePeer Peer => new(Remote?.ServerId ?? "", Remote?.ServerName ?? "", RemoteEndPoint?.Address) { RoutePort = FindRoutePort() };
+    internal RoutePeer Peer =>
+        new(Remote?.ServerId ?? "", Remote?.ServerName ?? "", RemoteEndPoint?.Address) { RoutePort = FindRoutePort(), NatsVersion = NatsVersion };
+
+    private Version? NatsVersion => Version.TryParse(Remote?.Version.Split('-')[0], out var version) ? version : null;
 
     /// <summary>The route's name in log lines.</summary>
     public override string ToString() => $"{RemoteEndPoint} - rid:{Id}";

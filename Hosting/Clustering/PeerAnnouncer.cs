@@ -79,7 +79,7 @@ internal sealed partial class PeerAnnouncer(
         }
 
         // The releases without tickets take no part in a cluster that routes form.
-        if (!IsByRoutes && PeerDescription.MayLackTickets(description))
+        if (!IsByRoutes && PeerDescription.LacksTickets(peer, description))
         {
             doorkeeper.Excuse(peer.ServerId, peer.ServerName, isGateway: PeerDescription.TextOf(description, PeerDescription.NodeKey) is null);
         }

@@ -75,9 +75,12 @@ internal static class PeerDescription
         bool Names(string key) => (NumberOf(description, key) & (1L << (int)use)) != 0;
     }
 
-    /// <summary>Whether a server or gateway may be of a release that knows no tickets. Gateways of all releases describe themselves alike.</summary>
-    public static bool MayLackTickets(JsonElement description) => TextOf(description, RoleKey) == GatewayRole
-        ? Find(description, LocksKey, JsonValueKind.Number) is null
+    /// <summary>
+    /// Whether a server or gateway is of a release that knows no tickets. Gateways of all releases describe themselves alike, but tickets came together with
+    /// the features of nats-server 2.14.
+    /// </summary>
+    public static bool LacksTickets(RoutePeer peer, JsonElement description) => TextOf(description, RoleKey) == GatewayRole
+        ? Find(description, LocksKey, JsonValueKind.Number) is null && peer.NatsVersion < new Version(2, 14)
         : TextOf(description, NodeKey) is not null && Find(description, SharesKey, JsonValueKind.Number) is null;
 
     /// <summary>An address with a port; null if there is none.</summary>

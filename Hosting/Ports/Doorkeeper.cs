@@ -20,7 +20,7 @@ internal sealed partial class Doorkeeper(GatewayOptions options, TimeProvider ti
 
     private static readonly TimeSpan PreambleLimit = TimeSpan.FromSeconds(5);
 
-    private readonly Lobby _lobby = new(options.MaxSockets);
+    private readonly Lobby _lobby = new(options);
 
     /// <summary>Servers that have logged in and may know no tickets, by their ids; true for a gateway.</summary>
     private readonly ConcurrentDictionary<string, bool> _ticketless = new(StringComparer.Ordinal);

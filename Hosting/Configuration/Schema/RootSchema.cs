@@ -29,6 +29,11 @@ internal static class RootSchema
             .Means("Port for [gateways](FEATURES.md#gateways); 0 is the port of the routes.", "0"),
         Option.Int32<ServerOptions>("silo_port", (o, value) => o with { SiloPort = value }).Within(0, 65535)
             .Means("Port for the Orleans silos of other servers; 0 is the port of the routes.", "0"),
+        Option.Int32<ServerOptions>("max_silent_callers", (o, value) => o with { Gateway = o.Gateway with { MaxSilentCallers = value } })
+            .Within(0, int.MaxValue)
+            .Means(
+                "[Callers that say nothing](OPERATIONS.md#three-servers) which may wait on one port; 0 is 1,024, or fewer under a low limit on open files.",
+                "0"),
         Option.Checked<ServerOptions>("role", OptionType.String, SetRole)
             .Means("`gateway` makes this process a [gateway](FEATURES.md#gateways), which serves clients and stores nothing.", "server"),
         Option.Boolean<ServerOptions>("remote_admin", (o, value) => o with { Gateway = o.Gateway with { AllowRemoteAdministration = value } })

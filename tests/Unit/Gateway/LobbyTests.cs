@@ -1,3 +1,4 @@
+using Bayou.Gateway;
 using Bayou.Gateway.Listeners;
 using Xunit;
 
@@ -6,12 +7,14 @@ namespace Bayou.Unit.Gateway;
 public sealed class LobbyTests
 {
     [Theory]
-    [InlineData(16, 8)]
-    [InlineData(512, 32)]
-    [InlineData(int.MaxValue, 1024)]
-    public void FullLobby_ClosesTheOldestCallerThatStillWaits(int maxSockets, int places)
+    [InlineData(16, 0, 8)]
+    [InlineData(512, 0, 32)]
+    [InlineData(int.MaxValue, 0, 1024)]
+    [InlineData(512, 3, 3)]
+    [InlineData(int.MaxValue, 5000, 5000)]
+    public void FullLobby_ClosesTheOldestCallerThatStillWaits(int maxSockets, int configured, int places)
     {
-        var lobby = new Lobby(maxSockets);
+        var lobby = new Lobby(new GatewayOptions { MaxSockets = maxSockets, MaxSilentCallers = configured });
         var closed = new List<int>();
         var first = lobby.Enter(() => closed.Add(0));
         first.Leave();

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using Bayou.Gateway;
+using Bayou.Gateway.Routes;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Ports;
 using Bayou.Links;
@@ -58,15 +59,17 @@ public sealed class DoorkeeperTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("""{"node":"a","link":7}""", true)]
-    [InlineData("""{"node":"a","shares":0}""", false)]
-    [InlineData("""{"role":"gateway"}""", true)]
-    [InlineData("""{"role":"gateway","locks":0}""", false)]
-    [InlineData("{}", false)]
-    public void OlderServers_AreToldByTheirDescriptions(string description, bool mayLackTickets)
+    [InlineData("""{"node":"a","link":7}""", "2.10.27", true)]
+    [InlineData("""{"node":"a","shares":0}""", "2.14.5", false)]
+    [InlineData("""{"role":"gateway"}""", "2.9.10", true)]
+    [InlineData("""{"role":"gateway"}""", "2.10.27", true)]
+    [InlineData("""{"role":"gateway"}""", "2.14.5", false)]
+    [InlineData("""{"role":"gateway","locks":0}""", "2.14.5", false)]
+    [InlineData("{}", "2.10.27", false)]
+    public void OlderServers_AreToldByTheirDescriptions(string description, string version, bool lacksTickets)
     {
-        using var json = JsonDocument.Parse(description);
-        Assert.Equal(mayLackTickets, PeerDescription.MayLackTickets(json.RootElement));
+        var peer = new RoutePeer("id", "name", Address: null) { NatsVersion = Version.Parse(version) };
+        Assert.Equal(lacksTickets, PeerDescription.LacksTickets(peer, JsonElement.Parse(description)));
     }
 
     /// <summary>The clock stands still, so no caller is closed for being late.</summary>
