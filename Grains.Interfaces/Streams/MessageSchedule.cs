@@ -39,15 +39,21 @@ public sealed partial class MessageSchedule
 
     /// <summary>Reads a message's schedule; null if it has none, or an invalid one.</summary>
     public static MessageSchedule? Read(ReadOnlySpan<byte> headers) =>
-        HeaderBlock.FindText(headers, "Nats-Schedule"u8) is { } pattern && TryFindZone(headers, out var zone) ? Parse(pattern, zone) : null;
+        HeaderBlock.FindText(headers, "Nats-Schedule"u8) is { } pattern && (TryFindZone(headers, out var zone) || TryFindMisspeltZone(headers, out zone))
+            ? Parse(pattern, zone)
+            : null;
 
-    /// <summary>Finds the time zone that the headers name, null if they name none. False if the name is empty, or unknown on this machine.</summary>
+    /// <summary>
+    /// Finds the time zone that the headers name, null if they name none. False if the name is empty, or unknown on this machine. Case matters: .NET ignores
+    /// it only for zones that this process has loaded before.
+    /// </summary>
     public static bool TryFindZone(ReadOnlySpan<byte> headers, out TimeZoneInfo? zone)
     {
-        zone = null;
-        return HeaderBlock.FindText(headers, "Nats-Schedule-Time-Zone"u8) is { } name
-            ? ZoneName().IsMatch(name) && TimeZoneInfo.TryFindSystemTimeZoneById(name, out zone)
-            : HeaderBlock.LinesOf(headers).IndexOf("\r\nNats-Schedule-Time-Zone:"u8) < 0;
+        var name = HeaderBlock.FindText(headers, "Nats-Schedule-Time-Zone"u8);
+        zone = name == "Local" ? TimeZoneInfo.Local : null;
+        return name is null
+            ? HeaderBlock.LinesOf(headers).IndexOf("\r\nNats-Schedule-Time-Zone:"u8) < 0
+            : zone is not null || (ZoneName().IsMatch(name) && TimeZoneInfo.TryFindSystemTimeZoneById(name, out zone) && zone.Id == name);
     }
 
     /// <summary>Parses a time as RFC 3339 writes it, with its zone; null for any other text.</summary>
@@ -61,6 +67,20 @@ public sealed partial class MessageSchedule
     public long Next(long due, long now) => _once is not null ? Never
         : _interval > TimeSpan.Zero && UnixTime.Add(due, _interval) is var next && next > now ? next
         : After(now);
+
+    /// <summary>A released server has stored schedules with a zone in another case.</summary>
+    private static bool TryFindMisspeltZone(ReadOnlySpan<byte> headers, out TimeZoneInfo? zone)
+    {
+        zone = null;
+        if (HeaderBlock.FindText(headers, "Nats-Schedule-Time-Zone"u8) is not { } name || !ZoneName().IsMatch(name))
+        {
+            return false;
+        }
+
+        // Once all zones are loaded, they are found in any case.
+        TimeZoneInfo.GetSystemTimeZones(skipSorting: true);
+        return TimeZoneInfo.TryFindSystemTimeZoneById(name, out zone);
+    }
 
     private static MessageSchedule? Parse(string pattern, TimeZoneInfo? zone)
     {

@@ -113,6 +113,8 @@ public sealed class StreamTimersTests
 
     [Theory]
     [InlineData("0 30 9 * * *", "Europe/Berlin", "2027-03-28T07:30:00Z")]
+    [InlineData("0 30 9 * * *", "asia/kathmandu", "2027-03-28T03:45:00Z")]
+    [InlineData("0 30 2 * * *", "Europe/Berlin", "2027-03-28T01:00:00Z")]
     [InlineData("@weekly", null, "2027-03-28T00:00:00Z")]
     [InlineData("@monthly", null, "2027-04-01T00:00:00Z")]
     [InlineData("0 0 0 15 * mon", null, "2027-03-29T00:00:00Z")]
@@ -123,6 +125,19 @@ public sealed class StreamTimersTests
         var headers = Headers($"Nats-Schedule: {pattern}" + (zone is null ? "" : $"\r\nNats-Schedule-Time-Zone: {zone}"));
         var first = MessageSchedule.Read(System.Text.Encoding.UTF8.GetBytes(headers))!.First(Time("2027-03-27T12:00:00Z"));
         Assert.Equal(Time(expected), first);
+    }
+
+    /// <summary>Once a process has loaded a zone, .NET finds it in any case; the next process would not.</summary>
+    [Theory]
+    [InlineData("Europe/Berlin", true)]
+    [InlineData("Local", true)]
+    [InlineData("europe/berlin", false)]
+    [InlineData("utc", false)]
+    [InlineData("", false)]
+    public void ZoneOfANewSchedule_IsSpeltAsInTheDatabase(string name, bool isKnown)
+    {
+        TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin");
+        Assert.Equal(isKnown, MessageSchedule.TryFindZone(System.Text.Encoding.UTF8.GetBytes(Headers($"Nats-Schedule-Time-Zone: {name}")), out _));
     }
 
     private static long Time(string text) => UnixTime.ToNanoseconds(DateTimeOffset.Parse(text, CultureInfo.InvariantCulture));
