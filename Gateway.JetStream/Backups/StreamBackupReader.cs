@@ -51,7 +51,9 @@ internal sealed class StreamBackupReader
             }
             else if (name == ArchivedChannel.File)
             {
-                Channel = ApiJson.TryRead<ArchivedChannel>(content, out var channel) ? channel : throw new InvalidDataException("the channel is damaged");
+                Channel = ApiJson.TryRead<ArchivedChannel>(content, out var channel) && Array.TrueForAll(channel.Durables, static one => one is not null)
+                    ? channel
+                    : throw new InvalidDataException("the channel is damaged");
             }
             else if (name == ArchivedMemory.File)
             {

@@ -308,7 +308,15 @@ internal sealed partial class StreamRestores(
 
         if (stream.IsCapturing && backup.Memory?.Sources is { Length: > 0 } sources)
         {
-            await LeaderCalls.RetryAsync(time, () => grain().RestoreSourcesAsync(sources));
+            // A released leader tells no memory, and takes none. The stream then goes on behind the newest message of each source, as it does there.
+            if (await LeaderCalls.RetryAsync(time, () => grain().InspectAsync(new StreamQuestion(WantsMemory: true))) is { Memory: null })
+            {
+                LogWithoutPositions(restore.Config.Name);
+            }
+            else
+            {
+                await LeaderCalls.RetryAsync(time, () => grain().RestoreSourcesAsync(sources));
+            }
         }
 
         if (backup.Channel is { } channel)
@@ -372,6 +380,10 @@ internal sealed partial class StreamRestores(
 
     [LoggerMessage(3204, LogLevel.Warning, "Restoring stream {Stream} failed")]
     private partial void LogNotRestored(Exception exception, string stream);
+
+    [LoggerMessage(3241, LogLevel.Warning,
+        "Stream {Stream} is restored without its positions in other streams, since its leader is of an older version: it may copy removed messages again")]
+    private partial void LogWithoutPositions(string stream);
 
     /// <summary>A backup that is being received or restored.</summary>
     private sealed record Restore(StreamState State, StreamConfig Config, RestoreRoom Room, FileStream File)
