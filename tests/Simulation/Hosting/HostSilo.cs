@@ -246,6 +246,9 @@ internal sealed class HostSilo(SiloEnvironment environment) : IVirtualEndpoint
             [.. members.VotersOutgoing.Select(voter => NameOf(metadata, voter))]);
     }
 
+    /// <summary>Whether this silo has a replica of a channel that no promise to a leader binds.</summary>
+    public bool MayVote(string channel) => Find(channel)?.Replica.Promise.Binds(_host!.Services.Now) == false;
+
     /// <summary>Whether this silo would have the grains of a peer go to others.</summary>
     public bool HasGivenUp(string peer) => _host!.HasGivenUp(peer);
 

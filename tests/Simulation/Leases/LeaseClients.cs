@@ -29,6 +29,9 @@ internal sealed class LeaseClients(SimulatedCluster cluster, Random random)
     /// <summary>Reads that a leader has answered without asking the others.</summary>
     public int LeasedReads { get; private set; }
 
+    /// <summary>The complaint about the first lease that was held while enough voters for an election had promised nothing; null if there was none.</summary>
+    public string? Unfounded { get; private set; }
+
     public static StreamSettings SettingsWith(int replicas) =>
         new() { Name = Bucket.Name, Subjects = [$"{Bucket.Name}.*"], MaxMessagesPerSubject = Bucket.History, Replicas = replicas };
 
@@ -94,6 +97,11 @@ internal sealed class LeaseClients(SimulatedCluster cluster, Random random)
         var key = random.Next(1, Bucket.Keys + 1);
         var (least, isDirect, subject) = (_acknowledged[key], random.Next(2) == 0, Encoding.ASCII.GetString(Bucket.SubjectOf(key)));
         var isLeased = machine.Program!.Find(Bucket.Channel)!.HoldsLease;
+        if (isLeased && CouldBeReplaced(machine))
+        {
+            Unfounded ??= $"{machine.Name} holds a lease without promises of a quorum.";
+        }
+
         machine.Serve(silo => isDirect ? silo.ReadDirectlyAsync(Bucket.Channel, subject) : silo.ReadAsync(Bucket.Channel, subject), reply =>
         {
             if (reply is not { IsServed: true, Message.Sequence: var revision })
@@ -114,6 +122,16 @@ internal sealed class LeaseClients(SimulatedCluster cluster, Random random)
                 cluster.Statistics.Count(Happening.ReadUnderLease);
             }
         });
+    }
+
+    /// <summary>A stale read also takes an election and a write within the lease, which is too rare after a change of members.</summary>
+    private bool CouldBeReplaced(Machine leader)
+    {
+        var view = leader.Program!.ViewOf(Bucket.Channel)!;
+        var free = cluster.Machines.Where(machine => machine != leader && machine.Program?.MayVote(Bucket.Channel) == true).ToList();
+        return AreMostFree(view.Voters) && (view.OutgoingVoters.Count == 0 || AreMostFree(view.OutgoingVoters));
+
+        bool AreMostFree(IReadOnlyList<string> voters) => 2 * free.Count(machine => voters.Contains(machine.Name)) > voters.Count;
     }
 
     private Machine Any() => cluster.Machines[random.Next(cluster.Machines.Count)];

@@ -57,9 +57,9 @@ internal static class LeaseRun
         nemesis.Heal();
         var (written, read) = (clients.Acknowledged, clients.LeasedReads);
         Await(() => clients.Acknowledged > written && clients.LeasedReads > read, "after the faults");
-        if (overlap is not null)
+        if ((overlap ?? clients.Unfounded) is { } failure)
         {
-            throw new SimulationFailureException(overlap);
+            throw new SimulationFailureException(failure);
         }
 
         void Await(Func<bool> isServed, string when)
