@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Bayou.Gateway;
 using Bayou.Gateway.Pages.Streaming;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Replicas;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
@@ -77,10 +78,7 @@ internal static class ServerProcess
         place?.Notes.WriteTo(logger);
 
         // Unobserved failures of background tasks are logged late rather than never.
-
-        // A proposal may fail with its leader after its caller has given up waiting for it. That is no fault of the program.
-        TaskScheduler.UnobservedTaskException += (_, failed) =>
-            ServerLog.Unobserved(logger, IsOutOfReach(failed.Exception) ? LogLevel.Debug : LogLevel.Error, failed.Exception);
+        TaskScheduler.UnobservedTaskException += (_, failed) => ServerLog.Unobserved(logger, LevelOfUnobserved(failed.Exception), failed.Exception);
         try
         {
             await ServerHost.StartAsync(server, loaded.Warnings, tooFew, CancellationToken.None);
@@ -185,6 +183,12 @@ internal static class ServerProcess
         Environment.Exit(exitCode);
         return exitCode;
     }
+
+    /// <summary>A proposal or a call to another server may fail after its caller has given up waiting for it. That is no fault of the program.</summary>
+    internal static LogLevel LevelOfUnobserved(AggregateException failure) => failure.Flatten().InnerExceptions.All(
+        static exception => exception is ReplicaUnavailableException or LeaderMovedException or TimeoutException || LeaderCalls.IsPassing(exception))
+        ? LogLevel.Debug
+        : LogLevel.Error;
 
     /// <summary>Whether a start ended because of the rest of the cluster, and not of this server.</summary>
     private static bool IsOutOfReach(Exception exception) => exception.GetBaseException() is ReplicaUnavailableException;

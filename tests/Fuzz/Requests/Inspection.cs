@@ -8,12 +8,21 @@ namespace Bayou.Fuzz.Requests;
 /// <summary>The end of a round: ordinary requests show that each stream still works, whatever it holds by now. Then it is deleted.</summary>
 internal sealed class Inspection(Session session, TimeSpan patience)
 {
+    private const int MaxNameBytes = 3000;
+
     public async Task RunAsync()
     {
         var list = await AskAsync("STREAM.LIST");
         foreach (var config in list?.GetProperty("streams").EnumerateArray().Select(static stream => stream.GetProperty("config")) ?? [])
         {
             var name = Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(config.GetProperty("name").GetString()!));
+
+            // A channel of NATS Streaming can have a name that fits into no protocol line.
+            if (name.Length > MaxNameBytes)
+            {
+                continue;
+            }
+
             await AskAsync("CONSUMER.LIST." + name);
             await session.InsistAsync(new Request($"{Request.Api}STREAM.MSG.GET.{name}", """{"seq":1,"next_by_subj":">"}"""));
             await PublishAsync(name, config);
