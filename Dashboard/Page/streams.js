@@ -21,7 +21,8 @@ export const figures = [
   ["#Messages", "messages", row => known(row.messages)],
   ["#Size", "bytes", row => known(row.bytes, bytes => ({ measure: size(bytes) }))],
   ["#Per second", "rate", row => ({ measure: rounded(row.rate ?? 0) })],
-  ["Leader", "leader", row => !row.quorum ? { trouble: "no majority" } : row.leader === "alone" ? "this server" : row.leader ?? "none while idle"],
+  ["Leader", "leader", row => row.stopped ? { trouble: "stopped by a fault" } : !row.quorum ? { trouble: "no majority" }
+    : row.leader === "alone" ? "this server" : row.leader ?? "none while idle"],
 ];
 
 export const backlog = [

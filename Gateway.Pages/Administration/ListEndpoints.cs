@@ -42,7 +42,7 @@ internal sealed class ListEndpoints(
             Subscriptions = readers.Count(static reader => !reader.IsConsumer),
             StalledConsumers = readers.Count(static reader => reader is { IsConsumer: true, IsStalled: true }),
             StalledSubscriptions = readers.Count(static reader => reader is { IsConsumer: false, IsStalled: true }),
-            Unavailable = all.Count(static channel => channel.Count is not { HasQuorum: true }),
+            Unavailable = all.Count(static channel => channel.Count is not { HasQuorum: true, IsStopped: false }),
             Absent = cluster.Absent,
         };
     }

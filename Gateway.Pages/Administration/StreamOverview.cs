@@ -43,6 +43,9 @@ internal sealed record StreamOverview
 
     public required bool Quorum { get; init; }
 
+    /// <summary>Whether a fault has stopped it, on too many servers for a leader.</summary>
+    public required bool Stopped { get; init; }
+
     /// <summary>Number of consumers and subscriptions.</summary>
     public required int Consumers { get; init; }
 
@@ -65,6 +68,7 @@ internal sealed record StreamOverview
         Replicas = channel.Replicas,
         Leader = channel.Count?.Leader,
         Quorum = channel.Count is { HasQuorum: true },
+        Stopped = channel.Count is { IsStopped: true },
         Consumers = channel.Readers.Count,
         Stalled = channel.Readers.Count(static reader => reader.IsStalled),
         MaxLag = channel.Readers.Max(static reader => (ulong?)reader.Lag) ?? 0,
@@ -195,7 +199,7 @@ internal sealed record SummaryReport : Report
 
     public required int StalledSubscriptions { get; init; }
 
-    /// <summary>Streams and channels without figures or without a majority.</summary>
+    /// <summary>Streams and channels without figures, without a majority, or stopped by a fault.</summary>
     public required int Unavailable { get; init; }
 
     /// <summary>A sentence about the servers that are down; null if all are up.</summary>

@@ -35,6 +35,9 @@ public sealed record ChannelCount(
 
     /// <summary>Whether most servers of the channel are up.</summary>
     [Id(7)] public bool HasQuorum { get; init; }
+
+    /// <summary>Whether faults have stopped so many replicas that the channel can have no leader.</summary>
+    [Id(8)] public bool IsStopped { get; init; }
 }
 
 /// <summary>The position of a JetStream consumer, or of a subscription of NATS Streaming.</summary>

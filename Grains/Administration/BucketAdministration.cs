@@ -3,6 +3,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using Bayou.Records.Encryption;
 using Microsoft.Extensions.Logging;
 
@@ -20,6 +21,7 @@ public sealed partial class BucketAdministration(
     private const int MaxHistory = 64;
 
     private readonly BucketStreams _streams = new(grains, time, "KV_", static stream => stream.MaxMessagesPerSubject is > 0 and <= MaxHistory);
+    private readonly RecordEncryption _encryption = RecordEncryption.OfPayloads(cipher);
 
     public Task<FigurePage<BucketSummary>> ListAsync(int offset, int limit) => _streams.ListAsync(offset, limit);
 
@@ -67,7 +69,7 @@ public sealed partial class BucketAdministration(
     private KeyEntry Show(StoredMessage message, string prefix, int maxPayloadBytes) => new(
         message.Subject[prefix.Length..],
         IsDeletion(message),
-        MessageAdministration.Show(message.Sequence, message.Timestamp, message.Payload, message.IsEncrypted, maxPayloadBytes, cipher));
+        MessageAdministration.Show(message.Sequence, message.Timestamp, message.Payload, message.IsEncrypted, maxPayloadBytes, _encryption));
 
     /// <summary>Stores a value, or a deletion marker if the value is null.</summary>
     private async Task<AdminResult> ChangeAsync(string bucket, string key, ReadOnlyMemory<byte>? value, ulong revision, bool dryRun)

@@ -18,6 +18,8 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
     /// <summary>Most messages of a stream in one call.</summary>
     private const ulong ScanCount = 4096;
 
+    private readonly RecordEncryption _encryption = RecordEncryption.OfPayloads(cipher);
+
     public async Task<MessagePage?> ReadAsync(string channel, MessageSelection selection)
     {
         if (await host.Metadata.FindChannelAsync(channel) is not { } group || await FindAsync(selection.Since) is not { } held)
@@ -60,28 +62,14 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
 
     /// <summary>Converts a stored message to the form that operators see.</summary>
     internal static ShownMessage Show(
-        ulong sequence, long timestamp, ReadOnlySpan<byte> stored, bool isEncrypted, int maxPayloadBytes, PayloadCipher? cipher)
+        ulong sequence, long timestamp, ReadOnlySpan<byte> stored, bool isEncrypted, int maxPayloadBytes, RecordEncryption encryption)
     {
-        var isReadable = TryDecrypt(stored, isEncrypted, cipher, out var payload);
+        var isReadable = encryption.TryOpenPayload(stored, isEncrypted, out var payload);
         return new ShownMessage(
             sequence,
             DateTimeOffset.UnixEpoch.AddTicks(timestamp / TimeSpan.NanosecondsPerTick),
             payload.Length,
             isReadable ? Cut(payload, maxPayloadBytes).ToArray() : (ReadOnlyMemory<byte>?)null);
-    }
-
-    /// <summary>Decrypts a payload if necessary. False if it was encrypted with another key; then only the payload's length is valid.</summary>
-    internal static bool TryDecrypt(ReadOnlySpan<byte> stored, bool isEncrypted, PayloadCipher? cipher, out ReadOnlySpan<byte> payload)
-    {
-        payload = stored;
-        if (!isEncrypted)
-        {
-            return true;
-        }
-
-        var plain = new byte[Math.Max(0, stored.Length - PayloadCipher.OverheadBytes)];
-        payload = plain;
-        return cipher?.TryDecrypt(stored, plain) == true;
     }
 
     /// <summary>Reads the batches of a channel of NATS Streaming, whose messages have a reply field.</summary>
@@ -97,7 +85,7 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
             {
                 if (record.Sequence >= first && record.Sequence < end && !record.IsSkipped && !hidden.Contains(record.Sequence))
                 {
-                    var message = Show(record.Sequence, record.Timestamp, record.Payload, record.IsEncrypted, int.MaxValue, cipher);
+                    var message = Show(record.Sequence, record.Timestamp, record.Payload, record.IsEncrypted, int.MaxValue, _encryption);
                     messages.Add(record.ReplyTo.IsEmpty
                         ? message
                         : message with { ReplyTo = Encoding.UTF8.GetString(record.ReplyTo), Headers = record.Headers.ToArray() });
@@ -118,17 +106,12 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
         return ([.. (page?.Messages ?? []).Where(message => message.Sequence < end).Select(Show)], next);
     }
 
-    private ShownMessage Show(StoredMessage message)
-    {
-        var plain = new byte[message.IsEncrypted ? message.Headers.Length : 0];
-        return Show(message.Sequence, message.Timestamp, message.Payload, message.IsEncrypted, int.MaxValue, cipher) with
+    private ShownMessage Show(StoredMessage message) =>
+        Show(message.Sequence, message.Timestamp, message.Payload, message.IsEncrypted, int.MaxValue, _encryption) with
         {
             Subject = message.Subject,
-            Headers = cipher is not null && plain.Length > 0 && EncryptedHeaders.TryDecrypt(message.Headers, cipher, plain, out var length)
-                ? plain.AsMemory(0, length)
-                : message.Headers,
+            Headers = message.IsEncrypted ? _encryption.OpenHeaders(message.Headers).ToArray() : message.Headers,
         };
-    }
 
     private Task<T> CallAsync<T>(string channel, Func<IChannelGrain, Task<T>> call) =>
         LeaderCalls.RetryAsync(time, () => call(grains.GetChannel(channel)));

@@ -22,6 +22,7 @@ public sealed class ObjectAdministration(IGrainFactory grains, TimeProvider time
         new(JsonSerializerDefaults.Web) { RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true };
 
     private readonly BucketStreams _streams = new(grains, time, "OBJ_", static _ => true);
+    private readonly RecordEncryption _encryption = RecordEncryption.OfPayloads(cipher);
 
     public Task<FigurePage<BucketSummary>> ListAsync(int offset, int limit) =>
         _streams.ListAsync(offset, limit, stream => $"{PrefixOf(stream, 'M')}{ChannelPattern.All}");
@@ -69,7 +70,7 @@ public sealed class ObjectAdministration(IGrainFactory grains, TimeProvider time
     {
         try
         {
-            return MessageAdministration.TryDecrypt(message.Payload, message.IsEncrypted, cipher, out var payload)
+            return _encryption.TryOpenPayload(message.Payload, message.IsEncrypted, out var payload)
                 ? JsonSerializer.Deserialize<Description>(payload, Json)
                 : null;
         }
@@ -87,7 +88,7 @@ public sealed class ObjectAdministration(IGrainFactory grains, TimeProvider time
         while (left > 0)
         {
             var chunk = await _streams.ReadAsync(stream, new MessageQuery(next, subject)) ?? throw new IOException($"{left} bytes of the object are missing.");
-            if (!MessageAdministration.TryDecrypt(chunk.Payload, chunk.IsEncrypted, cipher, out var payload))
+            if (!_encryption.TryOpenPayload(chunk.Payload, chunk.IsEncrypted, out var payload))
             {
                 throw new IOException("The object is encrypted with a key that this server does not have.");
             }

@@ -105,6 +105,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
         {
             Leader = channel.LeaderName,
             HasQuorum = channel.Replica.ReachesMajority,
+            IsStopped = channel.Replica.IsGroupStopped,
         };
     }
 

@@ -1,5 +1,7 @@
 using System.Net;
 using System.Security.Cryptography;
+using System.Text;
+using Bayou.ClusterTests.Chaos;
 using Bayou.ClusterTests.Hosting;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
@@ -133,6 +135,32 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
         }
 
         Assert.All(cluster.Nodes, static node => Assert.True(node.IsRunning));
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Store_on_which_the_released_server_ends_opens_whole_and_works()
+    {
+        using var directory = new TemporaryDirectory();
+        var launch = new ServerLaunch { Directory = directory.Path, Flags = ["-js"] };
+        await using (var old = await ServerProcess.StartAsync(launch with { Program = await released.GetProgramAsync(ReleasedServer.Third) }))
+        {
+            await using var client = await NatsConnection.ConnectAsync(old.Port);
+            await client.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S","subjects":["s.>"],"allow_msg_schedules":true}""");
+            await client.RequestAsync("s.a", "before"u8);
+            client.Send(Operations.PublishWithHeaders(
+                "s.plan", $"NATS/1.0\r\nNats-Schedule: @every 1s\r\nNats-Schedule-Target: s.{new string('a', 70_000)}\r\n\r\n", "poison"u8));
+            Assert.Equal(ServerProcess.Aborted, await old.ExitAsync());
+        }
+
+        await using var server = await ServerProcess.StartAsync(launch);
+        await server.WaitForLogAsync("set aside");
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        await connection.RequestAsync("s.a", "after"u8);
+        var stored = new List<string>();
+        await StreamApi.ReplayAsync(connection.Server, "S", (_, payload) => stored.Add(Encoding.UTF8.GetString(payload.Span)));
+        Assert.Equal(["before", "poison", "after"], stored);
+        Assert.Equal("ok", (await server.GetPageAsync("/healthz")).GetProperty("status").GetString());
     }
 
     /// <summary>Raises the level in the files of a store, as a feature would do that the released server does not know.</summary>

@@ -101,7 +101,7 @@ public sealed class StreamAdministrationTests
         await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
         await using var nats = await NatsConnection.ConnectAsync(server.Port);
         await nats.AskJetStreamAsync("STREAM.CREATE.S", """{"name":"S","subjects":["s.>"],"republish":{"src":"s.>","dest":"copy.>"}}""");
-        await nats.AskJetStreamAsync("STREAM.CREATE.C", """{"name":"C","subjects":["copy.>","public"]}""");
+        await nats.AskJetStreamAsync("STREAM.CREATE.C", """{"name":"C","subjects":["copy.>","public","$JS.EVENT.ADVISORY.FORGED"]}""");
         await nats.RequestAsync("public", """{"type":"io.nats.jetstream.advisory.v1.max_deliver","stream":"S","stream_seq":1}"""u8);
         nats.Send(Operations.PublishWithHeaders("public", "NATS/1.0\r\nNats-Stream: S\r\nNats-Subject: s.secret\r\n\r\n", "x"u8));
         await server.WaitForPageAsync("/bayou/messages?stream=C", static page => page.GetProperty("count").GetInt32() == 2);
@@ -110,6 +110,18 @@ public sealed class StreamAdministrationTests
 
         Assert.Equal("Sent 2 messages to public in stream C, stored as 4, 5.\n", await server.AdministerAsync("stream resend C 1 2"));
         Assert.Equal("Sent 1 message to s.a in stream S, stored as 2.\n", await server.AdministerAsync("stream resend C 3"));
+
+        // Imitations on the subjects that the server uses too, and one of a dead letter. They come after the copy of the last message.
+        await server.WaitForPageAsync("/bayou/messages?stream=C", static page => page.GetProperty("count").GetInt32() == 6);
+        await nats.RequestAsync("$JS.EVENT.ADVISORY.FORGED", """{"type":"io.nats.jetstream.advisory.v1.max_deliver","stream":"S","stream_seq":1}"""u8);
+        nats.Send(Operations.PublishWithHeaders("copy.a", "NATS/1.0\r\nNats-Stream: S\r\nNats-Subject: s.secret\r\n\r\n", "x"u8));
+        await server.WaitForPageAsync("/bayou/messages?stream=C", static page => page.GetProperty("count").GetInt32() == 8);
+        Assert.DoesNotContain("in stream S", await server.AdministerAsync("stream resend C 7 8 --dry-run"), StringComparison.Ordinal);
+
+        var stan = await StanClient.ConnectAsync(nats);
+        await stan.PublishAsync("secret", "x");
+        await stan.TryPublishAsync("failed", "x"u8, static message => message.Reply = "secret?sequence=1&deliveries=1");
+        Assert.Equal("Sent 1 message to channel failed.\n", await server.AdministerAsync("channel resend failed 1"));
     }
 
     [Fact]

@@ -8,6 +8,7 @@ using Bayou.Replication;
 using Bayou.Silo.Administration;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
+using Bayou.TestKit.Stan;
 using Bayou.Unit.Grains.Replicas;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -48,10 +49,12 @@ public sealed class StoppedStreamTests
         await Assert.ThrowsAsync<ReplicaUnavailableException>(() => host!.FindChannel(new ChannelName("*S"))!.Replica.ProposeAsync(StoppingTests.Poison));
         var logged = Assert.Single(logs.Collector.GetSnapshot(), static line => line.Message.StartsWith("A fault has stopped", StringComparison.Ordinal));
         Assert.IsType<InvalidOperationException>(logged.Exception);
+        Assert.StartsWith("A fault has stopped stream S ", logged.Message, StringComparison.Ordinal);
         await AssertShownAsync(pages);
         await AssertRefusesAsync(client);
         await AskAsync(client, "other", "goes on");
 
+        await StopAndDeleteChannelAsync(host!, client, server.Monitoring!, directory);
         await ReplaceByBackupAsync(client);
         Assert.Equal(3, (await AskAsync(client, "S", "third")).GetProperty("seq").GetInt32());
         Assert.Equal("second", (await PullAsync(client)).Text);
@@ -66,6 +69,36 @@ public sealed class StoppedStreamTests
         Assert.Matches("S' .*stopped", JsonElement.Parse(await health.Content.ReadAsStringAsync(Cancellation)).GetProperty("error").GetString());
         var status = JsonElement.Parse(await pages.GetStringAsync(new Uri("bayou/cluster", UriKind.Relative), Cancellation));
         Assert.Contains("1 stopped by a fault", AdminTables.Cluster(status), StringComparison.Ordinal);
+
+        // The dashboard's list, and its page of the stream.
+        var list = JsonElement.Parse(await pages.GetStringAsync(new Uri("bayou/streams", UriKind.Relative), Cancellation)).GetProperty("streams");
+        var stopped = Assert.Single(list.EnumerateArray(), static row => row.GetProperty("stopped").GetBoolean());
+        Assert.Equal(("S", 2), (stopped.GetProperty("name").GetString(), stopped.GetProperty("messages").GetInt32()));
+        var page = JsonElement.Parse(await pages.GetStringAsync(new Uri("bayou/stream?stream=S", UriKind.Relative), Cancellation));
+        Assert.Equal(2, page.GetProperty("info").GetProperty("state").GetProperty("messages").GetInt32());
+    }
+
+    /// <summary>The backup has the three messages of the streams too.</summary>
+    private static async Task StopAndDeleteChannelAsync(ReplicaHost host, NatsConnection client, Uri server, TemporaryDirectory directory)
+    {
+        var stan = await StanClient.ConnectAsync(client);
+        await stan.SubscribeAsync("orders", static request => request.DurableName = "billing");
+        await stan.PublishAsync("orders", "one coffee");
+        await Assert.ThrowsAsync<ReplicaUnavailableException>(() => host.FindChannel(new ChannelName("orders"))!.Replica.ProposeAsync(StoppingTests.Poison));
+        Assert.Contains("stopped after a fault", (await stan.TryPublishAsync("orders", "one tea"u8)).Error, StringComparison.Ordinal);
+
+        await AssertSaysAsync(server, "Channels: 3, messages: 4,", "backup", directory.File("all.backup"));
+        await AssertSaysAsync(server, "With force it goes", "channel", "delete", "orders");
+        await AssertSaysAsync(server, "Channel orders goes.", "channel", "delete", "orders", "--force");
+        await stan.PublishAsync("orders", "one tea");
+        await stan.CloseAsync();
+    }
+
+    private static async Task AssertSaysAsync(Uri server, string expected, params string[] command)
+    {
+        await using var said = new StringWriter();
+        await AdminCommand.RunAsync([.. command, "--server", server.ToString()], said, said);
+        Assert.Contains(expected, said.ToString(), StringComparison.Ordinal);
     }
 
     private static async Task AssertRefusesAsync(NatsConnection client)
