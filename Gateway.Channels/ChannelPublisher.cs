@@ -98,24 +98,24 @@ public sealed partial class ChannelPublisher(
 
     /// <summary>
     /// As <see cref="TryAdd"/>, for messages that form a batch by themselves, which is one entry of the channel's log. <paramref name="writer"/> is called for
-    /// each of them; null for this publisher's own.
+    /// each of them; null for this publisher's own. Of a series, a stream stores none after the first that it refuses.
     /// </summary>
-    public bool TryAddAlone(StreamingConnection sender, IReadOnlyList<HeldRecord> messages, ReadOnlySpan<byte> ackInbox, IPubAckWriter? writer = null)
+    public bool TryAddAlone(StreamingConnection sender, IReadOnlyList<WaitingPublish> publishes, IPubAckWriter? writer = null, bool isSeries = false)
     {
         lock (_gate)
         {
-            if (!Admits(sender, messages.Sum(static held => held.Message.Cost)))
+            if (!Admits(sender, publishes.Sum(static publish => publish.Held.Message.Cost)))
             {
                 return false;
             }
 
             Close();
-            foreach (var held in messages)
+            foreach (var (held, ackInbox) in publishes)
             {
                 _open.Add(sender, held.Message, ackInbox);
             }
 
-            _open.Acks = writer;
+            (_open.Acks, _open.IsSeries) = (writer, isSeries);
             Close();
             return true;
         }
@@ -346,7 +346,7 @@ public sealed partial class ChannelPublisher(
             }
             else
             {
-                Write(writer, publisher, publishes, next, error, place, refused);
+                Write(sender, writer, publisher, publishes, next, error, place, refused);
             }
 
             next += (ulong)count;
@@ -385,7 +385,7 @@ public sealed partial class ChannelPublisher(
         try
         {
             var publisher = replies.Rent();
-            Write(answers.Writer, publisher, answers.Publishes, answers.First, answers.Error, answers.Place, answers.Refused);
+            Write(answers.Sender, answers.Writer, publisher, answers.Publishes, answers.First, answers.Error, answers.Place, answers.Refused);
             publisher.Flush();
             replies.Return(publisher);
         }
@@ -406,15 +406,20 @@ public sealed partial class ChannelPublisher(
     }
 
     private void Write(
-        IPubAckWriter writer, InternalPublisher publisher, ReadOnlySpan<byte> publishes, ulong sequence, PublishVerdict? error, int place,
-        ReadOnlySpan<PublishVerdict> refused)
+        StreamingConnection sender, IPubAckWriter writer, InternalPublisher publisher, ReadOnlySpan<byte> publishes, ulong sequence, PublishVerdict? error,
+        int place, ReadOnlySpan<PublishVerdict> refused)
     {
+        var (firstUnheard, unheardCount) = (default(PublishVerdict), 0);
         for (; OpenBatch.TryTakeAck(ref publishes, out var ackInbox, out var messageId); place++)
         {
             PublishVerdict? verdict = refused is [var next, ..] && next.Place == place ? next : null;
             if (!ackInbox.IsEmpty)
             {
                 writer.Write(publisher, channel, ackInbox, messageId, sequence, error ?? verdict);
+            }
+            else if ((error ?? verdict) is { IsStored: false, Reason: not PublishRefusal.Duplicate } unheard && unheardCount++ == 0)
+            {
+                firstUnheard = unheard;
             }
 
             refused = verdict is null ? refused : refused[1..];
@@ -426,6 +431,11 @@ public sealed partial class ChannelPublisher(
             {
                 sequence++;
             }
+        }
+
+        if (unheardCount > 0)
+        {
+            acks.OnUnheard(sender, firstUnheard, unheardCount);
         }
     }
 
@@ -508,3 +518,6 @@ public sealed partial class ChannelPublisher(
         }
     }
 }
+
+/// <summary>A publish that has waited in the gateway, with the subject for its ack; empty for none.</summary>
+public readonly record struct WaitingPublish(HeldRecord Held, byte[] AckInbox);

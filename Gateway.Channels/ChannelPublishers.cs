@@ -76,7 +76,7 @@ public sealed class ChannelPublishers(
     /// <summary>The same for <see cref="ChannelPublisher.TryAddAlone"/>.</summary>
     public bool TryAddAlone(
         ref ChannelPublisher publisher, ReadOnlySpan<byte> channel, StreamingConnection sender, HeldRecord message, ReadOnlySpan<byte> ackInbox) =>
-        publisher.TryAddAlone(sender, [message], ackInbox)
+        publisher.TryAddAlone(sender, [new WaitingPublish(message, ackInbox.ToArray())])
         || (TryReplace(ref publisher, channel) && TryAddAlone(ref publisher, channel, sender, message, ackInbox));
 
     private bool TryReplace(ref ChannelPublisher publisher, ReadOnlySpan<byte> channel)

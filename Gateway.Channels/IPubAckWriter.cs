@@ -16,4 +16,10 @@ public interface IPubAckWriter
     /// <param name="verdict">Why the message is not stored, or the value of its counter; null for any other stored message.</param>
     void Write(
         InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, PublishVerdict? verdict);
+
+    /// <summary>Takes the refusal of publishes that asked for no ack: the verdict on the first of them, and their number.</summary>
+    void OnUnheard(StreamingConnection sender, in PublishVerdict verdict, int count)
+    {
+        // A protocol without advisories has the metric and the log.
+    }
 }

@@ -37,6 +37,9 @@ internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
     /// <summary>Writes the acks of this batch in place of the publisher's writer; null for none.</summary>
     public IPubAckWriter? Acks { get; set; }
 
+    /// <inheritdoc cref="RecordBatch.IsSeries"/>
+    public bool IsSeries { get; set; }
+
     public void Add(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
         _records.Add(message);
@@ -56,7 +59,7 @@ internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
     {
         var batch = _records.Build(origin, number, (uint)ahead);
         _sent = batch;
-        return batch;
+        return Mark(batch);
     }
 
     /// <summary>Copies the batch for a resend, because the receiver of the first call may still be using the original buffer.</summary>
@@ -64,7 +67,7 @@ internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
     {
         Memory<byte> copy = _sent.ToArray();
         RecordBatchStamp.SetAhead(copy, (uint)ahead);
-        return copy;
+        return Mark(copy);
     }
 
     /// <summary>Returns the ack inboxes and message ids of the next <c>count</c> publishes, encoded for <see cref="TryTakeAck"/>.</summary>
@@ -117,6 +120,17 @@ internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
         _sent = default;
         Result = null;
         Acks = null;
+        IsSeries = false;
+    }
+
+    private Memory<byte> Mark(Memory<byte> batch)
+    {
+        if (IsSeries)
+        {
+            RecordBatchStamp.MarkSeries(batch);
+        }
+
+        return batch;
     }
 
     private void AddAck(ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId)

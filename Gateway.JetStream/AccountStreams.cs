@@ -28,6 +28,9 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <summary>Limits of the account: one entry for all streams, or one for each number of replicas.</summary>
     public IReadOnlyList<StorageLimits> Limits => account.Options?.Storage ?? [];
 
+    /// <summary>Whether the bytes of some streams of the account are limited.</summary>
+    public bool HasByteLimit => Limits is [var only] ? only is not { MaxFileBytes: null, MaxMemoryBytes: null } : Limits.Count > 1;
+
     /// <inheritdoc cref="Account.FindStorage"/>
     public StorageLimits? FindLimits(int replicas) => account.FindStorage(replicas);
 

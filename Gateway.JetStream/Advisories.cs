@@ -26,7 +26,7 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
         switch (what)
         {
             case ConsumerEvent.Paused or ConsumerEvent.Resumed:
-                var until = UnixTime.FromNanoseconds(consumer.PausedUntil);
+                var until = SettingsCodec.ConfigOf(consumer).PauseUntil ?? new ExactTime(UnixTime.FromNanoseconds(consumer.PausedUntil));
                 Send("PAUSE", Create("consumer_pause", stream, name) with { Paused = what == ConsumerEvent.Paused, PauseUntil = until });
                 break;
             case ConsumerEvent.Pinned:
@@ -186,7 +186,7 @@ internal sealed record Advisory
 
     public bool? Paused { get; init; }
 
-    public DateTimeOffset? PauseUntil { get; init; }
+    public ExactTime? PauseUntil { get; init; }
 
     public string? Group { get; init; }
 

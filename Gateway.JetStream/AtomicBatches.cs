@@ -43,7 +43,7 @@ internal sealed class AtomicBatches(StreamPublisher publisher, BatchRoom room, A
 
         if (step.Error is { } error)
         {
-            publisher.Refuse(message.ReplyTo, error);
+            publisher.Refuse(message, error);
         }
         else if (step.Committed is not { } messages)
         {
@@ -81,7 +81,7 @@ internal sealed class AtomicBatches(StreamPublisher publisher, BatchRoom room, A
             : tooLarge is not null ? new Step(tooLarge, "large")
             : commit == "eob" ? default
             : Add(batch, message, headers, rules);
-        if (step.Error is null && commit is null)
+        if ((step.Error is null || step.StaysOpen) && commit is null)
         {
             batch.Silence.Change(TimerRange.Fit(room.Limits.Timeout), Timeout.InfiniteTimeSpan);
             return step;
@@ -107,14 +107,16 @@ internal sealed class AtomicBatches(StreamPublisher publisher, BatchRoom room, A
             return default;
         }
 
-        if (batch.Bytes + stored.Cost > room.Limits.MaxBytes)
+        batch.Refusal = batch.Bytes + stored.Cost > room.Limits.MaxBytes ? AtomicPublishTooLargeBatch(room.DescribeMaxBytes())
+            : room.TryHold(stored.Cost) ? null
+            : AtomicPublishTooManyInflight with { Description = $"{AtomicPublishTooManyInflight.Description}: {room.DescribeMaxTotalBytes()}" };
+        if (batch.Refusal is not null)
         {
-            return new(AtomicPublishTooLargeBatch(string.Create(CultureInfo.InvariantCulture, $"{room.Limits.MaxBytes} bytes")), "large");
-        }
-
-        if (!room.TryHold(stored.Cost))
-        {
-            return new(AtomicPublishTooManyInflight, "large");
+            // The batch stays open without its messages, so that the commit names the limit too.
+            room.Release(batch.Bytes);
+            batch.Bytes = 0;
+            batch.Messages.Clear();
+            return new(batch.Refusal, "large", StaysOpen: true);
         }
 
         batch.Bytes += stored.Cost;
@@ -146,7 +148,7 @@ internal sealed class AtomicBatches(StreamPublisher publisher, BatchRoom room, A
     }
 
     /// <summary>The outcome of a message: an error, perhaps with an advisory's reason; the messages to store; or nothing while the batch is open.</summary>
-    private readonly record struct Step(ApiError? Error, string? Abandoned = null, List<HeldRecord>? Committed = null);
+    private readonly record struct Step(ApiError? Error, string? Abandoned = null, List<HeldRecord>? Committed = null, bool StaysOpen = false);
 
     private sealed class Batch
     {

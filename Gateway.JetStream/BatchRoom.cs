@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>Counts the open batches of all streams at this server, and the bytes that they keep waiting. Any thread.</summary>
@@ -6,8 +8,12 @@ internal sealed class BatchRoom(BatchLimits limits, TimeProvider time)
     /// <summary>Most characters of a batch's id.</summary>
     public const int MaxIdLength = 64;
 
-    /// <summary>All batches together may keep as many bytes waiting as this many of the largest.</summary>
+    /// <summary>By default all batches together may keep as many bytes waiting as this many of the largest, if the process has the memory.</summary>
     private const long LargestBatches = 8;
+
+    private readonly long _maxTotalBytes = limits.MaxTotalBytes > 0
+        ? limits.MaxTotalBytes
+        : Math.Min(LargestBatches * limits.MaxBytes, Math.Max(256 << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4));
 
     private long _atomicCount;
     private long _fastCount;
@@ -24,7 +30,12 @@ internal sealed class BatchRoom(BatchLimits limits, TimeProvider time)
 
     public void Close(bool isAtomic) => Interlocked.Decrement(ref isAtomic ? ref _atomicCount : ref _fastCount);
 
-    public bool TryHold(long bytes) => TryAdd(ref _bytes, bytes, LargestBatches * limits.MaxBytes);
+    public bool TryHold(long bytes) => TryAdd(ref _bytes, bytes, _maxTotalBytes);
+
+    public string DescribeMaxBytes() => string.Create(CultureInfo.InvariantCulture, $"{limits.MaxBytes} bytes (jetstream.limits.batch.max_bytes)");
+
+    public string DescribeMaxTotalBytes() =>
+        string.Create(CultureInfo.InvariantCulture, $"{_maxTotalBytes} bytes in all open batches (jetstream.limits.batch.max_bytes_total)");
 
     public void Release(long bytes) => Interlocked.Add(ref _bytes, -bytes);
 

@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Gateway.Channels;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
@@ -17,6 +18,9 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
 {
     /// <summary>Messages between two acks that all batches of a stream share.</summary>
     private const int SharedFlow = 500;
+
+    /// <summary>A series of held messages is closed at this size.</summary>
+    private const int SeriesBytes = 1 << 20;
 
     private readonly Dictionary<string, Batch> _open = new(StringComparer.Ordinal);
     private readonly Lock _gate = new();
@@ -52,7 +56,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
             {
                 batch.PendingCount--;
                 batch.Awaited = batch.Awaited == reply.Number ? 0 : batch.Awaited;
-                Note(batch, reply.Number, replyTo, sequence, verdict);
+                Note(batch, reply, replyTo, sequence, verdict);
                 Release(batch);
                 batch.Done = batch.PendingCount == 0 ? batch.Received : Math.Min(reply.Number, batch.Received);
                 Proceed(batch, replyTo);
@@ -65,6 +69,12 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
     /// <summary>Whether the leader may refuse a message for its headers. In a batch without gaps nothing may follow it before that is known.</summary>
     private static bool IsConditional(in PublishHeaders headers) => headers.ExpectedLastSequence is not null || headers.ExpectedLastSubjectSequence is not null
         || !headers.ExpectedLastMessageId.IsEmpty || headers.Rollup != Rollup.None || headers.Features.HasFlag(PublishFeatures.Scheduler);
+
+    /// <summary>
+    /// Whether the leader may refuse a message for a limit or a counter, and take the next one. A batch without gaps then has one series under way at a time.
+    /// </summary>
+    private bool MayRefuseAny(StreamConfig config) => config.IsCounter || publisher.HasQuota()
+        || (config.Discard == DiscardPolicy.New && (config.MaxMessages > 0 || config.MaxBytes > 0 || config.DiscardNewPerSubject));
 
     private Batch? Find(ReadOnlySpan<byte> id)
     {
@@ -135,10 +145,11 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
             Answer(message.ReplyTo, ApiJson.Write(new FlowMessage("ack", 0, batch.Flow)));
         }
 
-        var isAwaited = !batch.AllowsGaps && IsConditional(headers);
+        var isConditional = !batch.AllowsGaps && IsConditional(headers);
+        var isAwaited = isConditional || (!batch.AllowsGaps && MayRefuseAny(rules.Config));
         var error = rules.Prepare(message, headers, out var stored)
             ?? (batch.Awaited == 0 ? Send(batch, message.Publisher, stored, reply.Number, message.ReplyTo, isAwaited)
-                : Hold(batch, new Waiting(stored.Hold(), reply.Number, message.ReplyTo.ToArray(), isAwaited)));
+                : Hold(batch, new Waiting(new WaitingPublish(stored.Hold(), message.ReplyTo.ToArray()), reply.Number, isAwaited, isConditional)));
         if (error is not null)
         {
             Fail(batch, reply.Number, message.ReplyTo, error);
@@ -159,10 +170,15 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
 
     private ApiError? Hold(Batch batch, Waiting waiting)
     {
-        var cost = waiting.Held.Message.Cost;
-        if (batch.HeldBytes + cost > room.Limits.MaxBytes || !room.TryHold(cost))
+        var cost = waiting.Publish.Held.Message.Cost;
+        if (batch.HeldBytes + cost > room.Limits.MaxBytes)
         {
-            return InsufficientResources;
+            return InsufficientResources with { Description = $"{InsufficientResources.Description}: {room.DescribeMaxBytes()}" };
+        }
+
+        if (!room.TryHold(cost))
+        {
+            return InsufficientResources with { Description = $"{InsufficientResources.Description}: {room.DescribeMaxTotalBytes()}" };
         }
 
         batch.HeldBytes += cost;
@@ -170,23 +186,49 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
         return null;
     }
 
-    /// <summary>Sends the messages that waited for a conditional one, up to the next such message. Those after a failure are dropped.</summary>
+    /// <summary>Sends the messages that have waited, until the answer to one is awaited again.</summary>
     private void Release(Batch batch)
     {
-        while (batch.Awaited == 0 && batch.Held.TryDequeue(out var waiting))
+        while (batch is { Awaited: 0, Held.Count: > 0 })
         {
-            batch.HeldBytes -= waiting.Held.Message.Cost;
-            room.Release(waiting.Held.Message.Cost);
-            if (waiting.Number <= batch.Received
-                && Send(batch, sender: null, waiting.Held.Message, waiting.Number, waiting.ReplyTo, waiting.IsAwaited) is { } error)
+            if (TakeSeries(batch) is not [var first, ..] series)
             {
-                Fail(batch, waiting.Number, waiting.ReplyTo, error);
+                continue;
+            }
+
+            if (publisher.TryStore(sender: null, series.ConvertAll(static waiting => waiting.Publish), acks: null, isSeries: true))
+            {
+                batch.PendingCount += series.Count;
+                batch.Awaited = series[^1].IsAwaited ? series[^1].Number : 0;
+            }
+            else
+            {
+                Fail(batch, first.Number, first.Publish.AckInbox, InsufficientResources);
             }
         }
     }
 
-    private void Note(Batch batch, ulong number, ReadOnlySpan<byte> replyTo, ulong sequence, PublishVerdict? verdict)
+    /// <summary>Takes held messages up to the next conditional one, as leaders of earlier releases know no series. Those after a failure are dropped.</summary>
+    private List<Waiting> TakeSeries(Batch batch)
     {
+        var (series, bytes) = (new List<Waiting>(), 0L);
+        while (bytes < SeriesBytes && series is not [.., { IsConditional: true }] && batch.Held.TryDequeue(out var waiting))
+        {
+            bytes += waiting.Publish.Held.Message.Cost;
+            if (waiting.Number <= batch.Received)
+            {
+                series.Add(waiting);
+            }
+        }
+
+        batch.HeldBytes -= bytes;
+        room.Release(bytes);
+        return series;
+    }
+
+    private void Note(Batch batch, in FastReply reply, ReadOnlySpan<byte> replyTo, ulong sequence, PublishVerdict? verdict)
+    {
+        var number = reply.Number;
         if (number > batch.Received)
         {
             // The message was under way when an earlier one ended the batch.
@@ -195,13 +237,13 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
 
         if (verdict is null or { IsStored: true })
         {
-            (batch.Sequence, batch.Value, batch.IsDuplicate) = (sequence, verdict?.Detail, false);
+            (batch.Sequence, batch.Value) = (sequence, verdict?.Detail);
         }
         else if (verdict.Value.Reason != PublishRefusal.Duplicate)
         {
             Fail(batch, number, replyTo, PubAck.ErrorOf(verdict.Value));
         }
-        else if (batch.Sequence == 0)
+        else if (reply is { Number: 1, Operation: FastOperation.Commit, AllowsGaps: false })
         {
             (batch.Sequence, batch.IsDuplicate) = (verdict.Value.Sequence, true);
         }
@@ -237,7 +279,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
             return true;
         }
 
-        if (batch.Done < batch.Acknowledged + (ulong)batch.Flow)
+        if (batch.Done < batch.Acknowledged || batch.Done - batch.Acknowledged < (ulong)batch.Flow)
         {
             return false;
         }
@@ -296,7 +338,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
         }
     }
 
-    private sealed record Waiting(HeldRecord Held, ulong Number, byte[] ReplyTo, bool IsAwaited);
+    private sealed record Waiting(WaitingPublish Publish, ulong Number, bool IsAwaited, bool IsConditional);
 
     /// <summary>One batch. Numbers are those of its messages.</summary>
     private sealed class Batch(string id, bool allowsGaps, int maxFlow)
@@ -321,7 +363,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
         /// <summary>Messages that the leader has not answered yet.</summary>
         public int PendingCount { get; set; }
 
-        /// <summary>The conditional message whose answer the held ones wait for; 0 for none.</summary>
+        /// <summary>The message whose answer the held ones wait for; 0 for none.</summary>
         public ulong Awaited { get; set; }
 
         public Queue<Waiting> Held { get; } = new();
@@ -333,7 +375,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
 
         public string? Value { get; set; }
 
-        /// <summary>Whether the stream had all messages so far already.</summary>
+        /// <summary>Whether the batch is a single message that the stream had already. Otherwise duplicates leave the sequence as it is.</summary>
         public bool IsDuplicate { get; set; }
 
         /// <summary>The error that takes the place of the final ack.</summary>

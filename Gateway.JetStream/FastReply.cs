@@ -34,7 +34,7 @@ internal readonly ref struct FastReply
             Id = TakeLast(ref replyTo),
             Flow = flow > 0 ? (int)Math.Min(flow, ushort.MaxValue) : DefaultFlow,
             AllowsGaps = gaps.SequenceEqual("ok"u8),
-            Number = (ulong)number,
+            Number = number,
             Operation = operation ?? default,
         };
         return !reply.Id.IsEmpty && (reply.AllowsGaps || gaps.SequenceEqual("fail"u8)) && (operation, number) is
@@ -50,8 +50,9 @@ internal readonly ref struct FastReply
         return token;
     }
 
-    private static long NumberOf(ReadOnlySpan<byte> token) =>
-        Utf8Parser.TryParse(token, out long number, out var length) && length == token.Length ? number : 0;
+    /// <summary>Reads a number; 0 for anything else, and for the largest one, which no number could follow.</summary>
+    private static ulong NumberOf(ReadOnlySpan<byte> token) =>
+        Utf8Parser.TryParse(token, out ulong number, out var length) && length == token.Length && number < ulong.MaxValue ? number : 0;
 }
 
 /// <summary>Operations of a fast batch, by their numbers on the wire.</summary>

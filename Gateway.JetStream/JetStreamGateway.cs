@@ -67,7 +67,10 @@ public sealed class JetStreamGateway : IDisposable
                 backlog,
                 api.Replies,
                 batches,
-                api.Advisories);
+                api.Advisories)
+            {
+                HasQuota = () => api.Streams.Account.HasByteLimit,
+            };
         }
     }
 

@@ -14,6 +14,9 @@ namespace Bayou.Gateway.JetStream;
 /// </summary>
 internal sealed class PublishRules(string stream, StreamConfig config, SubjectTransform? transform, Func<int, bool> isKnownToAll)
 {
+    /// <summary>The most that nats-server's files hold of one message, counted as there. Beyond it, a backup could not be restored there.</summary>
+    private const int MaxFileRecordBytes = 32 << 20;
+
     private readonly byte[] _name = Encoding.UTF8.GetBytes(stream);
 
     public StreamConfig Config => config;
@@ -23,7 +26,7 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
     {
         var subject = Transform(message.ShownSubject);
         var isPlain = headers.Features == PublishFeatures.None && !config.IsCounter;
-        if ((Check(message, headers) ?? (isPlain ? null : CheckFeatures(message, headers, subject))) is { } refusal)
+        if ((Check(message, headers) ?? (isPlain ? null : CheckFeatures(message, headers, subject)) ?? CheckSize(message, subject)) is { } refusal)
         {
             stored = default;
             return refusal;
@@ -58,6 +61,13 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
         : config.MaxMessageBytes > 0 && message.Headers.Length + message.Payload.Length > config.MaxMessageBytes ? StreamMessageExceedsMaximum
         : headers.Rollup == Rollup.Unknown && !headers.Features.HasFlag(PublishFeatures.Schedule) ? StreamRollupFailed(
             config.AllowRollup ? $"rollup value invalid: \"{HeaderBlock.FindText(message.Headers, "Nats-Rollup"u8)}\"" : "rollup not permitted")
+        : null;
+
+    /// <summary>The sizes that nats-server takes. Larger messages that are stored already can still be read, copied and restored.</summary>
+    private ApiError? CheckSize(in PublishedMessage message, ReadOnlySpan<byte> subject) =>
+        (message.Headers.IsEmpty ? 30L : 34L) + subject.Length + message.Headers.Length + message.Payload.Length > MaxFileRecordBytes
+            && config.Storage != StorageType.Memory ? StreamStoreFailed("message too large")
+        : message.Headers.Length > ushort.MaxValue ? StreamHeaderExceedsMaximum
         : null;
 
     private ApiError? CheckFeatures(in PublishedMessage message, in PublishHeaders headers, ReadOnlySpan<byte> subject) =>

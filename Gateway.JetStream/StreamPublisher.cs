@@ -16,6 +16,10 @@ internal sealed class StreamPublisher(
 {
     private readonly ChannelName _channel = new(stream.Channel);
     private readonly StreamingConnection _server = new();
+
+    /// <summary>The sender of this server's own events. Their refusal is not announced: the stream may be the one that would store the advisory.</summary>
+    private readonly StreamingConnection _events = new();
+    private readonly SetAsideLimit _announcements = new();
     private readonly Lock _gate = new();
     private volatile PublishRules _rules = RulesOf(stream.Name, stream, isKnownToAll);
     private ChannelPublisher? _publisher;
@@ -24,6 +28,9 @@ internal sealed class StreamPublisher(
 
     public bool IsReceiver => true;
 
+    /// <summary>Whether the stream's account has a limit for what it stores.</summary>
+    public Func<bool> HasQuota { get; init; } = static () => false;
+
     public PubAck Ack { get; } = new(stream.Name, domain);
 
     /// <summary>Applies the stream's new settings in place, because a new publisher could overtake the messages that this one still holds.</summary>
@@ -31,22 +38,14 @@ internal sealed class StreamPublisher(
 
     public void OnMessage(in PublishedMessage message)
     {
-        if (message.Headers.IndexOf("\r\nNats-Request-Info:"u8) < 0)
-        {
-            Take(message);
-            return;
-        }
-
-        // A service import has added who sent the message. That is neither stored nor counted against a limit.
-        var headers = HeaderBlock.Rewrite(message.Headers, "", "Nats-Request-Info:");
-        Take(message with { Headers = headers.AsSpan().SequenceEqual("NATS/1.0\r\n\r\n"u8) ? [] : headers });
-    }
-
-    private void Take(in PublishedMessage message)
-    {
         var rules = _rules;
         var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
-        if (headers.Features.HasFlag(PublishFeatures.Batch))
+        if (headers.Features.HasFlag(PublishFeatures.Requester))
+        {
+            // Before all checks: the header is neither stored nor counted against a limit.
+            OnMessage(message with { Headers = ServerVoice.WithoutRequester(message.Headers) });
+        }
+        else if (headers.Features.HasFlag(PublishFeatures.Batch))
         {
             Atomic.OnMessage(message, headers, rules);
         }
@@ -56,17 +55,12 @@ internal sealed class StreamPublisher(
         }
         else if (rules.Prepare(message, headers, out var stored) is { } refusal)
         {
-            Refuse(message.ReplyTo, refusal);
-
-            // Not for an event: the stream may be the one that stores this advisory.
-            if ((rules.Config.NoAck || message.ReplyTo.IsEmpty) && !ServerVoice.IsEvent(message.ShownSubject))
-            {
-                advisories.Tell(StreamEvent.SetAside(stream.Name, origin: null, sequence: 0, refusal.Description));
-            }
+            Refuse(message, refusal);
         }
         else if (!TryStore(message.Publisher, stored, rules.Config.NoAck ? [] : message.ReplyTo))
         {
             Reply(message.ReplyTo, Ack.Refuse(ApiErrors.InsufficientResources));
+            TellUnheard(message, PublishBacklog.IsFull);
         }
     }
 
@@ -75,7 +69,8 @@ internal sealed class StreamPublisher(
     /// <inheritdoc/>
     public TracedStore? Trace(in PublishedMessage message)
     {
-        var refusal = _rules.Prepare(message, PublishHeaders.Read(message.Headers), out var stored);
+        var sent = message with { Headers = ServerVoice.WithoutRequester(message.Headers) };
+        var refusal = _rules.Prepare(sent, PublishHeaders.Read(sent.Headers), out var stored);
         return new TracedStore(stream.Name, refusal is null ? Encoding.UTF8.GetString(stored.Subject) : null, refusal?.Description);
     }
 
@@ -102,10 +97,18 @@ internal sealed class StreamPublisher(
         }
     }
 
+    public void OnUnheard(StreamingConnection sender, in PublishVerdict verdict, int count)
+    {
+        if (sender != _events)
+        {
+            Announce(PubAck.ErrorOf(verdict).Description, count);
+        }
+    }
+
     /// <summary>Sends a message on its way to the stream; false if too much waits already. On the read loop of <paramref name="sender"/>, if any.</summary>
     public bool TryStore(Connection? sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
-        var (connection, channel) = (sender is null ? _server : StreamingConnection.Of(sender), Open());
+        var (connection, channel) = (sender is not null ? StreamingConnection.Of(sender) : ServerVoice.IsEvent(message.Subject) ? _events : _server, Open());
         connection.OnPublishIssued(message.Cost);
         if (channel.TryAdd(connection, message, ackInbox))
         {
@@ -118,31 +121,39 @@ internal sealed class StreamPublisher(
         return false;
     }
 
-    /// <summary>The same for the messages of an atomic batch, whose acks go to <paramref name="acks"/>.</summary>
-    public bool TryStore(Connection? sender, List<HeldRecord> batch, ReadOnlySpan<byte> ackInbox, IPubAckWriter acks)
+    /// <summary>The same for messages that the leader is to judge together. Their acks go to <paramref name="acks"/>; null for this publisher.</summary>
+    public bool TryStore(Connection? sender, List<WaitingPublish> publishes, IPubAckWriter? acks, bool isSeries = false)
     {
         var (connection, channel) = (sender is null ? _server : StreamingConnection.Of(sender), Open());
-        batch.ForEach(held => connection.OnPublishIssued(held.Message.Cost));
-        if (channel.TryAddAlone(connection, batch, _rules.Config.NoAck ? [] : ackInbox, acks))
+        publishes.ForEach(publish => connection.OnPublishIssued(publish.Held.Message.Cost));
+        if (channel.TryAddAlone(connection, publishes, acks, isSeries))
         {
             SendLater(connection, channel);
             return true;
         }
 
-        backlog.CountRefused(_channel, batch.Count, PublishBacklog.IsFull);
-        batch.ForEach(held => connection.OnPublishRefused(held.Message.Cost));
+        backlog.CountRefused(_channel, publishes.Count, PublishBacklog.IsFull);
+        publishes.ForEach(publish => connection.OnPublishRefused(publish.Held.Message.Cost));
         return false;
     }
 
-    /// <summary>Answers a publish with an error. A refusal that the publisher does not hear is counted for the operator.</summary>
-    public void Refuse(ReadOnlySpan<byte> replyTo, ApiError error)
+    /// <summary>The same for the messages of an atomic batch.</summary>
+    public bool TryStore(Connection? sender, List<HeldRecord> batch, ReadOnlySpan<byte> ackInbox, IPubAckWriter acks)
     {
-        if (_rules.Config.NoAck || replyTo.IsEmpty)
+        var inbox = _rules.Config.NoAck ? [] : ackInbox.ToArray();
+        return TryStore(sender, batch.ConvertAll(held => new WaitingPublish(held, inbox)), acks);
+    }
+
+    /// <summary>Answers a publish with an error. A refusal that the publisher does not hear is counted and announced.</summary>
+    public void Refuse(in PublishedMessage message, ApiError error)
+    {
+        if (_rules.Config.NoAck || message.ReplyTo.IsEmpty)
         {
             backlog.CountRefused(_channel, 1, error.Description);
         }
 
-        Reply(replyTo, Ack.Refuse(error));
+        Reply(message.ReplyTo, Ack.Refuse(error));
+        TellUnheard(message, error.Description);
     }
 
     /// <summary>Answers a publish, unless the stream sends no acks.</summary>
@@ -162,10 +173,26 @@ internal sealed class StreamPublisher(
 
     private FastBatches Fast => _fast ?? LazyInitializer.EnsureInitialized(ref _fast, () => new(this, room));
 
+    private void TellUnheard(in PublishedMessage message, string reason)
+    {
+        if ((_rules.Config.NoAck || message.ReplyTo.IsEmpty) && (message.Publisher is not null || !ServerVoice.IsEvent(message.ShownSubject)))
+        {
+            Announce(reason, count: 1);
+        }
+    }
+
+    private void Announce(string reason, int count)
+    {
+        if (_announcements.TryTake(room.Time.GetElapsedTime(0)))
+        {
+            advisories.Tell(StreamEvent.SetAside(stream.Name, origin: null, sequence: 0, reason, count));
+        }
+    }
+
     /// <summary>A client's publishes leave at the end of its read; this server's own have no read that ends.</summary>
     private void SendLater(StreamingConnection connection, ChannelPublisher channel)
     {
-        if (connection == _server)
+        if (connection == _server || connection == _events)
         {
             channel.SendSoon();
         }

@@ -36,6 +36,9 @@ public readonly struct RecordBatch
 
     public ulong Term => BinaryPrimitives.ReadUInt64LittleEndian(Bytes.Span[TermOffset..]);
 
+    /// <summary>Whether a stream is to store none of the messages after the first that it refuses.</summary>
+    public bool IsSeries => Term == SeriesTerm;
+
     public ulong Origin => BinaryPrimitives.ReadUInt64LittleEndian(Bytes.Span[OriginOffset..]);
 
     public ulong BatchNumber => BinaryPrimitives.ReadUInt64LittleEndian(Bytes.Span[BatchNumberOffset..]);

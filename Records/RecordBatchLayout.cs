@@ -42,6 +42,9 @@ internal static class RecordBatchLayout
     public const int AccountedBytesOffset = 56;
     public const int AheadOffset = 60;
 
+    /// <summary>Stands in place of the term while a series is on its way to the leader.</summary>
+    public const ulong SeriesTerm = ulong.MaxValue;
+
     public const int RecordHeaderBytes = 28;
     public const int RecordCrcOffset = 4;
     public const int RecordFlagsOffset = 8;

@@ -17,6 +17,11 @@ public static class RecordBatchStamp
         BinaryPrimitives.WriteUInt32LittleEndian(header[HeaderCrcOffset..], RecordBatch.HeaderCrc(header));
     }
 
+    /// <summary>
+    /// Makes an unstamped batch a <see cref="RecordBatch.IsSeries">series</see>. The mark is in a field that every leader overwrites, so no log ever has it.
+    /// </summary>
+    public static void MarkSeries(Memory<byte> batch) => Apply(batch, baseSequence: 0, timestamp: 0, SeriesTerm, accountedBytes: 0);
+
     /// <summary>Writes the leader's fields and the header's checksum into <paramref name="batch"/>, which must be a checked batch.</summary>
     public static void Apply(Memory<byte> batch, ulong baseSequence, long timestamp, ulong term, uint accountedBytes, ushort idSeconds = 0)
     {

@@ -81,8 +81,8 @@ public static class AccountRules
                 continue;
             }
 
-            // A local subject may name only one service; a stream may be imported once from each account.
-            var isNew = seen.Add(import.IsService ? (true, "", import.LocalSubject) : (false, import.Account, import.Subject));
+            // From each account, a local subject may name only one service, and a stream may be imported once.
+            var isNew = seen.Add((import.IsService, import.Account, import.IsService ? import.LocalSubject : import.Subject));
             var problem = SubjectRenaming.Parse(import.Subject, import.LocalSubject, out _)
                 ?? (FindExport(exporter, account.Name, import) is null ? $"account \"{exporter.Name}\" does not export it to \"{account.Name}\""
                     : isNew ? null

@@ -57,7 +57,7 @@ internal sealed class ImportGraph
 
     /// <summary>Tokens of the subject in the importer's account, with placeholders such as <c>$1</c> turned into wildcards.</summary>
     private static string[] LocalTokens(ImportOptions import) =>
-        [.. import.LocalSubject.Split('.').Select(static token => token is ['$', >= '1' and <= '9', ..] ? "*" : token)];
+        [.. import.LocalSubject.Split('.').Select(static token => SubjectRenaming.IsPlace(token) ? "*" : token)];
 
     private sealed class Node
     {

@@ -59,7 +59,8 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
         }
 
         var isRenamed = !KeepsReply(message.ReplyTo);
-        var measurement = ServiceMeasurement.Begin(message, Export, exporter, Options.IsShared, accounts, dispatcher);
+        var isBatch = ServiceReplies.LengthOfShared(message.ReplyTo) < message.ReplyTo.Length;
+        var measurement = isBatch ? null : ServiceMeasurement.Begin(message, Export, exporter, Options.IsShared, accounts, dispatcher);
         var replyTo = isRenamed ? exporter.Replies.Expect(importer.Replies, message.ReplyTo, Export, measurement) : message.ReplyTo;
         var headers = RequestInfo.Add(message, importer, accounts, Options.IsShared);
         var outcome = dispatcher.Forward(exporter.Router, message, subject, replyTo, headers, Export.AllowsTrace);

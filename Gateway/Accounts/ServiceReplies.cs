@@ -8,7 +8,7 @@ namespace Bayou.Gateway.Accounts;
 
 /// <summary>
 /// Routes an account's replies back to requesters in other accounts. Each request from another account gets its own unguessable reply subject here, which maps
-/// back to the subject on which the requester waits.
+/// back to the subject on which the requester waits. The messages of a fast batch share one, which is followed by the tokens that tell a stream about each.
 /// </summary>
 internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : IForwarder
 {
@@ -16,6 +16,8 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
     private const int MaxCount = 64 * 1024;
 
     private const int NameBytes = 12;
+
+    private const int BatchTokens = 5;
 
     /// <summary>Random token of this server in reply subjects, so that a reply reaches the server that knows the request.</summary>
     public static readonly string Server = Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(6));
@@ -27,6 +29,9 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
     private readonly Dictionary<byte[], LinkedListNode<Awaited>> _bySubject = new(Utf8KeyComparer.Instance);
     private readonly LinkedList<Awaited> _oldestFirst = new();
     private bool _isListening;
+
+    /// <summary>The secret from which the names for this account's fast batches are derived.</summary>
+    private byte[]? _batchKey;
 
     private SubjectRouter Router => router;
 
@@ -46,6 +51,25 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
         router.Subscribe([.. Prefix, (byte)'>'], this, InterestScope.Cluster);
     }
 
+    /// <summary>
+    /// Length of the part of a fast batch's reply subject that all its messages have, <c>inbox.id</c> before <c>.flow.gaps.number.operation.$FI</c>; the whole
+    /// length of any other subject.
+    /// </summary>
+    public static int LengthOfShared(ReadOnlySpan<byte> replyTo)
+    {
+        if (!replyTo.EndsWith(".$FI"u8) || replyTo.Count((byte)'.') <= BatchTokens)
+        {
+            return replyTo.Length;
+        }
+
+        for (var i = 0; i < BatchTokens; i++)
+        {
+            replyTo = replyTo[..replyTo.LastIndexOf((byte)'.')];
+        }
+
+        return replyTo.Length;
+    }
+
     /// <summary>Registers a request from another account, and returns the reply subject to use in this account.</summary>
     /// <param name="requester">The reply router of the requesting account.</param>
     /// <param name="replyTo">The original reply subject in the requesting account.</param>
@@ -53,11 +77,23 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
     /// <param name="measurement">Measures the latency of the first reply; null if this request is not measured.</param>
     public byte[] Expect(ServiceReplies requester, ReadOnlySpan<byte> replyTo, ExportOptions export, ServiceMeasurement? measurement = null)
     {
-        Span<byte> name = stackalloc byte[NameBytes];
-        RandomNumberGenerator.Fill(name);
-        var subject = new byte[Prefix.Length + Base64Url.GetEncodedLength(NameBytes)];
+        var shared = replyTo[..LengthOfShared(replyTo)];
+        var isBatch = shared.Length < replyTo.Length;
+        Span<byte> name = stackalloc byte[HMACSHA256.HashSizeInBytes];
+        if (isBatch)
+        {
+            HMACSHA256.HashData(LazyInitializer.EnsureInitialized(ref requester._batchKey, static () => RandomNumberGenerator.GetBytes(32)), shared, name);
+        }
+        else
+        {
+            RandomNumberGenerator.Fill(name[..NameBytes]);
+        }
+
+        var id = isBatch ? shared[shared.LastIndexOf((byte)'.')..] : [];
+        var subject = new byte[Prefix.Length + Base64Url.GetEncodedLength(NameBytes) + id.Length];
         Prefix.CopyTo(subject, 0);
-        Base64Url.EncodeToUtf8(name, subject.AsSpan(Prefix.Length));
+        Base64Url.EncodeToUtf8(name[..NameBytes], subject.AsSpan(Prefix.Length));
+        id.CopyTo(subject.AsSpan(subject.Length - id.Length));
         if (measurement is not null)
         {
             subject = [.. subject, .. EndOfMeasured];
@@ -66,15 +102,21 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
 
         lock (_gate)
         {
+            if (isBatch && Find(subject) is { } earlier)
+            {
+                Remove(earlier);
+            }
+
             while (_oldestFirst.First is { } oldest && (_oldestFirst.Count >= MaxCount || HasExpired(oldest.Value)))
             {
                 Remove(oldest);
             }
 
-            _bySubject.Add(subject, _oldestFirst.AddLast(new Awaited(subject, requester, replyTo.ToArray(), export, measurement, time.GetTimestamp())));
+            var awaited = new Awaited(subject, requester, shared.ToArray(), export, measurement, time.GetTimestamp(), isBatch);
+            _bySubject.Add(subject, _oldestFirst.AddLast(awaited));
         }
 
-        return subject;
+        return isBatch ? [.. subject, .. replyTo[shared.Length..]] : subject;
     }
 
     public void Forget(ReadOnlySpan<byte> subject)
@@ -99,7 +141,7 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
             }
 
             request = found.Value;
-            var isLast = !request.Export.HasManyResponses || (message.Headers.IsEmpty && message.Payload.IsEmpty);
+            var isLast = !request.IsBatch && (!request.Export.HasManyResponses || (message.Headers.IsEmpty && message.Payload.IsEmpty));
             if (HasExpired(request))
             {
                 Remove(found);
@@ -124,7 +166,8 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
             replyTo = request.Requester.Expect(this, replyTo, request.Export);
         }
 
-        var outcome = dispatcher.Forward(request.Requester.Router, message, request.ReplyTo, replyTo, message.Headers);
+        byte[] target = request.IsBatch ? [.. request.ReplyTo, .. message.Subject[request.Subject.Length..]] : request.ReplyTo;
+        var outcome = dispatcher.Forward(request.Requester.Router, message, target, replyTo, message.Headers);
         if (outcome.ReceiverCount == 0)
         {
             Forget(message.Subject);
@@ -136,7 +179,7 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
     }
 
     private LinkedListNode<Awaited>? Find(ReadOnlySpan<byte> subject) =>
-        _bySubject.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(subject, out var found) ? found : null;
+        _bySubject.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(subject[..LengthOfShared(subject)], out var found) ? found : null;
 
     private void Remove(LinkedListNode<Awaited> request)
     {
@@ -147,5 +190,5 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
     private bool HasExpired(in Awaited request) => time.GetElapsedTime(request.Since) > request.Export.Threshold;
 
     private readonly record struct Awaited(
-        byte[] Subject, ServiceReplies Requester, byte[] ReplyTo, ExportOptions Export, ServiceMeasurement? Measurement, long Since);
+        byte[] Subject, ServiceReplies Requester, byte[] ReplyTo, ExportOptions Export, ServiceMeasurement? Measurement, long Since, bool IsBatch);
 }

@@ -1,17 +1,22 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.Accounts;
 
-/// <summary>Translates subjects one to one, in both directions, between the exporting account ("there") and the importing account ("here").</summary>
-internal sealed class SubjectRenaming
+/// <summary>
+/// Translates subjects in both directions between the exporting account ("there") and the importing account ("here"). That is one to one, except that a pattern
+/// here may stand for a single subject there.
+/// </summary>
+internal sealed partial class SubjectRenaming
 {
     private readonly SubjectTransform? _toHere;
     private readonly SubjectTransform? _toThere;
+    private readonly bool _isLiteralThere;
 
     private SubjectRenaming(byte[] there, byte[] here, SubjectTransform? toHere, SubjectTransform? toThere) =>
-        (There, Here, _toHere, _toThere) = (there, here, toHere, toThere);
+        (There, Here, _toHere, _toThere, _isLiteralThere) = (there, here, toHere, toThere, SubjectRules.IsLiteral(there));
 
     /// <summary>The pattern in the exporting account.</summary>
     public byte[] There { get; }
@@ -24,7 +29,7 @@ internal sealed class SubjectRenaming
     public static string? Parse(string there, string here, out SubjectRenaming? renaming)
     {
         renaming = null;
-        string[] tokens = [.. Number(here.Split('.'))];
+        string[] tokens = [.. Number(here.Split('.').Select(static token => token is ['{', ..] ? Wildcard().Replace(token, "$$${number}") : token))];
         string[] pattern = [.. tokens.Select(static token => IsPlace(token) ? "*" : token)];
         var (source, local) = (Encoding.UTF8.GetBytes(there), Encoding.UTF8.GetBytes(string.Join('.', pattern)));
         if (!SubjectRules.IsValid(source) || !SubjectRules.IsValid(local))
@@ -32,18 +37,18 @@ internal sealed class SubjectRenaming
             return "invalid subject";
         }
 
-        if (there == here)
+        if (there == here || SubjectRules.IsLiteral(source))
         {
-            renaming = new SubjectRenaming(source, source, null, null);
+            renaming = new SubjectRenaming(source, Encoding.UTF8.GetBytes(here), null, null);
             return null;
         }
 
         // For the reverse direction, each wildcard of the exporter's pattern refers to the position of its placeholder in the local pattern.
         string[] places = [.. tokens.Where(IsPlace)];
         string[] numbered = [.. Number(there.Split('.'))];
-        if (!numbered.Where(IsPlace).Order().SequenceEqual(places.Order()))
+        if (!numbered.Where(IsPlace).Order().SequenceEqual(places.Distinct().Order()))
         {
-            return "each wildcard needs one place in the new subject";
+            return "each wildcard needs a place in the new subject";
         }
 
         var back = numbered.Select(token => IsPlace(token) ? $"${Array.IndexOf(places, token) + 1}" : token);
@@ -58,11 +63,17 @@ internal sealed class SubjectRenaming
         ? throw new ArgumentException(problem, nameof(import))
         : renaming!;
 
-    /// <summary>Translates an exporter's subject into the local one; false if it does not match the pattern.</summary>
-    public bool TryBring(ReadOnlySpan<byte> there, out ReadOnlySpan<byte> here) => TryRename(_toHere, there, out here);
+    /// <summary>Whether a token of a local subject stands for a wildcard of the exporter's: <c>$1</c>, or <c>{{wildcard(1)}}</c>.</summary>
+    public static bool IsPlace(string token) => token is ['$', >= '1' and <= '9', ..] || (token is ['{', ..] && Wildcard().IsMatch(token));
+
+    /// <summary>
+    /// Translates an exporter's subject into the local one; false if it does not match the pattern. As in nats-server, a single subject arrives under the local
+    /// pattern itself.
+    /// </summary>
+    public bool TryBring(ReadOnlySpan<byte> there, out ReadOnlySpan<byte> here) => TryRename(_toHere, _isLiteralThere ? Here : there, out here);
 
     /// <summary>Translates a local subject, or a pattern no wider than the local pattern, into the exporter's.</summary>
-    public bool TrySend(ReadOnlySpan<byte> here, out ReadOnlySpan<byte> there) => TryRename(_toThere, here, out there);
+    public bool TrySend(ReadOnlySpan<byte> here, out ReadOnlySpan<byte> there) => TryRename(_toThere, _isLiteralThere ? There : here, out there);
 
     private static bool TryRename(SubjectTransform? transform, ReadOnlySpan<byte> subject, out ReadOnlySpan<byte> renamed)
     {
@@ -82,5 +93,6 @@ internal sealed class SubjectRenaming
         return tokens.Select(token => token == "*" ? $"${++count}" : token);
     }
 
-    private static bool IsPlace(string token) => token is ['$', >= '1' and <= '9', ..];
+    [GeneratedRegex(@"^\{\{\s*[wW]ildcard\s*\(\s*(?<number>[1-9][0-9]*)\s*\)\s*\}\}$", RegexOptions.None, 1000)]
+    private static partial Regex Wildcard();
 }

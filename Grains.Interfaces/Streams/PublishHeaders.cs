@@ -104,6 +104,7 @@ public ref struct PublishHeaders
         : name.SequenceEqual("Incr"u8) ? PublishFeatures.Increment
         : name.SequenceEqual("Batch-Id"u8) ? PublishFeatures.Batch
         : name.StartsWith("Trace-"u8) || name.SequenceEqual("Required-Api-Level"u8) ? PublishFeatures.Passing
+        : name.SequenceEqual("Request-Info"u8) ? PublishFeatures.Requester
         : ServerVoice.IsReserved(name) ? PublishFeatures.Reserved
         : PublishFeatures.None;
 
@@ -146,6 +147,9 @@ public enum PublishFeatures
 
     /// <summary>Headers that only the server may write: see <see cref="ServerVoice"/>.</summary>
     Reserved = 1 << 8,
+
+    /// <summary><c>Nats-Request-Info</c>, by which a service import names the sender: see <see cref="ServerVoice.WithoutRequester"/>.</summary>
+    Requester = 1 << 9,
 }
 
 /// <summary>Messages that a new one replaces.</summary>

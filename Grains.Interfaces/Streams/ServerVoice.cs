@@ -31,6 +31,10 @@ public static class ServerVoice
         return HeaderBlock.Rewrite(headers, HeaderBlock.Line(Mark, isImitation ? "client"u8 : []), StateHeaders);
     }
 
+    /// <summary>A block as its publisher sent it, before a service import added who that is; empty if nothing else is in it.</summary>
+    public static byte[] WithoutRequester(ReadOnlySpan<byte> headers) =>
+        HeaderBlock.Rewrite(headers, "", "Nats-Request-Info:") is var rest && rest.AsSpan().SequenceEqual("NATS/1.0\r\n\r\n"u8) ? [] : rest;
+
     /// <summary>Whether a stored message only looks like one of the server's.</summary>
     public static bool IsFromClient(ReadOnlySpan<byte> headers) => !HeaderBlock.Find(headers, Mark).IsEmpty;
 }

@@ -22,6 +22,9 @@ public sealed record ChannelExtent
     /// <summary>Number of sequences in the range that have no message.</summary>
     public required long MissingCount { get; init; }
 
+    /// <summary>Sequences of the messages that lose their reply subject, since it is too long.</summary>
+    public IReadOnlyList<ulong> LostReplies { get; init; } = [];
+
     /// <summary>Accounted size.</summary>
     public required ulong Bytes { get; init; }
 
@@ -52,6 +55,7 @@ public sealed record ChannelExtent
     private sealed class Window(ChannelLimits limits)
     {
         private readonly Queue<(long Timestamp, uint Bytes, bool IsMissing)> _places = new();
+        private readonly List<ulong> _lostReplies = [];
         private ulong _bytes;
         private long _missing;
 
@@ -66,6 +70,11 @@ public sealed record ChannelExtent
             _bytes += bytes;
             _missing += place.IsMissing ? 1 : 0;
             Last = message.Sequence;
+            if (place.LosesReply)
+            {
+                _lostReplies.Add(Last);
+            }
+
             while (_places.Count > 1 && limits.AreExceededBy(_places.Count, _bytes))
             {
                 Drop();
@@ -87,6 +96,7 @@ public sealed record ChannelExtent
             LastSequence = last,
             MessageCount = _places.Count - _missing,
             MissingCount = _missing,
+            LostReplies = _lostReplies.FindAll(sequence => sequence > last - (ulong)_places.Count),
             Bytes = _bytes,
         };
 

@@ -1,4 +1,5 @@
 using Bayou.Import;
+using Bayou.Records;
 
 namespace Bayou.Grains.Migration;
 
@@ -7,6 +8,9 @@ namespace Bayou.Grains.Migration;
 /// <param name="IsMissing">The source has no message under this sequence: subscribers go past it.</param>
 internal readonly record struct ChannelPlace(SourceMessage Message, bool IsMissing)
 {
+    /// <summary>Whether the reply subject is longer than a record holds. NATS Streaming has no limit for it; the message is taken without.</summary>
+    public bool LosesReply => Message.ReplyTo.Length > NewRecord.MaxNameBytes;
+
     /// <summary>Every sequence from the first message of a channel to its last.</summary>
     public static IEnumerable<ChannelPlace> AllOf(SourceChannel channel, Action<Damage> report)
     {

@@ -34,8 +34,7 @@ internal static class ImportedBatches
             }
             else
             {
-                // NATS Streaming has no limit for a reply subject. No client can publish to one this long, so the message is taken without it.
-                var replyTo = place.Message.ReplyTo.Length > NewRecord.MaxNameBytes ? [] : place.Message.ReplyTo.Span;
+                var replyTo = place.LosesReply ? [] : place.Message.ReplyTo.Span;
                 builder.Add(NewRecord.Of(subject: [], replyTo, messageId: [], headers: [], place.Message.Data.Span));
             }
         }

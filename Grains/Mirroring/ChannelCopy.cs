@@ -11,7 +11,7 @@ namespace Bayou.Grains.Mirroring;
 /// Copies one channel that this silo leads: subscribes on the other server from the last local message on, and acknowledges messages once they are durable. Any
 /// change on either side ends the copy with an exception, and a new copy continues.
 /// </summary>
-internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, PayloadCipher? cipher)
+internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, PayloadCipher? cipher, Action<ulong> onReplyLost)
 {
     /// <summary>Enough messages to hide the time that a sync takes, yet few enough to use little memory if they are large.</summary>
     private const int MaxInFlight = 256;
@@ -53,6 +53,7 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
             }
 
             await channel.CopyAsync(ImportedBatches.Encode(places, _nameBytes, term: 0, cipher));
+            places.FindAll(static place => place.LosesReply).ForEach(place => onReplyLost(place.Message.Sequence));
             await feed.AcknowledgeAsync(taken);
         }
     }

@@ -110,7 +110,7 @@ public sealed partial class Mirror(
     private Running Begin(ChannelReplica channel, SourceSession session, CancellationToken stopping)
     {
         var end = CancellationTokenSource.CreateLinkedTokenSource(session.Ended, stopping);
-        var copy = new ChannelCopy(channel, session, cipher);
+        var copy = new ChannelCopy(channel, session, cipher, sequence => LogReplyLost(sequence, channel.Name.Value));
         return new Running(channel, end, TryAsync(channel.Name.Value, () => copy.RunAsync(end.Token)));
     }
 
@@ -207,6 +207,9 @@ public sealed partial class Mirror(
 
     [LoggerMessage(2402, LogLevel.Warning, "Mirror of channel \"{Channel}\" failed, retrying: {Trouble}")]
     private partial void LogChannelTrouble(string channel, string trouble);
+
+    [LoggerMessage(2409, LogLevel.Warning, "Message {Sequence} of channel \"{Channel}\" was copied without its reply subject of more than 65535 bytes")]
+    private partial void LogReplyLost(ulong sequence, string channel);
 
     [LoggerMessage(2403, LogLevel.Information, "Mirror of {Host} resumed")]
     private partial void LogWell(string host);

@@ -129,6 +129,7 @@ internal sealed partial class StreamTail
             var record = published;
             var headers = record.Headers.IsEmpty ? default : PublishHeaders.Read(record.Headers);
             var judged = !isJudged ? null
+                : _verdicts is [.., { IsStored: false, Reason: not PublishRefusal.Duplicate } ending] && batch.IsSeries ? ending with { Place = place }
                 : IsOfStreams(batch) ? JudgeSourced(record, next - 1, count, size, now, place)
                 : Judge(record, headers, next - 1, count, size, now, place);
             if (judged is null && counted is not null)

@@ -36,6 +36,14 @@ internal static class ImportReport
             output.WriteLine($"{channel.Name}: {extent.MissingCount} sequences have no message. Subscribers will go past them");
         }
 
+        foreach (var (channel, extent) in plan.Channels)
+        {
+            foreach (var sequence in extent.LostReplies)
+            {
+                output.WriteLine($"{channel.Name}: message {sequence} loses its reply subject, which is longer than 65535 bytes");
+            }
+        }
+
         foreach (var damage in plan.Damage)
         {
             output.WriteLine($"DAMAGED {damage}");

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
 
 namespace Bayou.Hosting.Configuration.Language;
 
@@ -33,7 +34,10 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
         isQuoted = IsAtQuote;
         if (isQuoted)
         {
-            return ReadRaw(cursor.Take());
+            // nats-server takes a key as it stands, backslashes too. Only what JSON writers make of other characters is decoded.
+            var isJson = cursor.Current == '"';
+            var key = ReadRaw(cursor.Take());
+            return isJson && key.Contains("\\u", StringComparison.Ordinal) ? DecodeKey(key) : key;
         }
 
         var start = cursor.Index;
@@ -108,6 +112,19 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
         _ => "",
     };
 
+    private static string DecodeKey(string key)
+    {
+        try
+        {
+            return JsonElement.Parse($"\"{key}\"").GetString()!;
+        }
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException)
+        {
+            // No JSON writer has made this key, so its backslashes stand for themselves.
+            return key;
+        }
+    }
+
     private string ReadRaw(char quote)
     {
         var closing = Closing(quote);
@@ -139,45 +156,63 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
                 throw cursor.Error($"the string that begins on line {firstLine} has no closing {quote}");
             }
 
-            text.Append(cursor.Current == '\\' ? ReadEscape() : cursor.Take());
+            text.Append(cursor.Current == '\\' ? ReadEscape() : cursor.Take().ToString());
         }
 
         cursor.Take();
         return text.ToString();
     }
 
-    private char ReadEscape()
+    private string ReadEscape()
     {
         cursor.Take();
-        switch (cursor.Current)
+        if (cursor.Skip('x'))
         {
-            case 't':
-                cursor.Take();
-                return '\t';
-            case 'n':
-                cursor.Take();
-                return '\n';
-            case 'r':
-                cursor.Take();
-                return '\r';
-            case '"' or '\\':
-                return cursor.Take();
-            case 'x':
-                cursor.Take();
-                return ReadHexEscape();
-            default:
-                throw cursor.Error("invalid escape sequence; allowed are \\xXX, \\t, \\n, \\r, \\\" and \\\\. In '...' a backslash stands for itself");
+            return ReadHex(2, "two hexadecimal digits after \\x").ToString();
         }
+
+        if (cursor.Skip('u'))
+        {
+            return ReadUnicode();
+        }
+
+        var meant = cursor.Current switch
+        {
+            't' => "\t",
+            'n' => "\n",
+            'r' => "\r",
+            'b' => "\b",
+            'f' => "\f",
+            '"' or '\\' or '/' => cursor.Current.ToString(),
+            _ => throw cursor.Error("invalid escape sequence; allowed are \\xXX and those of JSON. In '...' a backslash stands for itself"),
+        };
+        cursor.Take();
+        return meant;
     }
 
-    private char ReadHexEscape()
+    /// <summary>Reads the digits of <c>\uXXXX</c>, and the second escape of a character that JSON writes as a surrogate pair.</summary>
+    private string ReadUnicode()
+    {
+        const string Digits = "four hexadecimal digits after \\u";
+        var first = ReadHex(4, Digits);
+        if (!char.IsSurrogate(first))
+        {
+            return first.ToString();
+        }
+
+        return cursor.Skip('\\') && cursor.Skip('u') && ReadHex(4, Digits) is var second && char.IsSurrogatePair(first, second)
+            ? new string([first, second])
+            : throw cursor.Error("\\u stands for half of a surrogate pair");
+    }
+
+    private char ReadHex(int digits, string expected)
     {
         var start = cursor.Index;
-        for (var digit = 0; digit < 2; digit++)
+        for (var digit = 0; digit < digits; digit++)
         {
             if (!char.IsAsciiHexDigit(cursor.Current))
             {
-                throw cursor.Error($"expected two hexadecimal digits after \\x, but found {cursor.Shown}");
+                throw cursor.Error($"expected {expected}, but found {cursor.Shown}");
             }
 
             cursor.Take();
@@ -221,7 +256,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
 
             var isEscape = cursor.Current == '\\';
             isPlain &= !isEscape;
-            text.Append(isEscape ? ReadEscape() : cursor.Take()).Append(cursor.TakePlain());
+            text.Append(isEscape ? ReadEscape() : cursor.Take().ToString()).Append(cursor.TakePlain());
         }
 
         var value = text.ToString();

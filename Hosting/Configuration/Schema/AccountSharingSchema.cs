@@ -61,7 +61,8 @@ internal static class AccountSharingSchema
         Option.String<ConfiguredImport>("prefix", (i, value) => i with { Prefix = value })
             .Means("Tokens to put before the subjects of a stream."),
         Option.String<ConfiguredImport>("to", (i, value) => i with { Options = i.Options with { To = value } })
-            .Means("Subject in this account. `$1` is the first wildcard of the subject there. Default: the same subject."),
+            .Means("Subject in this account. `$1` is the first wildcard of the subject there. For a subject without wildcards it may be a pattern. "
+                + "Default: the same subject."),
         Option.Boolean<ConfiguredImport>("share", (i, value) => i with { Options = i.Options with { IsShared = value } })
             .Means("Tell the service which client asks, in the header `Nats-Request-Info`, and not the account alone."),
         Option.Boolean<ConfiguredImport>("allow_trace", (i, value) => i with { Options = i.Options with { AllowsTrace = value } })
@@ -180,13 +181,13 @@ internal static class AccountSharingSchema
         return export with { Subject = subject, IsService = isService };
     }
 
-    /// <summary>Sets the accounts that may import. An empty list is an error, because nats-server takes it to mean all accounts.</summary>
+    /// <summary>Sets the accounts that may import. An empty list means all accounts, as in nats-server, which may not be what was meant.</summary>
     private static ExportOptions SetAccounts(ExportOptions export, object value, ConfigEntry entry, SchemaReader reader)
     {
         var accounts = (string[])value;
         if (accounts.Length == 0)
         {
-            reader.AddError(entry, "accounts is an empty list: name the accounts that may import, or remove the key to allow all");
+            reader.Report.AddWarning(entry.Origin, "accounts is an empty list, which lets every account import");
         }
 
         return export with { Accounts = accounts };

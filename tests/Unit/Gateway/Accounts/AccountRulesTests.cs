@@ -19,12 +19,11 @@ public sealed class AccountRulesTests
     [InlineData("exports: [ { service: 'a.*' } ]", "imports: [ { service: { account: A, subject: 'a.>' } } ]", "does not export it to \"B\"")]
     [InlineData("", "imports: [ { service: { account: C, subject: a } } ]", "import of service \"a\": unknown account \"C\"")]
     [InlineData("exports: [ { service: a, accounts: [ C ] } ]", "", "export of service \"a\": unknown account \"C\"")]
-    [InlineData("exports: [ { service: a, accounts: [ ] } ]", "",
-        "accounts is an empty list: name the accounts that may import, or remove the key to allow all")]
+    [InlineData("exports: [ { service: a, accounts: [ ] } ]", "imports: [ { service: { account: A, subject: a } } ]", null)]
     [InlineData("exports: [ { service: a, stream: b } ]", "", "an export can have stream or service, not both")]
     [InlineData("exports: [ { service: a, response: two } ]", "", "response must be singleton, stream or chunked, not \"two\"")]
     [InlineData("exports: [ { stream: 'a.*' } ]", "imports: [ { stream: { account: A, subject: 'a.*' }, to: b } ]",
-        "each wildcard needs one place in the new subject")]
+        "each wildcard needs a place in the new subject")]
     [InlineData("exports: [ { service: a }, { service: b } ]",
         "imports: [ { service: { account: A, subject: a }, to: x }, { service: { account: A, subject: b }, to: x } ]", "it is imported twice")]
     [InlineData("exports: [ { service: a } ], imports: [ { service: { account: B, subject: b }, to: a } ]",

@@ -15,6 +15,10 @@ public sealed class SubjectRenamingTests
     [InlineData("*.*.*", "$2.$3.$1", "x.y.z", "y.z.x")]
     [InlineData("a.>", "in.a.>", "a.x.y", "in.a.x.y")]
     [InlineData("a.*.>", "b.$1.>", "a.x.y.z", "b.x.y.z")]
+    [InlineData("a.*.*", "b.{{wildcard(2)}}.{{Wildcard(1)}}", "a.x.y", "b.y.x")]
+    [InlineData("a.*", "b.$1.$1", "a.x", "b.x.x")]
+    [InlineData("a.b", "c.*", "a.b", "c.*")]
+    [InlineData("a.b", "c.>", "a.b", "c.>")]
     public void Names_LeadThereAndBack(string there, string here, string subject, string expected)
     {
         Assert.Null(SubjectRenaming.Parse(there, here, out var renaming));
@@ -27,9 +31,7 @@ public sealed class SubjectRenamingTests
     [Theory]
     [InlineData("a.*", "b")]
     [InlineData("a.*.*", "b.$1")]
-    [InlineData("a.*", "b.$1.$1")]
     [InlineData("a.*", "b.$2")]
-    [InlineData("a.b", "c.*")]
     [InlineData("a.>", "b")]
     [InlineData("a..b", "b")]
     public void NamesThatLeadNowhere_AreRefused(string there, string here) => Assert.NotNull(SubjectRenaming.Parse(there, here, out _));

@@ -50,6 +50,15 @@ public sealed class ImportWriterTests : IDisposable
         Assert.Equal((ulong)batches.Sum(batch => batch.AccountedBytes), machine.Bytes);
     }
 
+    [Fact]
+    public void ReplySubjectThatNoRecordHolds_IsNamedInTheExtent()
+    {
+        _files.WriteSlice("foo", 1, new StoreBytes()
+            .AddMessage(1, [1], timestamp: 1, reply: new string('r', NewRecord.MaxNameBytes))
+            .AddMessage(2, [2], timestamp: 1, reply: new string('r', NewRecord.MaxNameBytes + 1)));
+        Assert.Equal([2UL], Assert.Single(Import()).LostReplies);
+    }
+
     [Theory]
     [InlineData(2, 0, 0, 9)]
     [InlineData(0, 1, 0, 10)]
@@ -163,7 +172,7 @@ public sealed class ImportWriterTests : IDisposable
         return new ReplicaPosition().Restore(recovered.State, recovered.AppliedIndex, recovered.AppliedTerm, out _).Span;
     }
 
-    private void Import(ChannelLimits? limits = null, long now = 0)
+    private List<ChannelExtent> Import(ChannelLimits? limits = null, long now = 0)
     {
         var source = _files.Open();
         using var store = StoreFixture.Open(_disk);
@@ -176,12 +185,15 @@ public sealed class ImportWriterTests : IDisposable
             writer.AddClient(client);
         }
 
+        var extents = new List<ChannelExtent>();
         foreach (var channel in source.Channels)
         {
-            writer.AddChannel(channel, ChannelExtent.Measure(channel, limits ?? new ChannelLimits(), now, _files.Damage.Add), _files.Damage.Add);
+            extents.Add(ChannelExtent.Measure(channel, limits ?? new ChannelLimits(), now, _files.Damage.Add));
+            writer.AddChannel(channel, extents[^1], _files.Damage.Add);
         }
 
         writer.Complete();
         Assert.Empty(_files.Damage);
+        return extents;
     }
 }
