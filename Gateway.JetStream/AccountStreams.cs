@@ -60,9 +60,9 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <summary>Usage totals of the account, obtained without asking each stream.</summary>
     public Task<AccountUsage[]> SumAsync() => grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(account.Name);
 
-    /// <summary>Bytes that all accounts with streams store together.</summary>
+    /// <summary>Bytes that all accounts with streams store together, without the streams with memory storage.</summary>
     public async Task<long> SumAllAsync() => (await Task.WhenAll(catalog.Accounts.Select(grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync)))
-        .SelectMany(static usages => usages).Sum(static usage => usage.Bytes);
+        .SelectMany(static usages => usages).Where(static usage => !usage.IsInMemory).Sum(static usage => usage.Bytes);
 
     /// <summary>Creates a stream. If it names a channel for NATS Streaming clients, that channel is in the same account.</summary>
     public async Task<StreamChange> CreateAsync(StreamSettings stream) => Shown(await LeaderCalls.RetryAsync(time, () => Streams.CreateAsync(stream with

@@ -57,8 +57,7 @@ internal sealed partial class JetStreamApi
             Acknowledge = AcknowledgeUpTo,
         };
         Streams = new StreamRequests(
-            new AccountStreams(account, catalog, grains, time), grains, channels, stored, options.JetStream, identity.Name, options.Cluster?.Name, time,
-            Advisories, Counts, replicas);
+            new AccountStreams(account, catalog, grains, time), grains, channels, stored, settings, identity.Name, time, Advisories, Counts, replicas);
         Consumers = new ConsumerRequests(Streams, grains, channels, time, Advisories);
         _pulls = new PullQueues(time);
         _gets = new DirectGets(new DirectReads(Streams.Account, channels, time), grains, stored, Replies, settings, time);

@@ -51,7 +51,7 @@ public sealed class JetStreamGateway : IDisposable
         Receivers = new AccountReceivers(Find);
         var isAlone = options.Cluster is null && !_hasStandbys;
         var health = new JetStreamHealth(accounts, replicas, () => service.IsServing && _catalog.Known.IsCompleted, () => _needsCluster || isAlone);
-        Page = new JetStreamPage(Find, _catalog, grains, replicas, health, options, streaming, counts, identity, time);
+        Page = new JetStreamPage(Find, _catalog, grains, replicas, health, settings, streaming, counts, identity, time);
         Administration = new StreamAdministration(accounts, Find, time);
         _advisories = replicas is null ? null : new ReplicaAdvisories(replicas, accounts, options, identity, time, logger);
         _openClusterRequests = () => new ClusterRequests(Find(accounts.System.Name), Find, grains, replicas);

@@ -13,14 +13,14 @@ namespace Bayou.Gateway.JetStream;
 /// the page of metrics shows the whole cluster.
 /// </summary>
 internal sealed class JetStreamPage(
-    Func<string, JetStreamApi> find, StreamCatalog catalog, IGrainFactory grains, IServerReplicas? replicas, JetStreamHealth health, GatewayOptions options,
+    Func<string, JetStreamApi> find, StreamCatalog catalog, IGrainFactory grains, IServerReplicas? replicas, JetStreamHealth health, CurrentSettings settings,
     StreamingOptions streaming, ApiCounts counts, ServerIdentity identity, TimeProvider time) : IJetStreamReports
 {
     private const int DefaultLimit = 1024;
 
     private static readonly TimeSpan SummaryPatience = TimeSpan.FromSeconds(1);
 
-    private JetStreamOptions Own => options.JetStream;
+    private JetStreamOptions Own => settings.Options.JetStream;
 
     private JetStreamLimitsReport Config => new(Own.MaxMemoryBytes ?? -1, Own.MaxFileBytes ?? -1, Own.StoreDirectory ?? Store, Own.IsStrict);
 
@@ -73,13 +73,13 @@ internal sealed class JetStreamPage(
             ConsumersLeader = led?.Sum(static replica => replica.Figures.ConsumerCount),
             Messages = here.Sum(static replica => replica.Figures.Messages),
             MetaCluster = meta,
-            AccountDetails = shown is null ? null : await Task.WhenAll(shown.Select(name => DescribeAsync(name, byAccount[name], wishes))),
+            AccountDetails = shown is null ? null : await Task.WhenAll(shown.Select(name => DescribeAsync(name, [.. byAccount[name]], wishes))),
             Total = names.Count,
         });
     }
 
     public async Task<byte[]> BuildAsync(Account account, IQueryCollection query) => ApiJson.Write(await DescribeAsync(
-        account.Name, (await ListAsync()).Where(replica => ChannelKey.Parse(replica.Stream.Name).Account == account.Name), JszWishes.Of(query)));
+        account.Name, [.. (await ListAsync()).Where(replica => ChannelKey.Parse(replica.Stream.Name).Account == account.Name)], JszWishes.Of(query)));
 
     public async Task<string> BuildMetricsAsync()
     {
@@ -105,6 +105,12 @@ internal sealed class JetStreamPage(
     private static async Task<StreamDetail> AskLeaderAsync(JetStreamApi account, StreamSettings stream, JszWishes wishes) =>
         StreamDetail.Of(await account.Streams.DescribeAsync(stream), wishes.HasConsumers ? await account.Consumers.DescribeAllAsync(stream) : null, wishes);
 
+    private static long BytesOf(IEnumerable<StreamReplica> here, bool isInMemory) =>
+        here.Where(replica => replica.Stream.IsInMemory() == isInMemory).Sum(static replica => (long)replica.Figures.Bytes);
+
+    private static long ReservedBy(IEnumerable<StreamReplica> here, bool isInMemory) => StorageRules.Sum(
+        here.Where(replica => replica.Stream.IsCapturing && replica.Stream.IsInMemory() == isInMemory).Select(static replica => replica.Stream.MaxBytes));
+
     private JetStreamReport Report(JetStreamTotals totals) => new(totals) { ServerId = identity.Id, Now = time.GetUtcNow(), Config = Config, Limits = Limits };
 
     /// <summary>The limits, or the machine's room where none is set: dashboards divide by these numbers.</summary>
@@ -118,8 +124,10 @@ internal sealed class JetStreamPage(
 
     private JetStreamTotals Sum(IReadOnlyList<StreamReplica> here) => new()
     {
-        Storage = here.Sum(static replica => (long)replica.Figures.Bytes),
-        ReservedStorage = long.CreateSaturating(here.Sum(static replica => replica.Stream.IsCapturing ? (double)replica.Stream.MaxBytes : 0)),
+        Memory = BytesOf(here, isInMemory: true),
+        Storage = BytesOf(here, isInMemory: false),
+        ReservedMemory = ReservedBy(here, isInMemory: true),
+        ReservedStorage = ReservedBy(here, isInMemory: false),
         Accounts = catalog.Accounts.Count(),
         HaAssets = here.Count(static replica => replica.Stream.Replicas > 1),
         Api = counts.Current,
@@ -133,10 +141,10 @@ internal sealed class JetStreamPage(
 
         // Tools find the leader by comparing this name with the server's, which may differ from its node id.
         var leader = group?.Leader is { } name && name == replicas!.Name ? identity.Name : group?.Leader;
-        return size < 2 ? null : new MetaClusterInfo(options.Cluster?.Name, leader, group!.Reign is null ? null : PeerInfo.Of(group), size);
+        return size < 2 ? null : new MetaClusterInfo(settings.Options.Cluster?.Name, leader, group!.Reign is null ? null : PeerInfo.Of(group), size);
     }
 
-    private async Task<JetStreamAccount> DescribeAsync(string name, IEnumerable<StreamReplica> here, JszWishes wishes)
+    private async Task<JetStreamAccount> DescribeAsync(string name, IReadOnlyList<StreamReplica> here, JszWishes wishes)
     {
         var account = find(name);
         var details = wishes.HasStreams
@@ -146,7 +154,10 @@ internal sealed class JetStreamPage(
         return new JetStreamAccount
         {
             Name = name,
-            Storage = info?.Storage ?? here.Sum(static replica => (long)replica.Figures.Bytes),
+            Memory = info?.Memory ?? BytesOf(here, isInMemory: true),
+            Storage = info?.Storage ?? BytesOf(here, isInMemory: false),
+            ReservedMemory = info?.ReservedMemory ?? ReservedBy(here, isInMemory: true),
+            ReservedStorage = info?.ReservedStorage ?? ReservedBy(here, isInMemory: false),
             Api = account.Counts.Current,
             Limits = info?.Tiers is null ? info?.Limits : null,
             Tiers = info?.Tiers,

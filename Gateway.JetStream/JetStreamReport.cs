@@ -16,7 +16,7 @@ internal sealed record JszWishes(bool HasStreams, bool HasConsumers, bool HasCon
 /// <summary>Totals of JetStream.</summary>
 internal record JetStreamTotals
 {
-    /// <summary>Always 0: all streams are counted in <see cref="Storage"/>.</summary>
+    /// <summary>Bytes of the streams with memory storage, which are on disk like the others.</summary>
     public long Memory { get; init; }
 
     public long Storage { get; init; }
@@ -39,7 +39,7 @@ internal sealed record JetStreamReport : JetStreamTotals
     }
 
     public JetStreamReport(JetStreamTotals totals)
-        : base(totals) => Bytes = totals.Storage;
+        : base(totals) => Bytes = totals.Memory + totals.Storage;
 
     public required string ServerId { get; init; }
 

@@ -66,7 +66,7 @@ internal sealed partial class ReplicaAdvisories : IDisposable
         var isShort = IsShortOfSpace();
         if (isShort && !_wasShortOfSpace)
         {
-            In(_accounts.System).TellOutOfSpace(_identity, _options.Cluster?.Name);
+            In(_accounts.System).TellOutOfSpace(_identity, _accounts.ClusterName);
         }
 
         _wasShortOfSpace = isShort;
@@ -92,7 +92,7 @@ internal sealed partial class ReplicaAdvisories : IDisposable
 
             if (stream is null)
             {
-                In(_accounts.System).TellLeader(group, _options.Cluster?.Name);
+                In(_accounts.System).TellLeader(group, _accounts.ClusterName);
             }
             else if (ChannelKey.Parse(stream.Name) is var key && _accounts.Find(key.Account) is { } account)
             {

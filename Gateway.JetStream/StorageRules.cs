@@ -49,6 +49,9 @@ internal static class StorageRules
             : StorageResourcesExceeded;
     }
 
+    /// <summary>Adds up limits, of which each may be the largest number.</summary>
+    public static long Sum(IEnumerable<long> limits) => long.CreateSaturating(limits.Aggregate(Int128.Zero, static (sum, limit) => sum + limit));
+
     /// <summary>Bytes reserved by the other streams of the same storage type and tier.</summary>
     private static Int128 ReservedBy(StreamConfig config, StorageLimits limits, IEnumerable<StreamConfig> others) => others
         .Where(other => other.Storage == config.Storage && other.MaxBytes > 0 && (limits.Replicas == 0 || other.Replicas == config.Replicas))

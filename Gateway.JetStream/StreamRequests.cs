@@ -9,8 +9,8 @@ namespace Bayou.Gateway.JetStream;
 
 /// <summary>Answers API requests about streams and their messages.</summary>
 internal sealed class StreamRequests(
-    AccountStreams account, IGrainFactory grains, ChannelClient channels, StoredMessages stored, JetStreamOptions options, string serverName,
-    string? clusterName, TimeProvider time, Advisories advisories, ApiCounts counts, IServerReplicas? replicas)
+    AccountStreams account, IGrainFactory grains, ChannelClient channels, StoredMessages stored, CurrentSettings server, string serverName,
+    TimeProvider time, Advisories advisories, ApiCounts counts, IServerReplicas? replicas)
 {
     /// <summary>How long the answer to a change waits for this gateway's catalog to show the change.</summary>
     private static readonly TimeSpan CatalogPatience = TimeSpan.FromMilliseconds(500);
@@ -23,7 +23,11 @@ internal sealed class StreamRequests(
     public AccountStreams Account => account;
 
     /// <summary>The current limits for the configurations that clients request.</summary>
-    public JetStreamLimits Limits => options.Limits with { MaxReplicas = account.ServerCount, ClusterName = clusterName };
+    public JetStreamLimits Limits => Options.Limits with { MaxReplicas = account.ServerCount, ClusterName = ClusterName };
+
+    private JetStreamOptions Options => server.Options.JetStream;
+
+    private string? ClusterName => server.Options.Cluster?.Name;
 
     private DateTimeOffset Now => time.GetUtcNow();
 
@@ -70,10 +74,10 @@ internal sealed class StreamRequests(
         var usages = await account.SumAsync();
         var tiers = account.Limits.Where(static limits => limits.Replicas > 0).ToDictionary(
             static limits => $"R{limits.Replicas}",
-            limits => Describe(new AccountTier { Limits = AccountLimitsInfo.Of(limits) }, usages.Where(usage => usage.Replicas == limits.Replicas)));
+            limits => Describe(new AccountTier { Limits = AccountLimitsInfo.Of(limits) }, Array.FindAll(usages, usage => usage.Replicas == limits.Replicas)));
         var info = new AccountInfo
         {
-            Domain = options.Domain,
+            Domain = Options.Domain,
             Api = counts.Current,
             Limits = AccountLimitsInfo.Of(account.FindLimits(replicas: 0) ?? new StorageLimits()),
             Tiers = tiers.Count > 0 ? tiers : null,
@@ -82,9 +86,12 @@ internal sealed class StreamRequests(
     }
 
     /// <summary>Fills in a tier's usage. Each replica counts, as with nats-server.</summary>
-    private static AccountTier Describe(AccountTier tier, IEnumerable<AccountUsage> usages) => tier with
+    private static AccountTier Describe(AccountTier tier, AccountUsage[] usages) => tier with
     {
-        Storage = usages.Sum(static usage => usage.Bytes * usage.Replicas),
+        Memory = usages.Where(static usage => usage.IsInMemory).Sum(static usage => usage.Bytes * usage.Replicas),
+        Storage = usages.Where(static usage => !usage.IsInMemory).Sum(static usage => usage.Bytes * usage.Replicas),
+        ReservedMemory = StorageRules.Sum(usages.Where(static usage => usage.IsInMemory).Select(static usage => usage.ReservedBytes)),
+        ReservedStorage = StorageRules.Sum(usages.Where(static usage => !usage.IsInMemory).Select(static usage => usage.ReservedBytes)),
         Streams = usages.Sum(static usage => usage.Channels),
         Consumers = usages.Sum(static usage => usage.Consumers),
     };
@@ -148,7 +155,7 @@ internal sealed class StreamRequests(
         var others = limits is null or { MaxFileBytes: null, MaxMemoryBytes: null } ? [] : await account.ListAsync();
         return StorageRules.Check(
             config, limits, others.Where(stream => stream.IsCapturing && stream.Name != config.Name).Select(static stream => SettingsCodec.ConfigOf(stream)))
-            ?? (options is { MaxFileBytes: null, MaxMemoryBytes: null } ? null : CheckServer(config, await account.ListAllAsync()));
+            ?? (Options is { MaxFileBytes: null, MaxMemoryBytes: null } ? null : CheckServer(config, await account.ListAllAsync()));
     }
 
     /// <summary>Checks the server's storage limits. An existing stream keeps the room it has reserved, even if the limits have been lowered since.</summary>
@@ -158,11 +165,11 @@ internal sealed class StreamRequests(
         return all.Any(stream => stream.Name == key && Math.Max(0, config.MaxBytes) <= stream.MaxBytes)
             ? null
             : StorageRules.CheckServer(
-                config, options, all.Where(stream => stream.IsCapturing && stream.Name != key).Select(SettingsCodec.ConfigOf), account.ServerCount > 1);
+                config, Options, all.Where(stream => stream.IsCapturing && stream.Name != key).Select(SettingsCodec.ConfigOf), account.ServerCount > 1);
     }
 
     /// <summary>The server's limit for streams of a storage type; null for none.</summary>
-    public long? ServerLimitOf(StorageType storage) => storage == StorageType.Memory ? options.MaxMemoryBytes : options.MaxFileBytes;
+    public long? ServerLimitOf(StorageType storage) => storage == StorageType.Memory ? Options.MaxMemoryBytes : Options.MaxFileBytes;
 
     private async Task<ApiError?> CheckOthersAsync(StreamConfig config)
     {
@@ -242,7 +249,7 @@ internal sealed class StreamRequests(
     public async Task<object> StepDownAsync(StreamSettings stream, ReadOnlyMemory<byte> body) => account.ServerCount == 1
         ? ApiErrors.ClusterRequired
         : await StepDownRequest.HandleAsync(
-            body, GroupOf(await InspectAsync(stream, new StreamQuestion())), clusterName, successor => account.StepDownAsync(stream, successor));
+            body, GroupOf(await InspectAsync(stream, new StreamQuestion())), ClusterName, successor => account.StepDownAsync(stream, successor));
 
     /// <summary>Moves a replica to another server. nats-server removes it even if no other server can take it; here it stays then.</summary>
     private async Task<object> RemovePeerAsync(StreamSettings stream, ReadOnlyMemory<byte> body) =>
@@ -352,7 +359,7 @@ internal sealed class StreamRequests(
         if (account.ServerCount > 1 && account.FindMirrors(origin).Any())
         {
             var names = account.FindMirrors(origin).Order(StringComparer.Ordinal).Prepend(origin);
-            info = info with { Alternates = [.. names.Select(name => new Alternate(name, options.Domain, clusterName ?? ""))] };
+            info = info with { Alternates = [.. names.Select(name => new Alternate(name, Options.Domain, ClusterName ?? ""))] };
         }
 
         return info.Total > 0
@@ -396,8 +403,8 @@ internal sealed class StreamRequests(
                     : [.. figures.Removed.SelectMany(static range => Sequences(range.First, range.Last)).Take(StreamInfoRequest.MaxSubjects)],
                 ConsumerCount = figures.ConsumerCount,
             },
-            Domain = options.Domain,
-            Cluster = DescribeCluster(GroupOf(figures)) ?? new ClusterInfo { Name = clusterName, Leader = serverName },
+            Domain = Options.Domain,
+            Cluster = DescribeCluster(GroupOf(figures)) ?? new ClusterInfo { Name = ClusterName, Leader = serverName },
             Mirror = config.Mirror is { } mirror ? OriginInfo.Of(mirror, figures?.Origins.FirstOrDefault(), Now, isMirror: true) : null,
             Sources = config.Sources?.Select((source, place) => OriginInfo.Of(source, figures?.Origins.ElementAtOrDefault(place), Now)).ToList(),
             Time = Now,
@@ -414,7 +421,7 @@ internal sealed class StreamRequests(
 
     /// <summary>Describes the leader and the followers; null for a server alone.</summary>
     public ClusterInfo? DescribeCluster(GroupFigures? group) =>
-        account.ServerCount == 1 ? null : group is null ? new ClusterInfo { Name = clusterName } : ClusterInfo.Of(group, clusterName, Now);
+        account.ServerCount == 1 ? null : group is null ? new ClusterInfo { Name = ClusterName } : ClusterInfo.Of(group, ClusterName, Now);
 
     private static GroupFigures? GroupOf(StreamFigures? figures) =>
         figures is null ? null : figures.Group ?? GroupFigures.Of(figures.Leader, figures.Followers);

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway;
 
-/// <summary>Applies new options while clients stay connected. The listeners and the cluster do not change.</summary>
+/// <summary>Applies new options while clients stay connected. The addresses of the listeners do not change.</summary>
 public sealed partial class GatewayReload
 {
     private readonly Lock _gate = new();
@@ -88,6 +88,11 @@ public sealed partial class GatewayReload
         {
             _urls.RefreshOwn();
             _mesh?.Announce();
+        }
+
+        if (!isOfAccounts)
+        {
+            _mesh?.Follow(settings.Options.Cluster!);
         }
 
         var others = isOfAccounts && settings.Accounts is { Changes: { } changes } accounts

@@ -58,11 +58,7 @@ public static class GatewayServices
         services.TryAddSingleton(CreateReload);
         services.AddMonitoringPages();
         AddListeners(services, options);
-        if (options.Ocsp is OcspMode.Always or OcspMode.Must)
-        {
-            services.AddHostedService<RevocationWatch>();
-        }
-
+        services.AddHostedService<RevocationWatch>();
         if (options.Cluster is { } cluster)
         {
             AddCluster(services, cluster);
@@ -214,11 +210,7 @@ public static class GatewayServices
                 client.Use(ActivatorUtilities.CreateInstance<ProxyProtocol>(client.ApplicationServices).Before);
             }
 
-            if (options.Tls is { } tls)
-            {
-                client.UseTlsAfterInfo(tls);
-            }
-
+            client.UseTlsAfterInfo();
             client.UseConnectionHandler<ClientConnectionHandler>();
         });
         if (endpoints.WebSocket is { } webSocket)
@@ -226,9 +218,9 @@ public static class GatewayServices
             kestrel.Listen(webSocket, client =>
             {
                 client.Use(room.Hold);
-                if (options.WebSocket.Tls is { } tls)
+                if (options.WebSocket.Tls is not null)
                 {
-                    client.UseTlsOfWebSockets(tls);
+                    client.UseTlsOfWebSockets();
                 }
 
                 client.Use(ActivatorUtilities.CreateInstance<WebSocketUpgrade>(client.ApplicationServices).Before);
@@ -241,9 +233,9 @@ public static class GatewayServices
             kestrel.Listen(monitoring, page =>
             {
                 page.Use(room.Hold).Use(new Lobby(options).Hold);
-                if (options is { IsMonitoringEncrypted: true, Tls: { } tls })
+                if (options is { IsMonitoringEncrypted: true, Tls: not null })
                 {
-                    page.UseTlsOfPages(tls);
+                    page.UseTlsOfPages();
                 }
             });
         }
@@ -253,9 +245,9 @@ public static class GatewayServices
             kestrel.Listen(cluster, route =>
             {
                 route.Use(room.Hold).Use(new Lobby(options).Hold);
-                if (options.Cluster?.Tls is { } tls)
+                if (options.Cluster?.Tls is not null)
                 {
-                    route.UseTlsOfRoutes(tls);
+                    route.UseTlsOfRoutes();
                 }
 
                 route.UseConnectionHandler<RouteConnectionHandler>();

@@ -84,6 +84,7 @@ public sealed record GatewaySettings
         ReferenceEquals(one.Users, other.Users) && one.User == other.User && one.Password == other.Password && one.AuthToken == other.AuthToken
         && one.NoAuthUser == other.NoAuthUser && one.IsOpen == other.IsOpen && one.Tls is { MapUsers: true } == other.Tls is { MapUsers: true }
         && one.WebSocket.MapsUsers == other.WebSocket.MapsUsers && ReferenceEquals(one.Callout, other.Callout)
+        && one.TrustedProxies.SequenceEqual(other.TrustedProxies, StringComparer.Ordinal)
         && (one.Callout is null || NamesOf(one.Accounts).SetEquals(NamesOf(other.Accounts)));
 
     private static HashSet<string> NamesOf(IEnumerable<AccountOptions> accounts) => [.. accounts.Select(static account => account.Name)];

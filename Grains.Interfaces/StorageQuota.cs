@@ -17,6 +17,12 @@ public sealed record StorageQuota
     /// <summary>Whether the quota covers only channels with the requested number of replicas (a tier).</summary>
     public bool IsOfTier { get; init; }
 
+    /// <summary>Whether <see cref="MaxBytes"/> covers only streams with memory storage, or only all others; null if it covers both.</summary>
+    public bool? IsOfMemory { get; init; }
+
+    /// <summary>Whether a usage counts against <see cref="MaxBytes"/>, for a channel with so many replicas.</summary>
+    public bool Covers(AccountUsage usage, int replicas) => (!IsOfTier || usage.Replicas == replicas) && (IsOfMemory ?? usage.IsInMemory) == usage.IsInMemory;
+
     /// <summary>Bytes that may still be stored; null for no limit.</summary>
     /// <param name="replicas">Number of replicas of the channel that would store the bytes.</param>
     /// <param name="usages">The account's current usage.</param>
@@ -27,7 +33,7 @@ public sealed record StorageQuota
             return null;
         }
 
-        List<AccountUsage> counted = [.. usages.Where(usage => !IsOfTier || usage.Replicas == replicas)];
+        List<AccountUsage> counted = [.. usages.Where(usage => Covers(usage, replicas))];
 
         // If the channels' own limits keep them within the quota, rely on those: a full channel drops its oldest messages instead of refusing new ones.
         return counted.Count > 0 && counted.TrueForAll(static usage => usage.MaxBytes is not null) && Sum(static usage => usage.MaxBytes!.Value) <= max
@@ -42,6 +48,6 @@ public sealed record StorageQuota
 /// <summary>Limits for what accounts store, as this server knows its accounts. Any thread.</summary>
 public interface IStorageQuotas
 {
-    /// <summary>The limits for a channel with the given number of replicas.</summary>
-    StorageQuota Find(string account, int replicas);
+    /// <summary>The limits for a channel with the given number of replicas and kind of storage.</summary>
+    StorageQuota Find(string account, int replicas, bool isInMemory);
 }

@@ -13,6 +13,9 @@ internal static class PortsFile
     /// <summary>The name of this process' file.</summary>
     public static string PathIn(string directory) => Path.Combine(directory, $"{Path.GetFileName(Environment.ProcessPath)}_{Environment.ProcessId}.ports");
 
+    /// <summary>Whether two names of directories lead to the same file.</summary>
+    public static bool AreSame(string directory, string? other) => other is not null && Path.GetFullPath(PathIn(directory)) == Path.GetFullPath(PathIn(other));
+
     /// <summary>Every address under which each listener is reached.</summary>
     public static string Describe(GatewayEndpoints endpoints, GatewayOptions options)
     {

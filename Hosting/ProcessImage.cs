@@ -14,10 +14,10 @@ internal static partial class ProcessImage
     private static readonly TimeSpan LongestFarewell = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Replaces the running program with a fresh start of it, with the same arguments. The process keeps its id, so a supervisor does not notice. For the data
-    /// it is a kill and a start. Returns only if the system refuses, with the reason.
+    /// Replaces the running program with a fresh start of it, with the same arguments and <paramref name="more"/>. The process keeps its id, so a supervisor
+    /// does not notice. For the data it is a kill and a start. Returns only if the system refuses, with the reason.
     /// </summary>
-    public static string StartAnew()
+    public static string StartAnew(params string[] more)
     {
         if (OperatingSystem.IsWindows())
         {
@@ -29,7 +29,7 @@ internal static partial class ProcessImage
             : [Environment.ProcessPath!, .. ArgumentsFor(Environment.ProcessPath!, Environment.GetCommandLineArgs())];
 
         // Executed by its path, so that a program file that was replaced meanwhile is picked up.
-        _ = Execute(Environment.ProcessPath ?? "/proc/self/exe", [.. arguments, null]);
+        _ = Execute(Environment.ProcessPath ?? "/proc/self/exe", [.. arguments, .. more, null]);
         return Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError());
     }
 

@@ -3,6 +3,7 @@ using Bayou.Gateway;
 using Bayou.Gateway.Routes;
 using Bayou.Gateway.Uplinks;
 using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Reloading;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -17,6 +18,7 @@ internal sealed class ReadinessAnnouncer(
     ServerIdentity identity,
     GatewayEndpoints endpoints,
     IHostApplicationLifetime application,
+    ConfigReloader reloader,
     ILoggerFactory loggers,
     RouteMesh? mesh = null,
     UplinkClient? uplink = null,
@@ -62,7 +64,7 @@ internal sealed class ReadinessAnnouncer(
 
     public Task StoppedAsync(CancellationToken cancellationToken)
     {
-        if (options.PortsFileDirectory is { } directory)
+        if (reloader.Options.PortsFileDirectory is { } directory)
         {
             File.Delete(PortsFile.PathIn(directory));
         }

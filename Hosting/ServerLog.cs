@@ -91,6 +91,9 @@ internal static partial class ServerLog
     [LoggerMessage(5025, LogLevel.Information, "Reloaded: {Change}")]
     public static partial void Reloaded(ILogger logger, string change);
 
+    [LoggerMessage(5048, LogLevel.Warning, "Reload changes {Setting}: the server restarts, and its clients reconnect")]
+    public static partial void Restarting(ILogger logger, string setting);
+
     [LoggerMessage(5026, LogLevel.Information, "Reloaded server configuration")]
     public static partial void ConfigurationReloaded(ILogger logger);
 

@@ -12,6 +12,7 @@ using Bayou.Import;
 using Bayou.Postgres;
 using Bayou.Replication;
 using Bayou.Silo.Gateways;
+using Bayou.Silo.Signals;
 using Bayou.Storage;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
@@ -76,6 +77,8 @@ internal static class ServerProcess
         await using var server = built;
         var logger = server.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory);
         place?.Notes.WriteTo(logger);
+        var restart = new TaskCompletionSource<string[]>(TaskCreationOptions.RunContinuationsAsynchronously);
+        server.Services.GetRequiredService<ConfigReloader>().Restart = OperatingSystem.IsWindows() ? null : flags => restart.TrySetResult(flags);
 
         // Unobserved failures of background tasks are logged late rather than never.
         TaskScheduler.UnobservedTaskException += (_, failed) => ServerLog.Unobserved(logger, LevelOfUnobserved(failed.Exception), failed.Exception);
@@ -97,18 +100,28 @@ internal static class ServerProcess
             return await LeaveAsync(server, Failed);
         }
 
-        if (!await IsStoppedAsync(server, logger))
-        {
-            if (server.Services.GetService<ReplicaHost>() is { } replicas)
-            {
-                // The data are safe already; this spares the next start some reading.
-                await replicas.CheckpointAsync();
-            }
+        return await ServeAsync(server, restart.Task, logger);
+    }
 
-            return Exit(server, exitCode: 0);
+    /// <summary>Waits until the server has stopped, and starts the program again if a reload has asked for that.</summary>
+    private static async Task<int> ServeAsync(WebApplication server, Task<string[]> restart, ILogger logger)
+    {
+        // Not before the start is complete: a stop would cut that short.
+        _ = restart.ContinueWith(_ => server.Lifetime.StopApplication(), TaskScheduler.Default);
+        var isStopped = await IsStoppedAsync(server, logger);
+        if (!isStopped && server.Services.GetService<ReplicaHost>() is { } replicas)
+        {
+            // The data are safe already; this spares the next start some reading.
+            await replicas.CheckpointAsync();
         }
 
-        return 0;
+        if (restart.IsCompleted && server.Services.GetService<IHostLifetime>() is not SignalLifetime { IsToldToEnd: true })
+        {
+            server.Services.FlushLogs();
+            return await FailAsync($"Restart failed: {ProcessImage.StartAnew(await restart)}");
+        }
+
+        return isStopped ? 0 : Exit(server, exitCode: 0);
     }
 
     /// <summary>

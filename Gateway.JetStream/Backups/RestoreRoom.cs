@@ -32,11 +32,11 @@ internal readonly record struct RestoreRoom(long OnServer, long InAccount)
     /// <param name="usages">What the account stores.</param>
     public static RestoreRoom Of(StreamConfig config, long? serverLimit, long serverBytes, StorageLimits? limits, IEnumerable<AccountUsage> usages)
     {
-        // As with publishes, streams of both storage types count against the account's limit for files, unless it may have none.
-        var accountLimit = (limits?.MaxFileBytes == 0 ? limits.MaxMemoryBytes : limits?.MaxFileBytes) ?? long.MaxValue;
-        var inAccount = accountLimit == long.MaxValue ? accountLimit
-            : limits!.Replicas > 0 ? Less(accountLimit, usages.Where(usage => usage.Replicas == config.Replicas).Sum(static usage => usage.Bytes))
-            : Less(accountLimit, usages.Sum(static usage => usage.Bytes * usage.Replicas)) / Math.Max(1, config.Replicas);
+        var quota = limits?.ToQuota(config.Storage == StorageType.Memory) ?? new();
+        var counted = usages.Where(usage => quota.Covers(usage, config.Replicas));
+        var inAccount = quota.MaxBytes is not { } max ? long.MaxValue
+            : quota.IsOfTier ? Less(max, counted.Sum(static usage => usage.Bytes))
+            : Less(max, counted.Sum(static usage => usage.Bytes * usage.Replicas)) / Math.Max(1, config.Replicas);
         return new(Less(serverLimit ?? long.MaxValue, serverBytes), inAccount);
     }
 

@@ -117,7 +117,7 @@ public sealed class AccountTable : IStorageQuotas
 
     public Account GetOrAdd(ReadOnlySpan<byte> name) => Find(name) ?? Add(name.ToArray());
 
-    StorageQuota IStorageQuotas.Find(string account, int replicas)
+    StorageQuota IStorageQuotas.Find(string account, int replicas, bool isInMemory)
     {
         if (Find(account) is not { Options: { } options } known)
         {
@@ -126,7 +126,7 @@ public sealed class AccountTable : IStorageQuotas
             return NoQuota;
         }
 
-        return options.Storage is null ? NoQuota : known.FindStorage(replicas)?.ToQuota() ?? EmptyQuota;
+        return options.Storage is null ? NoQuota : known.FindStorage(replicas)?.ToQuota(isInMemory) ?? EmptyQuota;
     }
 
     public Account GetOrAdd(string name) => GetOrAdd(Encoding.UTF8.GetBytes(name));

@@ -8,12 +8,14 @@ public sealed record StorageLimits
     /// <summary>The number of replicas of the streams that these limits apply to, if the account has tiered limits; 0 for all streams.</summary>
     public int Replicas { get; init; }
 
-    /// <summary>Bytes that streams with memory storage may reserve (<c>max_mem</c>).</summary>
+    /// <summary>
+    /// Bytes of the streams with memory storage (<c>max_mem</c>). They are on disk too, so without this limit they count against <see cref="MaxFileBytes"/>.
+    /// </summary>
     public long? MaxMemoryBytes { get; init; }
 
     /// <summary>
-    /// Bytes of all messages, since all are stored on disk (<c>max_file</c>). If it is 0, so that the account may only have streams with memory storage,
-    /// <see cref="MaxMemoryBytes"/> applies instead.
+    /// Bytes of all other streams, and of channels (<c>max_file</c>). If it is 0, so that the account may only have streams with memory storage, its channels
+    /// count against <see cref="MaxMemoryBytes"/>.
     /// </summary>
     public long? MaxFileBytes { get; init; }
 
@@ -35,9 +37,11 @@ public sealed record StorageLimits
     /// <summary>Whether each stream needs <c>max_bytes</c> (<c>max_bytes_required</c>). Default false.</summary>
     public bool NeedsMaxBytes { get; init; }
 
-    internal StorageQuota ToQuota() => new()
+    /// <summary>The limits for a stream with memory storage, or for any other stream or channel.</summary>
+    public StorageQuota ToQuota(bool isInMemory) => new()
     {
-        MaxBytes = MaxFileBytes == 0 ? MaxMemoryBytes : MaxFileBytes,
+        MaxBytes = MaxFileBytes == 0 ? MaxMemoryBytes : isInMemory ? MaxMemoryBytes ?? MaxFileBytes : MaxFileBytes,
+        IsOfMemory = MaxFileBytes == 0 || MaxMemoryBytes is null ? null : isInMemory,
         MaxChannels = MaxStreams,
         MaxConsumers = MaxConsumers,
         IsOfTier = Replicas > 0,

@@ -2,31 +2,28 @@ using System.IO.Pipelines;
 using System.Net.Security;
 using Bayou.Gateway.Connections;
 using Bayou.Gateway.Tls;
+using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Listeners;
 
-/// <summary>Logs failed handshakes, because Kestrel ends such connections without a log line that an operator would see.</summary>
-/// <param name="options">Gives the handshake timeout.</param>
+/// <summary>Ends handshakes that take too long, and logs failed ones: Kestrel ends them without a log line that an operator would see.</summary>
 /// <param name="kind">The kind of connection, for the log: empty for clients, otherwise with a trailing space.</param>
 /// <param name="registry">Counts the failures.</param>
 /// <param name="time">Clock that detects a timeout.</param>
 /// <param name="logger">Logs the failures.</param>
-internal sealed partial class HandshakeWatch(TlsOptions options, string kind, ConnectionRegistry registry, TimeProvider time, ILogger<HandshakeWatch> logger)
+internal sealed partial class HandshakeWatch(string kind, ConnectionRegistry registry, TimeProvider time, ILogger<HandshakeWatch> logger)
 {
-    /// <summary>Tolerance for the coarse timer that ends a handshake.</summary>
-    private static readonly TimeSpan TimerSlack = TimeSpan.FromMilliseconds(50);
-
-    /// <summary>Middleware before the handshake.</summary>
+    /// <summary>Middleware before the handshake, for connections that have their <see cref="TlsHandshake"/> as a feature.</summary>
     public ConnectionDelegate Before(ConnectionDelegate handshake) => connection => WatchAsync(connection, handshake);
 
     /// <summary>Options for the handshake, once the other side has begun it.</summary>
-    public static SslServerAuthenticationOptions Begin(ConnectionContext connection, TlsHandshake handshake, string host)
+    public static SslServerAuthenticationOptions Begin(ConnectionContext connection, string host)
     {
         var progress = connection.Features.Get<Progress>()!;
         progress.HasBegun = true;
-        return handshake.Accept(refusal => progress.Refusal = refusal, host, connection.Features.Get<ClientHello>());
+        return connection.Features.Get<TlsHandshake>()!.Accept(refusal => progress.Refusal = refusal, host, connection.Features.Get<ClientHello>());
     }
 
     /// <summary>Middleware after the handshake, which marks it as successful.</summary>
@@ -38,10 +35,10 @@ internal sealed partial class HandshakeWatch(TlsOptions options, string kind, Co
 
     private async Task WatchAsync(ConnectionContext connection, ConnectionDelegate handshake)
     {
-        var progress = new Progress(connection.Transport);
+        using var patience = new CancellationTokenSource(TimerRange.Fit(connection.Features.Get<TlsHandshake>()!.Timeout), time);
+        var progress = new Progress(connection.Transport, patience.Token);
         connection.Features.Set(progress);
         connection.Transport = progress;
-        var begin = time.GetTimestamp();
         await handshake(connection);
         if (progress.IsDone)
         {
@@ -51,7 +48,7 @@ internal sealed partial class HandshakeWatch(TlsOptions options, string kind, Co
         // A greeted client already has its id; other connections get one only after the handshake.
         var number = connection.Features.Get<GreetedClient>() is { } client ? $" - cid:{client.Greeting.Id}" : "";
         var name = $"{connection.RemoteEndPoint}{number}";
-        if (time.GetElapsedTime(begin) < options.Timeout - TimerSlack)
+        if (!patience.IsCancellationRequested)
         {
             registry.Refusals.Count(Refusal.Tls);
             LogFailed(name, kind, progress.Failure);
@@ -70,7 +67,7 @@ internal sealed partial class HandshakeWatch(TlsOptions options, string kind, Co
     private partial void LogTimeout(string connection, string kind);
 
     /// <summary>State of a handshake. Stands before the connection's input, to see whether that ended before the other side said what is wrong.</summary>
-    private sealed class Progress(IDuplexPipe transport) : PipeReader, IDuplexPipe
+    private sealed class Progress(IDuplexPipe transport, CancellationToken timeout) : PipeReader, IDuplexPipe
     {
         private readonly PipeReader _input = transport.Input;
         private bool _hasEnded;
@@ -109,7 +106,8 @@ internal sealed partial class HandshakeWatch(TlsOptions options, string kind, Co
         {
             // Stays set if the read throws, as it does when the connection is reset.
             _hasEnded = true;
-            var result = await _input.ReadAsync(cancellation);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout);
+            var result = await _input.ReadAsync(either.Token);
             _hasEnded = result is { IsCompleted: true, Buffer.IsEmpty: true };
             return result;
         }

@@ -13,12 +13,12 @@ internal sealed class TlsGreeting(ServerDescription description, CurrentSettings
     /// <summary>First byte of every TLS handshake, and of no client operation.</summary>
     private const byte HandshakeRecord = 0x16;
 
-    /// <summary>Greets, and lets <paramref name="secure"/> do the handshake and go on with the connection.</summary>
-    public ConnectionDelegate Before(ConnectionDelegate secure) => connection => GreetAsync(connection, secure);
+    /// <summary>Greets, and lets <paramref name="secure"/> do the handshake and go on with the connection. Without TLS neither is needed.</summary>
+    public ConnectionDelegate Before(ConnectionDelegate secure) => connection =>
+        settings.Options is { Tls: not null } options ? GreetAsync(connection, secure, options) : handler.OnConnectedAsync(connection);
 
-    private async Task GreetAsync(ConnectionContext connection, ConnectionDelegate secure)
+    private async Task GreetAsync(ConnectionContext connection, ConnectionDelegate secure, GatewayOptions options)
     {
-        var options = settings.Options;
         if (await IsHandshakeFirstAsync(connection, options.Tls!.HandshakeFirst))
         {
             await secure(connection);

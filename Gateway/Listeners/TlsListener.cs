@@ -11,62 +11,60 @@ namespace Bayou.Gateway.Listeners;
 /// <summary>Adds TLS to a listener. Kestrel performs each handshake, with the settings that are current when it begins.</summary>
 internal static class TlsListener
 {
-    /// <summary>TLS for NATS clients: INFO in plaintext, then the handshake, unless the options say otherwise.</summary>
-    public static void UseTlsAfterInfo(this ListenOptions listener, TlsOptions options)
+    /// <summary>TLS for NATS clients: INFO in plaintext, then the handshake, unless the options say otherwise. A reload may add or remove it.</summary>
+    public static void UseTlsAfterInfo(this ListenOptions listener)
     {
         listener.Use(ActivatorUtilities.CreateInstance<TlsGreeting>(listener.ApplicationServices).Before);
-        listener.UseTls(options, "", static settings => settings.Tls!);
+        listener.UseTls("", static settings => settings.Tls);
     }
 
     /// <summary>TLS for WebSocket clients: the handshake comes first, as browsers expect.</summary>
-    public static void UseTlsOfWebSockets(this ListenOptions listener, TlsOptions options) =>
-        listener.UseTls(options, "websocket ", static settings => settings.WebSocketTls!);
+    public static void UseTlsOfWebSockets(this ListenOptions listener) =>
+        listener.UseTls("websocket ", static settings => settings.WebSocketTls);
 
     /// <summary>TLS for routes: the handshake comes first, as other servers expect.</summary>
-    public static void UseTlsOfRoutes(this ListenOptions listener, TlsOptions options) =>
-        listener.UseTls(options, "route ", static settings => settings.RouteTls!);
+    public static void UseTlsOfRoutes(this ListenOptions listener) =>
+        listener.UseTls("route ", static settings => settings.RouteTls);
 
     /// <summary>TLS for the monitoring pages: the handshake comes first. As in nats-server, no client certificate is required.</summary>
-    public static void UseTlsOfPages(this ListenOptions listener, TlsOptions options) =>
-        listener.UseTls(options, "monitoring ", static settings => settings.MonitoringTls!, HttpProtocols.Http1);
+    public static void UseTlsOfPages(this ListenOptions listener) =>
+        listener.UseTls("monitoring ", static settings => settings.MonitoringTls, HttpProtocols.Http1);
 
     /// <param name="listener">The listener.</param>
-    /// <param name="options">Gives the handshake timeout.</param>
     /// <param name="kind">The kind of connection; see <see cref="HandshakeWatch"/>.</param>
     /// <param name="handshake">Selects the handshake configuration from the settings.</param>
     /// <param name="protocols">The protocols to negotiate. None for NATS: its clients ask for none, and Kestrel would offer HTTP.</param>
     private static void UseTls(
-        this ListenOptions listener, TlsOptions options, string kind, Func<GatewaySettings, TlsHandshake> handshake,
-        HttpProtocols protocols = HttpProtocols.None)
+        this ListenOptions listener, string kind, Func<GatewaySettings, TlsHandshake?> handshake, HttpProtocols protocols = HttpProtocols.None)
     {
         var settings = listener.ApplicationServices.GetRequiredService<CurrentSettings>();
-        var time = listener.ApplicationServices.GetRequiredService<TimeProvider>();
-        var limit = () => handshake(settings.Now).ConnectionRateLimit;
+        var limit = () => handshake(settings.Now)?.ConnectionRateLimit ?? 0;
         listener.Use(ActivatorUtilities.CreateInstance<HandshakeLimit>(listener.ApplicationServices, kind, limit).Before);
-        listener.Use(ActivatorUtilities.CreateInstance<HandshakeWatch>(listener.ApplicationServices, options, kind).Before);
         listener.Use(secure => connection =>
-            handshake(settings.Now).HasChoice ? ReadHelloAsync(connection, secure, options.Timeout, time) : secure(connection));
+        {
+            // If a reload has just removed TLS, the connection ends, and its client is told so when it comes back.
+            var current = handshake(settings.Now);
+            connection.Features.Set(current);
+            return current is null ? Task.CompletedTask : secure(connection);
+        });
+        listener.Use(ActivatorUtilities.CreateInstance<HandshakeWatch>(listener.ApplicationServices, kind).Before);
+        listener.Use(secure => connection => connection.Features.Get<TlsHandshake>()!.HasChoice ? ReadHelloAsync(connection, secure) : secure(connection));
         listener.Protocols = protocols;
         listener.UseHttps(new TlsHandshakeCallbackOptions
         {
-            HandshakeTimeout = TimerRange.Fit(options.Timeout),
-            OnConnection = context =>
-            {
-                var current = handshake(settings.Now);
-                context.Connection.Features.Set(current);
-                return ValueTask.FromResult(HandshakeWatch.Begin(context.Connection, current, context.ClientHelloInfo.ServerName));
-            },
+            // The watch keeps the time, since Kestrel's limit cannot be reloaded.
+            HandshakeTimeout = TimerRange.Fit(TimeSpan.MaxValue),
+            OnConnection = static context => ValueTask.FromResult(HandshakeWatch.Begin(context.Connection, context.ClientHelloInfo.ServerName)),
         });
         listener.Use(HandshakeWatch.Behind);
     }
 
     /// <summary>Peeks at the ClientHello to choose a certificate, since Kestrel exposes only the host name. On a timeout, no handshake takes place.</summary>
-    private static async Task ReadHelloAsync(ConnectionContext connection, ConnectionDelegate secure, TimeSpan patience, TimeProvider time)
+    private static async Task ReadHelloAsync(ConnectionContext connection, ConnectionDelegate secure)
     {
-        using var over = new CancellationTokenSource(TimerRange.Fit(patience), time);
         try
         {
-            connection.Features.Set(await ClientHello.PeekAsync(connection.Transport.Input, over.Token));
+            connection.Features.Set(await ClientHello.PeekAsync(connection.Transport.Input, CancellationToken.None));
         }
         catch (OperationCanceledException)
         {

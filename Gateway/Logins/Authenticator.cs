@@ -62,7 +62,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     {
         if (options.Operator.IsUsed)
         {
-            return connect;
+            return string.IsNullOrEmpty(connect.Jwt) && options.Operator.Sentinel is { } sentinel ? connect with { Jwt = sentinel } : connect;
         }
 
         if (connect.Jwt is not null)
@@ -157,7 +157,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     public CalloutQuestion? FindQuestion(ConnectOptions given, ConnectOptions connect, LoginAttempt? accepted) =>
         OperatorUsers is null ? _callouts?.FindQuestion(given, connect, accepted)
         : accepted is null ? null
-        : OperatorUsers.FindQuestion(given, accepted);
+        : OperatorUsers.FindQuestion(given with { Jwt = connect.Jwt }, accepted);
 
     /// <summary>Checks whether a client may log in as the user that the auth callout service named.</summary>
     /// <param name="answer">The answer.</param>

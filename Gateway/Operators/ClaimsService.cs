@@ -70,9 +70,9 @@ internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IA
         _router = accounts.System.Router;
         _replies = new InternalPublishers(_router);
         _compared = time.GetTimestamp();
-        if (store.Accounts.Url is { } url)
+        if (store.Accounts.Url is not null)
         {
-            _http = new HttpAccounts(url, store.Options);
+            _http = new HttpAccounts(store);
             _fetcher = new AccountFetcher(_http, store, time, logger);
         }
         else if (store.Options.Directory is not null && mesh is not null)

@@ -9,40 +9,63 @@ internal sealed class HttpAccounts : IAccountLookup, IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MaxPatience = TimeSpan.FromMinutes(1);
 
-    private readonly string _url;
-    private readonly HttpClient _http;
+    private readonly AccountStore _store;
+    private readonly Lock _gate = new();
+    private TlsOptions _tls;
+    private HttpClient _http;
 
-    /// <param name="url">The base URL, to which the public key of an account is appended.</param>
-    /// <param name="options">Supplies the TLS settings.</param>
+    /// <param name="store">Has the current base URL, to which the public key of an account is appended, and the TLS settings.</param>
     /// <exception cref="InvalidDataException">A certificate cannot be read; the message is for an operator.</exception>
-    public HttpAccounts(string url, OperatorOptions options)
+    public HttpAccounts(AccountStore store)
     {
-        _url = url.EndsWith('/') ? url : url + "/";
-        var toConnect = options.UrlTls.Timeout < MaxPatience ? options.UrlTls.Timeout : MaxPatience;
-        _http = new HttpClient(new SocketsHttpHandler
-        {
-            ConnectTimeout = toConnect,
-            AutomaticDecompression = DecompressionMethods.All,
-            SslOptions = new TlsHandshake(options.UrlTls).Call(new Uri(_url).IdnHost),
-        })
-        {
-            Timeout = toConnect > Patience ? toConnect : Patience, MaxResponseContentBufferSize = JwtReader.MaxLength,
-        };
+        (_store, _tls) = (store, store.Options.UrlTls);
+        _http = Open(_tls);
     }
 
     public bool IsOpen => true;
+
+    private string Url => _store.Accounts.Url!.EndsWith('/') ? _store.Accounts.Url : _store.Accounts.Url + "/";
 
     public async Task<string> FindAsync(string account)
     {
         try
         {
-            return await _http.GetStringAsync(new Uri(_url + account));
+            return await FindClient().GetStringAsync(new Uri(Url + account));
         }
-        catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException or InvalidDataException or ObjectDisposedException)
         {
             throw new IOException(e is OperationCanceledException ? "there was no answer in time" : e.Message, e);
         }
     }
 
     public void Dispose() => _http.Dispose();
+
+    /// <summary>The client for the settings of the last reload, which may name another server or have new certificates in the same files.</summary>
+    private HttpClient FindClient()
+    {
+        lock (_gate)
+        {
+            if (_store.Options.UrlTls is var tls && !ReferenceEquals(tls, _tls))
+            {
+                using var former = Interlocked.Exchange(ref _http, Open(tls));
+                _tls = tls;
+            }
+
+            return _http;
+        }
+    }
+
+    private HttpClient Open(TlsOptions tls)
+    {
+        var toConnect = tls.Timeout < MaxPatience ? tls.Timeout : MaxPatience;
+        return new HttpClient(new SocketsHttpHandler
+        {
+            ConnectTimeout = toConnect,
+            AutomaticDecompression = DecompressionMethods.All,
+            SslOptions = new TlsHandshake(tls).Call(new Uri(Url).IdnHost),
+        })
+        {
+            Timeout = toConnect > Patience ? toConnect : Patience, MaxResponseContentBufferSize = JwtReader.MaxLength,
+        };
+    }
 }

@@ -58,6 +58,9 @@ public sealed record OperatorOptions
     /// <summary>Accounts that clients may be in, beside the system account; empty for all (<c>resolver_pinned_accounts</c>).</summary>
     public IReadOnlyList<string> PinnedAccounts { get; init; } = [];
 
+    /// <summary>JWT of the bearer user that clients without a JWT become (<c>default_sentinel</c>); null to refuse such clients.</summary>
+    public string? Sentinel { get; init; }
+
     /// <summary>Whether there are operators.</summary>
     public bool IsUsed => Operators.Count > 0 || TrustedKeys.Count > 0;
 }

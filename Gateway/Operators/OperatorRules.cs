@@ -38,6 +38,11 @@ public static class OperatorRules
             yield return $"resolver_pinned_accounts must be public keys of accounts, not \"{wrong}\"";
         }
 
+        if (trusted.Sentinel is { } sentinel && CheckSentinel(sentinel) is { } mistake)
+        {
+            yield return mistake;
+        }
+
         if (Load(trusted, out var operators) is { } problem)
         {
             yield return problem;
@@ -69,6 +74,12 @@ public static class OperatorRules
     /// <summary>Checks the signatures of the configured accounts. Startup defers this, since there may be thousands.</summary>
     public static IEnumerable<string> CheckSignatures(OperatorOptions options) =>
         options.Accounts.AsParallel().Any(static text => JwtReader.Read<AccountClaims>(text, out _) == JwtSignature.Problem) ? [InvalidPreload] : [];
+
+    /// <summary>Clients without a JWT sign nothing. Whether a scoped user is a bearer shows only at its login, in the template of its signing key.</summary>
+    private static string? CheckSentinel(string text) =>
+        JwtReader.Decode<UserClaims>(text, out var user) is not null ? "default_sentinel must be the JWT of a user"
+        : user!.Claims is { BearerToken: true } or { IssuerAccount.Length: > 0, AreEmpty: true } ? null
+        : "default_sentinel must be a bearer token";
 
     private static string? Load(OperatorOptions options, out TrustedOperators? operators)
     {

@@ -26,6 +26,7 @@ public enum ClosedReason
     MaxAccountConnectionsExceeded,
     AuthenticationExpired,
     CredentialsRevoked,
+    RouteRemoved,
 }
 
 /// <summary>Closed reasons as <c>/connz</c> writes them.</summary>
@@ -56,6 +57,7 @@ internal static class ClosedReasons
         ClosedReason.MaxAccountConnectionsExceeded => "Maximum Account Connections Exceeded",
         ClosedReason.AuthenticationExpired => "Authentication Expired",
         ClosedReason.CredentialsRevoked => "Credentials Revoked",
+        ClosedReason.RouteRemoved => "Route Removed",
         _ => throw new ArgumentOutOfRangeException(nameof(reason)),
     };
 }

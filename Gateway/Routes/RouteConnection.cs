@@ -27,6 +27,9 @@ public sealed class RouteConnection : Connection
     /// <summary>Subjects allowed on the route, see <see cref="ClusterOptions.Permissions"/>; null for all.</summary>
     internal UserRules? Rules { get; init; }
 
+    /// <summary>The CONNECT of the server that dialed, which a reload checks again; null if there was none.</summary>
+    internal RouteConnect? Login { get; set; }
+
     /// <summary>First INFO of the other server; null until then.</summary>
     internal RouteInfo? Remote { get; set; }
 

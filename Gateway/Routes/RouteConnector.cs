@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Routes;
 
 /// <summary>Connects to another server, with TLS if the cluster's routes use it.</summary>
-internal sealed partial class RouteConnector(
-    ClusterOptions options, CurrentSettings settings, RouteConnector.HostLookup lookup, TimeProvider time, ILogger<RouteMesh> logger) : IDisposable
+internal sealed partial class RouteConnector(CurrentSettings settings, RouteConnector.HostLookup lookup, TimeProvider time, ILogger<RouteMesh> logger)
+    : IDisposable
 {
     private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(1);
 
@@ -48,7 +48,7 @@ internal sealed partial class RouteConnector(
             LogDialing(logger, url.Address, address);
             await WithinAsync(DialTimeout, token => socket.ConnectAsync(new IPEndPoint(address, url.Port), token).AsTask(), stopping);
             Stream stream = new NetworkStream(socket, ownsSocket: true);
-            if (options.Tls is { } tls)
+            if (settings.Now.RouteTls is { } tls)
             {
                 stream = await SecureAsync(stream, url.Host, tls.Timeout, stopping);
             }

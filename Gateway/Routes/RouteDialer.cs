@@ -11,8 +11,7 @@ namespace Bayou.Gateway.Routes;
 /// <see cref="ClusterOptions.ConnectRetries"/> allows. A host name may resolve to many servers, including this one; all its addresses are tried.
 /// </summary>
 internal sealed partial class RouteDialer(
-    RouteMesh mesh, RouteConnector connector, RouteConnectionFactory factory, ServerIdentity identity, ClusterOptions options, TimeProvider time,
-    ILogger<RouteMesh> logger)
+    RouteMesh mesh, RouteConnector connector, RouteConnectionFactory factory, ServerIdentity identity, TimeProvider time, ILogger<RouteMesh> logger)
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
@@ -31,12 +30,30 @@ internal sealed partial class RouteDialer(
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Dial> _dials = new(StringComparer.OrdinalIgnoreCase);
+    private IReadOnlyList<RouteUrl> _configured = [];
 
-    /// <summary>Keeps a route to a server that the configuration names.</summary>
-    public void DialConfigured(RouteUrl url, CancellationToken stopping) => Begin(new Dial(url, isConfigured: true), stopping);
+    /// <summary>Keeps a route to each server that the configuration names now, and ends the routes to those that it no longer names.</summary>
+    public void DialConfigured(CancellationToken stopping)
+    {
+        lock (_gate)
+        {
+            var (before, now) = (_configured, _configured = mesh.Options.Routes);
+            foreach (var dial in _dials.Values.Where(dial => dial.IsOfConfigured && !now.Contains(dial.Url)).ToList())
+            {
+                _dials.Remove(dial.Key);
+                dial.Dropped.SetResult();
+                mesh.OnDialed(dial.Url, failure: null);
+            }
+
+            foreach (var url in now.Except(before))
+            {
+                Begin(new Dial(url, isConfigured: true), stopping);
+            }
+        }
+    }
 
     /// <summary>Dials a discovered server. If it is already being dialed, at least one more attempt is made.</summary>
-    public void DialHeardOf(RouteUrl url, CancellationToken stopping) => Begin(new Dial(url, isConfigured: false), stopping);
+    public void DialHeardOf(RouteUrl url, CancellationToken stopping) => Begin(new Dial(url, isConfigured: false) { HeardUnder = mesh.Options }, stopping);
 
     /// <summary>Completes when nothing is being dialed any more and the routes that were dialed have ended.</summary>
     public Task WhenDoneAsync()
@@ -54,6 +71,11 @@ internal sealed partial class RouteDialer(
             if (_dials.TryGetValue(dial.Key, out var known))
             {
                 known.IsWanted = true;
+                if (dial.IsConfigured && !known.IsConfigured)
+                {
+                    (known.Url, known.IsConfigured) = (dial.Url, true);
+                }
+
                 return;
             }
 
@@ -75,13 +97,25 @@ internal sealed partial class RouteDialer(
         {
             var isWanted = dial.IsWanted;
             dial.IsWanted = false;
-            return !isWanted && _dials.Remove(dial.Key);
+            return dial.Dropped.Task.IsCompleted || (!isWanted && _dials.Remove(dial.Key));
         }
     }
 
     private async Task RunAsync(Dial dial, CancellationToken stopping)
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+        var keeping = KeepWantedAsync(dial, end.Token);
+        if (await Task.WhenAny(keeping, dial.Dropped.Task) != keeping)
+        {
+            await end.CancelAsync();
+        }
+
+        await keeping;
+    }
+
+    private async Task KeepWantedAsync(Dial dial, CancellationToken stopping)
+    {
         try
         {
             do
@@ -92,7 +126,7 @@ internal sealed partial class RouteDialer(
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            // The server stops.
+            // The server stops, or its configuration no longer names the other one.
         }
         catch (Exception e)
         {
@@ -104,7 +138,7 @@ internal sealed partial class RouteDialer(
     {
         var backoff = new Backoff(FirstPause, LongestPause, Random.Shared);
         var failures = 0;
-        while (dial.IsConfigured || failures <= options.ConnectRetries)
+        while (dial.IsConfigured || failures <= mesh.Options.ConnectRetries)
         {
             if (await TryConnectAsync(dial, failures + 1, stopping) is not { } transport)
             {
@@ -179,7 +213,12 @@ internal sealed partial class RouteDialer(
     {
         await using (transport)
         {
-            return await factory.RunAsync(transport, dial.Url, dial.IsConfigured, place: null, stopping);
+            // A discovered server is sent the cluster's login, which a reload may have changed.
+            var now = mesh.Options;
+            var url = dial is { IsConfigured: false, HeardUnder: { } then } && (then.User, then.Password) != (now.User, now.Password)
+                ? dial.Url with { User = now.User, Password = now.Password }
+                : dial.Url;
+            return await factory.RunAsync(transport, url, dial.IsConfigured, place: null, stopping);
         }
     }
 
@@ -239,7 +278,7 @@ internal sealed partial class RouteDialer(
     /// <summary>A server that is being dialed or has a dialed route. <paramref name="address"/> selects one of several addresses of the URL's host.</summary>
     private sealed class Dial(RouteUrl url, bool isConfigured, IPAddress? address = null)
     {
-        public RouteUrl Url { get; } = url;
+        public RouteUrl Url { get; set; } = url;
 
         public IPAddress? Address { get; } = address;
 
@@ -251,7 +290,16 @@ internal sealed partial class RouteDialer(
         /// <summary>Addresses of the host at which this server has met itself.</summary>
         public HashSet<IPAddress> Own { get; } = [];
 
-        public bool IsConfigured { get; } = isConfigured;
+        public bool IsConfigured { get; set; } = isConfigured;
+
+        /// <summary>Whether a configured URL has led to this dial.</summary>
+        public bool IsOfConfigured => IsConfigured || Address is not null;
+
+        /// <summary>The options at the time when the server was discovered; null for a configured one.</summary>
+        public ClusterOptions? HeardUnder { get; init; }
+
+        /// <summary>Completed when a reload has removed the URL.</summary>
+        public TaskCompletionSource Dropped { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         /// <summary>Whether the server was discovered again since the last check. Guarded by the dialer's lock.</summary>
         public bool IsWanted { get; set; }

@@ -22,7 +22,6 @@ public sealed partial class RouteMesh
     private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
-    private readonly ClusterOptions _options;
     private readonly ServerIdentity _identity;
     private readonly AdvertisedAddresses _addresses;
     private readonly CurrentSettings _gateway;
@@ -36,6 +35,7 @@ public sealed partial class RouteMesh
     private readonly RouteTable _table;
     private readonly Dictionary<string, TaskCompletionSource> _awaitedLosses = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, string> _unreachable = new(StringComparer.Ordinal);
+    private volatile ClusterOptions _options;
     private bool _isLameDuck;
     private bool _namesItself;
 
@@ -134,6 +134,11 @@ public sealed partial class RouteMesh
     /// <summary>Raised with the URL of a discovered server that is to be dialed.</summary>
     internal event Action<RouteUrl>? ServerHeardOf;
 
+    /// <summary>Raised after a reload, which may have changed the routes of the <see cref="Options"/>.</summary>
+    internal event Action? Reloaded;
+
+    internal ClusterOptions Options => _options;
+
     internal bool IsAuthRequired => _options.User is not null;
 
     /// <summary>A snapshot of the current routes.</summary>
@@ -159,6 +164,50 @@ public sealed partial class RouteMesh
                 [.. _table.Routes.Where(static route => route.IsConfigured).Select(static route => route.Remote!.ServerId)],
                 [.. _unreachable.Select(static route => $"cannot reach {route.Key}: {route.Value}")]);
         }
+    }
+
+    /// <summary>
+    /// Applies reloaded options. A server whose login no longer holds loses its route. New permissions close all routes: the servers connect again at once, and
+    /// tell each other the interest that the old ones kept out.
+    /// </summary>
+    internal void Follow(ClusterOptions options)
+    {
+        ClusterOptions before;
+        lock (_gate)
+        {
+            (before, _options) = (_options, options);
+            if (options.Name is { } name)
+            {
+                _table.Rename(name);
+            }
+        }
+
+        foreach (var route in Routes)
+        {
+            if (options.NoAdvertise != before.NoAdvertise)
+            {
+                ReplaceUrls(options.NoAdvertise ? route.Remote : null, options.NoAdvertise ? null : route.Remote);
+            }
+
+            if (!route.IsSolicited && !RouteAuthenticator.Accepts(options, route.Login ?? new RouteConnect()))
+            {
+                Reject(route, "Authorization Violation", ClosedReason.AuthenticationFailure);
+            }
+            else if (!ReferenceEquals(options.Permissions, before.Permissions))
+            {
+                route.CloseAfterFlush(ClosedReason.RouteRemoved);
+            }
+        }
+
+        if (Routes.Length > 0 && Announced(options) != Announced(before))
+        {
+            Announce();
+        }
+
+        Reloaded?.Invoke();
+
+        static (string?, string?, bool, string?, bool?, bool?) Announced(ClusterOptions one) =>
+            (one.Name, one.Advertise, one.NoAdvertise, one.User, one.Tls?.MapUsers, one.Tls?.ChecksKnownUrls);
     }
 
     /// <summary>Records the result of dialing a configured route; <paramref name="failure"/> is null on success.</summary>
@@ -482,9 +531,14 @@ public sealed partial class RouteMesh
     {
         if (!_options.NoAdvertise)
         {
-            _clientUrls.Replace(before?.ConnectUrls, now?.ConnectUrls);
-            _clientUrls.WebSockets?.Replace(before?.WebSocketUrls, now?.WebSocketUrls);
+            ReplaceUrls(before, now);
         }
+    }
+
+    private void ReplaceUrls(RouteInfo? before, RouteInfo? now)
+    {
+        _clientUrls.Replace(before?.ConnectUrls, now?.ConnectUrls);
+        _clientUrls.WebSockets?.Replace(before?.WebSocketUrls, now?.WebSocketUrls);
     }
 
     private void OnHeardOf(RouteInfo info)

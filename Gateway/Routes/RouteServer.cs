@@ -5,8 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Routes;
 
 /// <summary>Takes part in the cluster from the moment when the server listens until it stops.</summary>
-internal sealed partial class RouteServer(
-    RouteMesh mesh, RouteDialer dialer, ClusterOptions options, GatewayListeners listeners, ILogger<RouteMesh> logger) : BackgroundService
+internal sealed partial class RouteServer(RouteMesh mesh, RouteDialer dialer, GatewayListeners listeners, ILogger<RouteMesh> logger) : BackgroundService
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -24,10 +23,8 @@ internal sealed partial class RouteServer(
         LogListening(logger, listening);
 
         mesh.ServerHeardOf += url => dialer.DialHeardOf(url, stoppingToken);
-        foreach (var url in options.Routes)
-        {
-            dialer.DialConfigured(url, stoppingToken);
-        }
+        mesh.Reloaded += () => dialer.DialConfigured(stoppingToken);
+        dialer.DialConfigured(stoppingToken);
     }
 
     /// <summary>Waits for the route listener and returns its address; null if the port is taken, which the code that starts the server reports.</summary>

@@ -66,6 +66,7 @@ internal sealed partial class RouteSession : IDisposable
 
     public bool TryAuthenticate(RouteConnect connect)
     {
+        Route.Login = connect;
         IsAuthenticated = _authenticator.Accepts(connect);
         if (IsAuthenticated)
         {
@@ -112,14 +113,18 @@ internal sealed class RouteOperationParser<THandler>(GatewayOptions options, THa
 }
 
 /// <summary>Checks the credentials in another server's CONNECT.</summary>
-internal sealed class RouteAuthenticator(ClusterOptions options)
+internal sealed class RouteAuthenticator(CurrentSettings settings)
 {
     /// <summary>Whether servers that dial this one must give credentials.</summary>
-    public bool IsRequired => options.User is not null;
+    public bool IsRequired => Options.User is not null;
 
-    public TimeSpan Timeout => options.AuthTimeout;
+    public TimeSpan Timeout => Options.AuthTimeout;
+
+    private ClusterOptions Options => settings.Options.Cluster!;
 
     /// <summary>Whether the login is valid. If certificates identify servers, the TLS handshake has already checked it.</summary>
-    public bool Accepts(RouteConnect connect) => options.Tls is { MapUsers: true } or { ChecksKnownUrls: true }
+    public static bool Accepts(ClusterOptions options, RouteConnect connect) => options.Tls is { MapUsers: true } or { ChecksKnownUrls: true }
         || options.User is not { } user || (user == connect.User && Secret.IsSame(options.Password ?? "", connect.Password ?? ""));
+
+    public bool Accepts(RouteConnect connect) => Accepts(Options, connect);
 }

@@ -22,6 +22,9 @@ internal sealed class RouteTable(string serverId, string serverName, string clus
 
     public RouteConnection? Find(string server) => _byServer.GetValueOrDefault(server);
 
+    /// <summary>Takes the name that a reload has configured. The routes that exist stay, so that the servers can get it one after the other.</summary>
+    public void Rename(string name) => (ClusterName, IsClusterDynamic) = (name, false);
+
     /// <summary>Compares cluster names. A generated name yields to a configured name, and to a greater generated name.</summary>
     public ClusterMatch MatchCluster(string name, bool isDynamic)
     {

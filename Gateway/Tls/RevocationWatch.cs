@@ -39,7 +39,10 @@ internal sealed partial class RevocationWatch(
         }
     }
 
-    private Task<X509Certificate2?> FindRevokedAsync() => Task.Run(() =>
+    private Task<X509Certificate2?> FindRevokedAsync() =>
+        settings.Options.Ocsp is OcspMode.Always or OcspMode.Must ? AskAsync() : Task.FromResult<X509Certificate2?>(null);
+
+    private Task<X509Certificate2?> AskAsync() => Task.Run(() =>
     {
         var now = settings.Now;
         foreach (var (certificate, others) in new[] { now.Tls, now.WebSocketTls, now.RouteTls }.SelectMany(static tls => tls?.Stapled ?? []))

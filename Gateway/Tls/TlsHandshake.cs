@@ -52,6 +52,9 @@ public sealed class TlsHandshake
     /// <inheritdoc cref="TlsOptions.ConnectionRateLimit"/>
     internal int ConnectionRateLimit => _options.ConnectionRateLimit;
 
+    /// <inheritdoc cref="TlsOptions.Timeout"/>
+    internal TimeSpan Timeout => _options.Timeout;
+
     /// <summary>A copy that asks for no client certificate, as for readers of the monitoring pages.</summary>
     internal TlsHandshake ForAnybody() => new(this, _options with { VerifyClients = false, MapUsers = false, PinnedKeys = [] });
 

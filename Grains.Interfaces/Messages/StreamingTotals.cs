@@ -30,11 +30,17 @@ public sealed record StreamingTotals(
     public int Consumers { get; init; }
 }
 
-/// <summary>Totals for those channels of an account that have the same number of replicas.</summary>
+/// <summary>Totals for those channels of an account that have the same number of replicas and the same kind of storage.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.AccountUsage")]
 public sealed record AccountUsage(
     [property: Id(0)] int Replicas, [property: Id(1)] int Channels, [property: Id(2)] int Consumers, [property: Id(3)] long Bytes)
 {
     /// <summary>Sum of the channels' own byte limits; null if one of them has no limit.</summary>
     [Id(4)] public long? MaxBytes { get; init; }
+
+    /// <summary>Whether these are streams with memory storage.</summary>
+    [Id(5)] public bool IsInMemory { get; init; }
+
+    /// <summary>Sum of the byte limits that the streams among them have.</summary>
+    [Id(6)] public long ReservedBytes { get; init; }
 }

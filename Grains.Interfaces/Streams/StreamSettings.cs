@@ -1,3 +1,5 @@
+using System.Text.Json;
+
 namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
@@ -56,7 +58,7 @@ public sealed record StreamSettings
     /// <summary>Creation time in Unix nanoseconds.</summary>
     [Id(18)] public long Created { get; init; }
 
-    /// <summary>The configuration as the client's protocol encodes it; opaque to the grains.</summary>
+    /// <summary>The configuration as the client's protocol encodes it; the grains read only <see cref="IsInMemory"/> from it.</summary>
     [Id(19)] public byte[] Config { get; init; } = [];
 
     /// <summary>Assigned by the cluster from a counter that grows with each change of any stream.</summary>
@@ -94,6 +96,19 @@ public sealed record StreamSettings
 
     /// <summary>Whether new batches of messages are compressed.</summary>
     [Id(31)] public bool IsCompressed { get; init; }
+
+    /// <summary>Whether the owner asked for memory storage, which decides the limit that the messages count against. Only the configuration says it.</summary>
+    public bool IsInMemory()
+    {
+        if (Config.AsSpan().IndexOf("\"storage\":\"memory\""u8) < 0)
+        {
+            return false;
+        }
+
+        // The same text may stand in the stream's metadata.
+        using var config = JsonDocument.Parse(Config);
+        return config.RootElement.TryGetProperty("storage"u8, out var storage) && storage.ValueEquals("memory"u8);
+    }
 }
 
 /// <summary>How long messages stay in a stream, beside its limits.</summary>

@@ -19,7 +19,7 @@ namespace Bayou.Grains.Channels;
 /// </summary>
 internal sealed class ChannelRegistry(
     StreamingOptions streaming, ReplicaServices services, UnclaimedGroups unclaimed, Func<GroupId, ReplicaWorker> workerOf, MetadataReports reports,
-    ChannelNotices notices, Action<ChannelReplica> onLed, Func<string, int, StorageRoom?> findRoom, PayloadCipher? cipher = null)
+    ChannelNotices notices, Action<ChannelReplica> onLed, Func<string, int, bool, StorageRoom?> findRoom, PayloadCipher? cipher = null)
 {
     private readonly ConcurrentDictionary<GroupId, ChannelReplica> _byGroup = new();
     private readonly ConcurrentDictionary<ChannelName, ChannelReplica> _byName = new();
@@ -353,7 +353,7 @@ internal sealed class ChannelRegistry(
             Encryption = Encryption,
             Events = Events,
             Republishing = Republishing[placement.Group.Value % (ulong)Republishing.Length],
-            FindRoom = () => findRoom(name.Value, PlacementOf(name)?.Replicas.Count ?? 1),
+            FindRoom = () => findRoom(name.Value, PlacementOf(name)?.Replicas.Count ?? 1, PlacementOf(name)?.Stream?.IsInMemory() == true),
         };
         channel.Replica.Stopping = IsolatesFaults ? exception => notices.Stopped(name, exception) : null;
         if (placement.Stream is { } stream)

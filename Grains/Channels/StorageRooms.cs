@@ -20,18 +20,18 @@ internal sealed partial class StorageRooms(
     private static readonly StorageQuota NoLimits = new();
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    private readonly ConcurrentDictionary<(string Account, int Replicas), StorageRoom> _rooms = new();
+    private readonly ConcurrentDictionary<(string Account, int Replicas, bool IsInMemory), StorageRoom> _rooms = new();
     private readonly Lock _gate = new();
     private ITimer? _timer;
     private int _isLooking;
     private bool _isFailing;
 
     /// <summary>The account's limits for a channel with this key and this number of replicas, existing or planned.</summary>
-    public StorageQuota QuotaOf(string channel, int replicas) =>
-        ChannelKey.Parse(channel).Account is not ChannelKey.Global and var account ? quotas()?.Find(account, replicas) ?? NoLimits : NoLimits;
+    public StorageQuota QuotaOf(string channel, int replicas, bool isInMemory = false) =>
+        ChannelKey.Parse(channel).Account is not ChannelKey.Global and var account ? quotas()?.Find(account, replicas, isInMemory) ?? NoLimits : NoLimits;
 
     /// <summary>The room for a channel; null for one that belongs to no account.</summary>
-    public StorageRoom? Find(string channel, int replicas)
+    public StorageRoom? Find(string channel, int replicas, bool isInMemory)
     {
         var account = ChannelKey.Parse(channel).Account;
         if (account == ChannelKey.Global)
@@ -44,7 +44,7 @@ internal sealed partial class StorageRooms(
             _timer ??= time.CreateTimer(static rooms => _ = ((StorageRooms)rooms!).LookAsync(), this, Interval, Interval);
         }
 
-        return _rooms.GetOrAdd((account, replicas), _ => new StorageRoom(account, () => QuotaOf(channel, replicas), counts));
+        return _rooms.GetOrAdd((account, replicas, isInMemory), _ => new StorageRoom(account, () => QuotaOf(channel, replicas, isInMemory), counts));
     }
 
     /// <summary>Counts that an account was refused another channel.</summary>
@@ -66,7 +66,7 @@ internal sealed partial class StorageRooms(
                 var usages = account.Any(static room => room.Value.Quota.MaxBytes is not null)
                     ? await grains().GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(account.Key)
                     : [];
-                foreach (var ((_, replicas), room) in account)
+                foreach (var ((_, replicas, _), room) in account)
                 {
                     room.Renew(room.Quota.LeftOf(replicas, usages));
                 }
@@ -116,7 +116,7 @@ internal sealed class StorageRoom(string account, Func<StorageQuota> quota, Limi
         }
 
         Interlocked.Add(ref _left, bytes);
-        counts.Count(account, "max_file");
+        counts.Count(account, Quota.IsOfMemory == true ? "max_mem" : "max_file");
         return false;
     }
 

@@ -21,7 +21,7 @@ public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions,
 
     public async Task<AccountUsage[]> GetAccountUsageAsync(string account) => await Task.WhenAll((await ListAsync())
         .Where(channel => ChannelKey.Parse(channel.Name).Account == account)
-        .GroupBy(static channel => channel.Placement.Replicas.Count)
+        .GroupBy(static channel => (channel.Placement.Replicas.Count, channel.Placement.Stream?.IsInMemory() == true))
         .Select(DescribeAsync));
 
     public Task<LimitFigures> GetLimitsAsync() => Task.FromResult(
@@ -68,11 +68,13 @@ public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions,
             : null;
     }
 
-    private async Task<AccountUsage> DescribeAsync(IGrouping<int, Listed> alike)
+    private async Task<AccountUsage> DescribeAsync(IGrouping<(int Replicas, bool IsInMemory), Listed> alike)
     {
         var sums = await AskSumsAsync(alike, []);
-        return new AccountUsage(alike.Key, alike.Count(), sums.Sum(static sum => sum.Consumers), sums.Sum(static sum => sum.Bytes))
+        return new AccountUsage(alike.Key.Replicas, alike.Count(), sums.Sum(static sum => sum.Consumers), sums.Sum(static sum => sum.Bytes))
         {
+            IsInMemory = alike.Key.IsInMemory,
+            ReservedBytes = long.CreateSaturating(alike.Aggregate(Int128.Zero, static (sum, channel) => sum + (channel.Placement.Stream?.MaxBytes ?? 0))),
             MaxBytes = alike.Aggregate((long?)0, (sum, channel) =>
                 MaxBytesOf(channel) is > 0 and var max && sum <= long.MaxValue - max ? sum + max : null),
         };

@@ -86,7 +86,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         _unclaimed = new UnclaimedGroups(store);
         _channels =
             new ChannelRegistry(streaming, _services, _unclaimed, WorkerOf, new MetadataReports(() => Metadata, logger), new ChannelNotices(logger),
-                OnChannelLed, (channel, replicas) => Rooms?.Find(channel, replicas), cipher)
+                OnChannelLed, (channel, replicas, isInMemory) => Rooms?.Find(channel, replicas, isInMemory), cipher)
             {
                 IsolatesFaults = environment.IsolatesFaults,
             };

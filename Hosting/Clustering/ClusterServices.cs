@@ -44,7 +44,7 @@ internal static class ClusterServices
     public static IServiceCollection AddNeighbours(this IServiceCollection services, ServerOptions options, ISiloStore store)
     {
         services.AddSingleton<SiloAddresses>();
-        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<Doorkeeper>(provider, options.Gateway));
+        services.AddSingleton<Doorkeeper>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<SiloSockets>(provider, PortUse.Silo, options.Peers is not { ByRoutes: true }));
         services.AddSingleton(provider => new SiloPorts(
             options is { Peers: not null, Gateway.Cluster: { } cluster } ? AdvertisedAddress.Find(cluster, options.Gateway.Uplink.Urls) : IPAddress.Loopback,

@@ -250,6 +250,11 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             return;
         }
 
+        if (gateway.Operator.Sentinel is not null)
+        {
+            report.AddWarning(report.OriginOf("default_sentinel"), "default_sentinel has no effect without operator");
+        }
+
         if (gateway.SystemAccount != AccountNames.System && !gateway.Accounts.Any(account => account.Name == gateway.SystemAccount))
         {
             Add("system_account", $"system_account must be one of the accounts, not \"{gateway.SystemAccount}\"");

@@ -13,14 +13,14 @@ namespace Bayou.Hosting.Ports;
 /// Reads the first bytes of each caller on the ports between servers. Links and Orleans have no login of their own: their callers show a ticket, which only
 /// servers that have logged in on a route are told.
 /// </summary>
-internal sealed partial class Doorkeeper(GatewayOptions options, TimeProvider time, ILogger<Doorkeeper> logger)
+internal sealed partial class Doorkeeper(CurrentSettings settings, TimeProvider time, ILogger<Doorkeeper> logger)
 {
     /// <summary>A calling server speaks first. A caller that is silent for this long is waiting for INFO, like a client on the wrong port.</summary>
     private static readonly TimeSpan FirstWord = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan PreambleLimit = TimeSpan.FromSeconds(5);
 
-    private readonly Lobby _lobby = new(options);
+    private readonly Lobby _lobby = new(settings.Options);
 
     /// <summary>Servers that have logged in and may know no tickets, by their ids; true for a gateway.</summary>
     private readonly ConcurrentDictionary<string, bool> _ticketless = new(StringComparer.Ordinal);
@@ -29,12 +29,12 @@ internal sealed partial class Doorkeeper(GatewayOptions options, TimeProvider ti
     public Guid Ticket { get; } = new(RandomNumberGenerator.GetBytes(16));
 
     /// <summary>Whether ports besides that of the routes ask for the ticket. They do if routes have a login; otherwise anybody could fetch it.</summary>
-    public bool LocksOwnPorts { get; } = options.Cluster is { User: not null } or { Tls.MapUsers: true } or { Tls.ChecksKnownUrls: true };
+    public bool LocksOwnPorts => settings.Options.Cluster is { User: not null } or { Tls.MapUsers: true } or { Tls.ChecksKnownUrls: true };
 
     /// <summary>Opens the ports that a server of an early release calls to callers without a ticket, until <see cref="Forget"/>.</summary>
     public void Excuse(string serverId, string serverName, bool isGateway)
     {
-        if (LocksOwnPorts && _ticketless.TryAdd(serverId, isGateway))
+        if (_ticketless.TryAdd(serverId, isGateway) && LocksOwnPorts)
         {
             LogUnlocked(serverName);
         }

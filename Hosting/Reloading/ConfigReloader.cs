@@ -9,12 +9,18 @@ namespace Bayou.Hosting.Reloading;
 /// <summary>
 /// Reads the configuration again while the server runs, and applies the changes that can be reloaded. A faulty configuration is logged and changes nothing.
 /// </summary>
-internal sealed class ConfigReloader(ConfigSource source, GatewayReload gateway, IEnumerable<ILoggerProvider> logs, ILoggerFactory loggers)
-    : IConfigurationReload
+internal sealed class ConfigReloader(
+    ConfigSource source, GatewayReload gateway, GatewayEndpoints endpoints, IEnumerable<ILoggerProvider> logs, ILoggerFactory loggers) : IConfigurationReload
 {
     private readonly Lock _gate = new();
     private readonly ILogger _logger = loggers.CreateLogger(ServerHost.LogCategory);
     private ServerOptions _options = source.Options;
+
+    /// <summary>The options that were loaded last.</summary>
+    public ServerOptions Options => Volatile.Read(ref _options);
+
+    /// <summary>Stops the server and starts its program again, with these flags besides its own. Null where that cannot be done.</summary>
+    public Action<string[]>? Restart { get; set; }
 
     /// <summary>Reloads; returns the reason for a refusal, or null. Any thread; calls run one at a time.</summary>
     public string? Reload()
@@ -43,6 +49,16 @@ internal sealed class ConfigReloader(ConfigSource source, GatewayReload gateway,
 
         // Steps that can fail come first: certificates are read, and new files are written and opened, before anything has changed.
         var settings = gateway.Prepare(source.Files.Apply(next.Gateway, out var tooFew));
+        if (plan.RestartReason is { } reason)
+        {
+            return RestartFor(reason, next);
+        }
+
+        if (next.PortsFileDirectory is { } directory && directory != _options.PortsFileDirectory)
+        {
+            File.WriteAllText(PortsFile.PathIn(directory), PortsFile.Describe(endpoints, next.Gateway));
+        }
+
         if (next.PidFile is { } pidFile && pidFile != _options.PidFile)
         {
             File.WriteAllText(pidFile, Environment.ProcessId.ToString(CultureInfo.InvariantCulture));
@@ -54,7 +70,11 @@ internal sealed class ConfigReloader(ConfigSource source, GatewayReload gateway,
         }
 
         gateway.Apply(settings);
-        _options = next;
+        var former = Interlocked.Exchange(ref _options, next).PortsFileDirectory;
+        if (Directory.Exists(former) && !PortsFile.AreSame(former, next.PortsFileDirectory))
+        {
+            File.Delete(PortsFile.PathIn(former));
+        }
 
         foreach (var warning in tooFew is null ? loaded.Warnings : [.. loaded.Warnings, tooFew])
         {
@@ -67,6 +87,19 @@ internal sealed class ConfigReloader(ConfigSource source, GatewayReload gateway,
         }
 
         ServerLog.ConfigurationReloaded(_logger);
+        return null;
+    }
+
+    private string? RestartFor(string reason, ServerOptions next)
+    {
+        if (Restart is not { } restart)
+        {
+            return Refuse($"config reload not supported for {reason} on this server");
+        }
+
+        // The store stays where it is, even if the block that named its directory has come or gone.
+        ServerLog.Restarting(_logger, reason);
+        restart(next.Streaming.Directory == _options.Streaming.Directory ? [] : ["-dir", _options.Streaming.Directory]);
         return null;
     }
 

@@ -9,7 +9,7 @@ namespace Bayou.Hosting.Reloading;
 /// <param name="New">Its value in the second.</param>
 internal readonly record struct OptionDifference(string Name, object? Old, object? New)
 {
-    /// <summary>Lists all differences. Nested records are compared by property; lists and dictionaries as a whole.</summary>
+    /// <summary>Lists all differences. Nested records are compared by property; lists and dictionaries as a whole, texts in any order.</summary>
     public static IEnumerable<OptionDifference> Between(object old, object @new, string prefix = "")
     {
         foreach (var property in old.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(static property => property.CanWrite))
@@ -35,6 +35,7 @@ internal readonly record struct OptionDifference(string Name, object? Old, objec
         (null, null) => true,
         (null, _) or (_, null) => false,
         (string one, string other) => one == other,
+        (IEnumerable<string> one, IEnumerable<string> other) => one.Order(StringComparer.Ordinal).SequenceEqual(other.Order(StringComparer.Ordinal)),
         (IDictionary one, IDictionary other) => one.Count == other.Count && one.Keys.Cast<object>()
             .All(key => other.Contains(key) && AreSame(one[key], other[key])),
         (IEnumerable one, IEnumerable other) => AreSame([.. one.Cast<object?>()], [.. other.Cast<object?>()]),

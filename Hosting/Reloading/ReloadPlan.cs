@@ -14,8 +14,10 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
 {
     private const string Users = "Gateway.Users";
     private const string Callout = "Gateway.Callout";
-    private static readonly string[] UserNames = ["Gateway.User", "Gateway.WebSocket.User"];
+    private static readonly string[] UserNames = ["Gateway.User", "Gateway.WebSocket.User", "Gateway.Cluster.User", "Cluster.User"];
     private const string Gateway = "Gateway.";
+    private const string ClientTls = "Gateway.Tls";
+    private const string RoutePermissions = "Gateway.Cluster.Permissions";
 
     /// <summary>Property paths of the TLS blocks.</summary>
     private static readonly string[] TlsBlocks = ["Gateway.Tls.", "Gateway.WebSocket.Tls.", "Gateway.Cluster.Tls.", "Cluster.Tls."];
@@ -29,16 +31,30 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
 
     private static IEnumerable<IOptionName> Schema => ((IOptionNames)RootSchema.Root).All;
 
+    /// <summary>The setting for which the server has to restart itself; null if the changes apply to the running one.</summary>
+    public string? RestartReason { get; init; }
+
     /// <summary>Compares the options loaded last with the new ones.</summary>
     public static ReloadPlan Of(ServerOptions old, ServerOptions @new)
     {
         List<OptionDifference> differences = [.. OptionDifference.Between(old, @new)];
+        string? restartReason = null;
         foreach (var difference in differences)
         {
-            if (!Reloadable.ContainsKey(difference.Name) && !IsReloadableTls(difference.Name))
+            var reason = FindRestartReason(difference.Name, old, @new);
+            if (reason is null && NameInLog(difference.Name) is null && !IsReloadableTls(difference.Name))
             {
                 return new ReloadPlan(null, [], Refuse(difference));
             }
+
+            restartReason ??= reason;
+        }
+
+        if (restartReason is not null)
+        {
+            return old is { Streaming.Store: StoreKind.Memory, Role: ServerRole.Server }
+                ? new ReloadPlan(null, [], $"config reload not supported for {restartReason}: the restart would empty the memory store")
+                : new ReloadPlan(@new, [], null) { RestartReason = restartReason };
         }
 
         // Unchanged users keep their objects, so that their clients are left alone.
@@ -50,12 +66,18 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
             options = options with { Gateway = options.Gateway with { Callout = old.Gateway.Callout } };
         }
 
-        var changes = differences.Where(static difference => !IsReloadableTls(difference.Name)).Select(Describe);
+        // Routes are closed only for permissions that have changed.
+        if (options.Gateway.Cluster is { } cluster && !differences.Exists(static one => one.Name.StartsWith(RoutePermissions, StringComparison.Ordinal)))
+        {
+            options = options with { Gateway = options.Gateway with { Cluster = cluster with { Permissions = old.Gateway.Cluster!.Permissions } } };
+        }
+
+        var changes = differences.Where(static difference => !IsReloadableTls(difference.Name) && difference.Name != ClientTls).Select(Describe);
 
         // TLS always counts as changed: files of the same name may hold new certificates.
-        if (options.Gateway.Tls is not null)
+        if ((options.Gateway.Tls ?? old.Gateway.Tls) is not null)
         {
-            changes = changes.Append("tls = enabled");
+            changes = changes.Append(options.Gateway.Tls is null ? "tls = disabled" : "tls = enabled");
         }
 
         if (options.Gateway.WebSocket.Tls is not null)
@@ -71,11 +93,34 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
         return new ReloadPlan(options, [.. changes.Distinct(StringComparer.Ordinal)], null);
     }
 
+    /// <summary>
+    /// Names the setting behind a difference that nats-server takes in a reload, but that decides which parts a Bayou server is made of; null for any other.
+    /// A member of a JetStream cluster does not leave it this way.
+    /// </summary>
+    private static string? FindRestartReason(string name, ServerOptions old, ServerOptions @new)
+    {
+        var (before, now) = (old.Gateway.Operator, @new.Gateway.Operator);
+        return name switch
+        {
+            "Cluster.Tls" or "Gateway.Cluster.Tls" => "cluster.tls",
+            _ when name.StartsWith("Gateway.Operator.", StringComparison.Ordinal) && name.Split('.')[2] is "Directory" or "IsCache" or "HasResolver" or "Url"
+                && (before.Url is null || now.Url is null) && before.IsUsed && now.IsUsed => "resolver",
+            _ when old.Gateway.JetStream.IsEnabled != @new.Gateway.JetStream.IsEnabled
+                && (name.StartsWith("Gateway.JetStream.", StringComparison.Ordinal) || (name == "Peers" && old.Peers is null && @new.Peers!.ByRoutes)
+                    || (name == "Streaming.Directory" && old.Gateway.JetStream.StoreDirectory != @new.Gateway.JetStream.StoreDirectory)) => "jetstream",
+            _ => null,
+        };
+    }
+
+    /// <summary>The name of a property that can change, by itself or as a part of one that can; null for any other.</summary>
+    private static string? NameInLog(string path) =>
+        Reloadable.GetValueOrDefault(path) ?? (path.LastIndexOf('.') is > 0 and var dot ? NameInLog(path[..dot]) : null);
+
     private static bool IsReloadableTls(string name) =>
         Array.Exists(TlsBlocks, block => name.StartsWith(block, StringComparison.Ordinal) && Reloadable.ContainsKey(name[block.Length..]));
 
     private static string Describe(OptionDifference difference) =>
-        IsShown(difference) ? $"{Reloadable[difference.Name]} = {Format(difference.New)}" : Reloadable[difference.Name];
+        IsShown(difference) ? $"{NameInLog(difference.Name)} = {Format(difference.New)}" : NameInLog(difference.Name)!;
 
     private static string Refuse(OptionDifference difference)
     {

@@ -16,10 +16,13 @@ internal sealed partial class SignalLifetime(
     private readonly List<PosixSignalRegistration> _registrations = [];
     private readonly ILogger _logger = loggers.CreateLogger(ServerHost.LogCategory);
 
+    /// <summary>Whether a signal has asked the process to end, so that a reload must not restart it.</summary>
+    public bool IsToldToEnd { get => field || lameDuck.IsActive; private set; }
+
     public Task WaitForStartAsync(CancellationToken cancellationToken)
     {
-        On(ServerSignal.Quit, application.StopApplication);
-        On(PosixSignal.SIGQUIT, application.StopApplication);
+        On(ServerSignal.Quit, End);
+        On(PosixSignal.SIGQUIT, End);
         On(ServerSignal.Terminate, OnTerminate);
         if (!OperatingSystem.IsWindows())
         {
@@ -66,8 +69,14 @@ internal sealed partial class SignalLifetime(
         }
         else
         {
-            application.StopApplication();
+            End();
         }
+    }
+
+    private void End()
+    {
+        IsToldToEnd = true;
+        application.StopApplication();
     }
 
     private void ReopenLog()

@@ -67,6 +67,16 @@ public sealed class OperatorTests(NodePrograms programs) : IDisposable
         Assert.Equal(LetIn, await TryAsync(await next.ConnectAsync(), _operator.SignUser(_user)));
     }
 
+    [Fact]
+    public async Task ClientWithoutAJwt_BecomesTheSentinel_WhichMustBeABearer()
+    {
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, _operator.Configuration);
+        Assert.Contains("Authorization Violation", await server.RefuseAsync(""), StringComparison.Ordinal);
+        await server.ReloadAsync($"{_operator.Configuration}\ndefault_sentinel: {_operator.SignUser(_user)}", "default_sentinel must be a bearer token");
+        await server.ReloadAsync($"{_operator.Configuration}\ndefault_sentinel: {_operator.SignUser(_user, new { bearer_token = true })}");
+        using var client = await server.LogInAsync("");
+    }
+
     public void Dispose()
     {
         _operator.Dispose();

@@ -45,13 +45,17 @@ public sealed class ProxyTests
     {
         using var trusted = new TestUserKey();
         using var other = new TestUserKey();
-        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, $$"""
-            proxies { trusted: [ { key: {{trusted.Public}} } ] }
-            authorization { users: [ { user: far, password: p, proxy_required: true }, { user: near, password: p } ] }
-            """);
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, Trusting(trusted));
         Assert.Equal(
             ["PONG\r\n", Violation, Violation, "PONG\r\n", Violation],
             await Task.WhenAll(TryAsync("far", trusted), TryAsync("far", null), TryAsync("far", other), TryAsync("near", null), TryAsync("near", other)));
+        await server.ReloadAsync(Trusting(other));
+        Assert.Equal([Violation, "PONG\r\n"], await Task.WhenAll(TryAsync("far", trusted), TryAsync("far", other)));
+
+        static string Trusting(TestUserKey proxy) => $$"""
+            proxies { trusted: [ { key: {{proxy.Public}} } ] }
+            authorization { users: [ { user: far, password: p, proxy_required: true }, { user: near, password: p } ] }
+            """;
 
         async Task<string> TryAsync(string user, TestUserKey? proxy)
         {

@@ -45,6 +45,20 @@ public sealed class ResolverTests : IDisposable
         Assert.Equal(2, asked.Count(one => one == _operator.Account.Public));
     }
 
+    [Fact]
+    public async Task UrlOfTheResolver_FollowsAReload()
+    {
+        var system = KeyValuePair.Create(_system.Public, _operator.SignAccount(account: _system));
+        await using var first = await ServeAsync(new([system]), []);
+        await using var second = await ServeAsync(new([system, KeyValuePair.Create(_operator.Account.Public, _operator.SignAccount())]), []);
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, Using(first));
+        await server.ReloadAsync(Using(second));
+        using var client = await LogInAsync(server, _operator.SignUser(_user));
+
+        string Using(WebApplication http) =>
+            $"operator: {_operator.Jwt}\nsystem_account: {_system.Public}\nresolver: URL({http.Urls.First()}/jwt/v1/accounts/)\n";
+    }
+
     [Theory]
     [InlineData("", false)]
     [InlineData("insecure: true", true)]

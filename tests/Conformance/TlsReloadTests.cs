@@ -63,6 +63,33 @@ public sealed class TlsReloadTests(TestCertificates certificates) : IClassFixtur
         Assert.True(refusal is AuthenticationException or IOException, $"{refusal}");
     }
 
+    [Theory]
+    [InlineData(ServerKind.Oracle)]
+    [InlineData(ServerKind.Gateway)]
+    public async Task Tls_ComesAndGoesWithAReload_AndClientsStay(ServerKind kind)
+    {
+        Install("server");
+        await using var server = await ReloadingServer.StartAsync(kind, "");
+        using var plain = await server.LogInAsync("");
+        await server.ReloadAsync(Configuration());
+        using var secure = await TlsClient.ConnectAsync(server.Port, certificates);
+        await secure.RoundTripAsync(Plain);
+        await plain.RoundTripAsync();
+        await server.ReloadAsync("");
+        using var later = await server.LogInAsync("");
+        await secure.RoundTripAsync();
+    }
+
+    [Fact]
+    public async Task TimeForTheHandshake_FollowsAReload()
+    {
+        Install("server");
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, Configuration("timeout: 3600"));
+        await server.ReloadAsync(Configuration("timeout: 0.1"));
+        using var silent = await server.ConnectAsync();
+        await server.Process.WaitForLogAsync("TLS handshake timeout");
+    }
+
     public void Dispose() => _directory.Dispose();
 
     private static string? NameOf(TlsClient client) => client.Stream.RemoteCertificate?.Subject;

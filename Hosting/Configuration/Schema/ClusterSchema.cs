@@ -12,17 +12,18 @@ internal static class ClusterSchema
 
     private static readonly OptionSchema<Credentials> AuthorizationKeys = new(
         Option.String<Credentials>("user", (c, value) => c with { User = value }).Or("username")
-            .Means("User name that other servers must send."),
+            .Means("User name that other servers must send.").ReloadsRoutes("User", "authorization username"),
         Option.String<Credentials>("password", (c, value) => c with { Password = value }).Or("pass")
-            .Means("Password of that user.").Secret("Gateway.Cluster.Password", "Cluster.Password"),
+            .Means("Password of that user.").Secret("Gateway.Cluster.Password", "Cluster.Password").ReloadsRoutes("Password", "authorization password"),
         Option.Seconds<Credentials>("timeout", (c, value) => c with { Timeout = value })
-            .Means("Seconds another server has to log in. With `tls`, the default is one second more than its `timeout`.", "2"),
+            .Means("Seconds another server has to log in. With `tls`, the default is one second more than its `timeout`.", "2")
+            .ReloadsRoutes("AuthTimeout", "authorization timeout"),
         Wrong("token", "cluster.authorization has no token: use user and password"),
         Wrong("users", "cluster.authorization has no users: use user and password"));
 
     public static readonly OptionSchema<ServerOptions> Keys = new(
         Cluster<string>("name", Option.String, (c, value) => c with { Name = value.Length == 0 ? null : value })
-            .Means("Name of the cluster, the same on all of its servers. Default: one that the servers agree on."),
+            .Means("Name of the cluster, the same on all of its servers. Default: one that the servers agree on.").ReloadsRoutes("Name"),
         Option.Checked<ServerOptions>("listen", OptionType.Address, SetListen)
             .Means("Address for other servers: `host:port`, or a port."),
         Option.Int32<ServerOptions>("port", (o, value) => o with { ClusterPort = Port(value) }).Within(-1, 65535)
@@ -33,19 +34,19 @@ internal static class ClusterSchema
             .Means("Credentials of the servers that connect to this one."),
         Option.Checked<ServerOptions>("routes", OptionType.Strings, SetRoutes)
             .Means("URLs of other servers, `nats://user:password@host:port`. One server that knows the others is enough, and one name may stand "
-                + "for all servers."),
+                + "for all servers.").ReloadsRoutes("Routes"),
         Option.Checked<ServerOptions>("cluster_advertise", OptionType.String, SetAdvertise).Or("advertise")
-            .Means("`host:port` that other servers are told to connect to."),
+            .Means("`host:port` that other servers are told to connect to.").ReloadsRoutes("Advertise", "advertise"),
         Cluster<bool>("no_advertise", Option.Boolean, (c, value) => c with { NoAdvertise = value })
-            .Means("Tell clients about no other server, and other servers nothing about the address for clients.", "false"),
+            .Means("Tell clients about no other server, and other servers nothing about the address for clients.", "false").ReloadsRoutes("NoAdvertise"),
         Cluster<int>("connect_retries", Option.Int32, (c, value) => c with { ConnectRetries = Math.Max(value, 0) })
-            .Means("Further attempts to connect to a server that another one named.", "0"),
+            .Means("Further attempts to connect to a server that another one named.", "0").ReloadsRoutes("ConnectRetries"),
         TlsSchema.Routes,
         Option.Block<ServerOptions>("permissions", PermissionSchema.Routes, static (o, entry, reader) => o with
         {
             Cluster = o.Cluster with { Permissions = reader.ReadBlock(PermissionSchema.Routes, entry, "permissions", new UserPermissions()) },
         })
-            .Means("Subjects that go from server to server. Default: all."),
+            .Means("Subjects that go from server to server. Default: all.").ReloadsRoutes("Permissions"),
         Option.NotYet<ServerOptions>("connect_backoff", OptionType.Boolean),
         Option.NotYet<ServerOptions>("pool_size", OptionType.Integer),
         Option.NotYet<ServerOptions>("accounts", OptionType.Strings),
@@ -102,6 +103,10 @@ internal static class ClusterSchema
 
         return options with { Cluster = options.Cluster with { Advertise = text.Length == 0 ? null : text } };
     }
+
+    /// <summary>Marks a property of the cluster's options as reloadable, as it was read and as the gateway gets it.</summary>
+    private static ConfigOption<T> ReloadsRoutes<T>(this ConfigOption<T> option, string property, string? shownAs = null) => option
+        .Reloads($"Cluster.{property}", $"cluster {shownAs ?? option.Name}").Reloads($"Gateway.Cluster.{property}", $"cluster {shownAs ?? option.Name}");
 
     private static int? Port(int port) => port switch { 0 => null, -1 => 0, _ => port };
 

@@ -52,10 +52,12 @@ internal static class JetStreamSchema
             .Means("Directory of the store, unless `streaming.dir` names one or `./bayou-data` exists."),
         Option.Checked<JetStreamOptions>("max_mem", OptionType.Any, (j, value, entry, reader) => j with { MaxMemoryBytes = ReadSize(value, entry, reader) })
             .Or("max_mem_store", "max_memory_store")
-            .Means("The same as `max_file` for streams with memory storage, which are stored like all others."),
+            .Means("The same as `max_file` for streams with memory storage, which are stored like all others.")
+            .Reloads("Gateway.JetStream.MaxMemoryBytes", "JetStream max_mem_store"),
         Option.Checked<JetStreamOptions>("max_file", OptionType.Any, (j, value, entry, reader) => j with { MaxFileBytes = ReadSize(value, entry, reader) })
             .Or("max_file_store")
-            .Means("Disk space for the streams of all accounts. One whose `max_bytes` are more than is left is refused. Default: no limit."),
+            .Means("Disk space for the streams of all accounts. One whose `max_bytes` are more than is left is refused. Default: no limit.")
+            .Reloads("Gateway.JetStream.MaxFileBytes", "JetStream max_file_store"),
         Option.Checked<JetStreamOptions>("domain", OptionType.String, SetDomain)
             .Means("Second name of the API: `$JS.<domain>.API`."),
         Option.Boolean<JetStreamOptions>("strict", (j, value) => j with { IsStrict = value })
@@ -83,7 +85,8 @@ internal static class JetStreamSchema
             Name = "jetstream", Type = OptionType.Any, Children = Block,
             Apply = (o, entry, reader) => With(o, j => ReadJetStream(j, entry, reader)),
         }
-            .Means("Serve JetStream clients: `true`, `enabled`, or a block. See [JetStream](FEATURES.md#jetstream).", "false"),
+            .Means("Serve JetStream clients: `true`, `enabled`, or a block. See [JetStream](FEATURES.md#jetstream). A [reload](#reload) can turn it on "
+                + "and off.", "false"),
         Option.String<ServerOptions>("store_dir", (o, value) => With(o, j => SetDirectory(j, value))).Or("storedir")
             .Means("The same as `jetstream.store_dir`."),
         Option.Checked<ServerOptions>("feature_flags", OptionType.Block, (o, _, entry, _) => With(o, j => ReadFlags(j, entry)))

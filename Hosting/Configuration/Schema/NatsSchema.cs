@@ -64,7 +64,8 @@ internal static class NatsSchema
         Option.String<ServerOptions>("pidfile", (o, value) => o with { PidFile = value.Length == 0 ? null : value }).Or("pid_file")
             .Means("File that receives the process id.").Reloads("PidFile", "pid_file"),
         Option.String<ServerOptions>("ports_file_dir", (o, value) => o with { PortsFileDirectory = value.Length == 0 ? null : value })
-            .Means("Directory that receives a file `PROGRAM_ID.ports` with all addresses of the server, for programs that start it on free ports."),
+            .Means("Directory that receives a file `PROGRAM_ID.ports` with all addresses of the server, for programs that start it on free ports.")
+            .Reloads("PortsFileDirectory"),
         Gateway<bool>("allow_non_tls", Option.Boolean, (g, value) => g with { AllowNonTls = value })
             .Means("Where there is `tls`, accept clients without it as well.", "false"),
         Gateway<bool>("no_header_support", Option.Boolean, (g, value) => g with { NoHeaderSupport = value })
@@ -144,7 +145,6 @@ internal static class NatsSchema
         .. JetStreamSchema.Options,
         NotYet("mqtt", OptionType.Block),
         NotYet("write_timeout", OptionType.String),
-        NotYet("default_sentinel", OptionType.String),
         NotYet("disable_sublist_cache", OptionType.Boolean).Or("no_sublist_cache"),
         NotYet("server_metadata", OptionType.Block),
         NotYet("default_js_domain", OptionType.Block),

@@ -14,7 +14,7 @@ internal static class OcspSchema
     private static readonly OptionSchema<ServerOptions> Keys = new(
         Option.Checked<ServerOptions>("mode", OptionType.String, static (o, value, entry, reader) => SetMode(o, (string)value, entry, reader))
             .Means("`auto`, `always`, `must` or `never`. `always` is for all certificates, the others for those that demand it. With `always` and `must` the "
-                + "server ends when its certificate is revoked.", "auto"),
+                + "server ends when its certificate is revoked.", "auto").Reloads("Gateway.Ocsp", "ocsp"),
         Option.NotYet<ServerOptions>("url", OptionType.String, "the responder is asked that each certificate names"),
         Option.NotYet<ServerOptions>("urls", OptionType.Strings, "the responder is asked that each certificate names"));
 
@@ -40,7 +40,7 @@ internal static class OcspSchema
             Name = "ocsp", Type = OptionType.Any, Children = Keys, Apply = Read,
         }
             .Means("Send clients the statement of the authority that the certificate is not revoked (OCSP stapling): `true`, or a block. Without it no "
-                + "authority is asked. On Linux alone.", "false"),
+                + "authority is asked. On Linux alone.", "false").Reloads("Gateway.Ocsp"),
         Option.NotYet<ServerOptions>("ocsp_cache", OptionType.Any, "answers of authorities are kept until they expire"),
     ];
 

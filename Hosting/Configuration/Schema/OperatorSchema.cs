@@ -84,10 +84,13 @@ internal static partial class OperatorSchema
         }
             .Means("Source of the operator's accounts: `MEMORY` for `resolver_preload` alone, `URL(http://host/path/)` for a server that has each "
                 + "account's JWT below that path, or a block for a directory. Default: the server that the operator's JWT names.")
-            .Secret("Gateway.Operator.Url"),
+            .Secret("Gateway.Operator.Url").Reloads("Gateway.Operator.Url"),
         Option.Block<ServerOptions>("resolver_tls", TlsKeys, (o, entry, reader) => Set(
             o, operators => operators with { UrlTls = reader.ReadBlock(TlsKeys, entry, "resolver_tls", operators.UrlTls) }))
-            .Means("TLS for `URL(https://…)`."),
+            .Means("TLS for `URL(https://…)`.").Reloads("Gateway.Operator.UrlTls"),
+        Option.String<ServerOptions>("default_sentinel", (o, value) => Set(o, operators => operators with { Sentinel = value.Length == 0 ? null : value }))
+            .Means("JWT of a bearer user that clients without a JWT become, usually so that the auth callout of its account decides about them.")
+            .Secret("Gateway.Operator.Sentinel").Reloads("Gateway.Operator.Sentinel"),
         new ConfigOption<ServerOptions>
         {
             Name = "resolver_preload", Type = OptionType.Block,

@@ -12,7 +12,7 @@ internal static class ProxySchema
 
     private static readonly OptionSchema<ServerOptions> Keys = new(
         new ConfigOption<ServerOptions> { Name = "trusted", Type = OptionType.Any, Children = ProxyKeys, Apply = ReadTrusted }
-            .Means("List of proxies, a block each."));
+            .Means("List of proxies, a block each.").Reloads("Gateway.TrustedProxies", "proxies"));
 
     public static readonly ConfigOption<ServerOptions> Proxies =
         Option.Block<ServerOptions>("proxies", Keys, (o, entry, reader) => reader.ReadBlock(Keys, entry, "proxies", o))

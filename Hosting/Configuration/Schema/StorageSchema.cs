@@ -8,9 +8,9 @@ internal static class StorageSchema
 {
     private static readonly OptionSchema<StorageLimits> Limits = new(
         Option.Integer<StorageLimits>("max_file", (l, value) => l with { MaxFileBytes = LimitOf(value) }).Or("max_store", "max_disk", "store", "disk")
-            .Means("Bytes of all its messages, channels included, with each replica counted. Default, and -1: no limit."),
+            .Means("Bytes of its messages, channels included, with each replica counted. Default, and -1: no limit."),
         Option.Integer<StorageLimits>("max_mem", (l, value) => l with { MaxMemoryBytes = LimitOf(value) }).Or("max_memory", "mem", "memory")
-            .Means("Sum of the `max_bytes` of streams with memory storage, whose messages count for `max_file`. Default, and -1: no limit."),
+            .Means("The same for streams with memory storage. Default, and -1: they count for `max_file`, since they are on disk too."),
         Option.Int32<StorageLimits>("max_streams", (l, value) => l with { MaxStreams = CountOf(value) }).Or("streams")
             .Means("Streams and channels. Default, 0 and -1: no limit."),
         Option.Int32<StorageLimits>("max_consumers", (l, value) => l with { MaxConsumers = CountOf(value) }).Or("consumers")

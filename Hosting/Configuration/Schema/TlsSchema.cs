@@ -74,7 +74,7 @@ internal static class TlsSchema
 
     /// <summary>The block for connections of clients.</summary>
     public static ConfigOption<ServerOptions> Block(OptionSchema<ServerOptions> keys) => MakeBlock(keys, ChangeClients)
-        .Means("TLS for clients. INFO comes in the clear, as from nats-server, then the handshake.");
+        .Means("TLS for clients. INFO comes in the clear, as from nats-server, then the handshake.").Reloads("Gateway.Tls");
 
     /// <summary>Makes a <c>tls</c> block. The block alone turns TLS on, even without any known key; the missing certificate is then reported.</summary>
     private static ConfigOption<ServerOptions> MakeBlock(OptionSchema<ServerOptions> keys, Change change) =>
@@ -107,7 +107,7 @@ internal static class TlsSchema
             .Means("Require a valid certificate from clients. Between servers it is always required.", "false").Reloads("VerifyClients"),
         Option.Seconds<ServerOptions>("timeout", (options, value) =>
             change(options, tls => tls with { Timeout = value == TimeSpan.Zero ? new TlsOptions().Timeout : value }))
-            .Means("Seconds for the handshake.", "2"),
+            .Means("Seconds for the handshake.", "2").Reloads("Timeout"),
         Option.Checked<ServerOptions>("cipher_suites", Strings, (options, value, entry, reader) =>
             change(options, tls => tls with { CipherSuites = ReadCipherSuites((string[])value, entry, reader) }))
             .Means("Cipher suites of TLS 1.2, by their names in nats-server or at IANA. Default: those of the system. Not on Windows.")

@@ -97,7 +97,8 @@ public sealed class DoorkeeperTests : IAsyncDisposable
     }
 
     private static Doorkeeper NewDoorkeeper(string? user) => new(
-        new GatewayOptions { MaxSockets = Places, Cluster = new ClusterOptions { User = user } }, new FakeTimeProvider(), NullLogger<Doorkeeper>.Instance);
+        new CurrentSettings(new GatewayOptions { MaxSockets = Places, Cluster = new ClusterOptions { User = user } }),
+        new FakeTimeProvider(), NullLogger<Doorkeeper>.Instance);
 
     /// <summary>Reads what has come first, since closing a socket with unread bytes could discard the answer.</summary>
     private static void Greet(Socket caller)

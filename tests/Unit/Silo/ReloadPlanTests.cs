@@ -41,6 +41,10 @@ public sealed class ReloadPlanTests
     [InlineData("authorization { token: secret }", "authorization token")]
     [InlineData("authorization { users: [ { user: ann, password: secret } ] }", "authorization users")]
     [InlineData("bayou { allow_unprotected: true }", "allow_unprotected = true")]
+    [InlineData("ports_file_dir: x", "ports_file_dir = x")]
+    [InlineData("jetstream { enabled: false, max_file_store: 5 }", "JetStream max_file_store = 5")]
+    [InlineData("jetstream { enabled: false, max_memory_store: 5 }", "JetStream max_mem_store = 5")]
+    [InlineData("proxies { trusted: [ { key: UDXU4RCSJNZOIQHZNWXHXORDPRTGNJAHAHFRGZNEEJCPQTT2M7NLCNF4 } ] }", "proxies")]
     public void Change_TakesEffect(string text, string change)
     {
         var plan = Plan("", text);
@@ -72,16 +76,49 @@ public sealed class ReloadPlanTests
         Assert.Empty(plan.Changes);
     }
 
+    [Theory]
+    [InlineData("name: east", "cluster name = east")]
+    [InlineData("routes: [ 'nats://h:6' ]", "cluster routes")]
+    [InlineData("advertise: 'h:6'", "cluster advertise = h:6")]
+    [InlineData("no_advertise: true", "cluster no_advertise = true")]
+    [InlineData("connect_retries: 2", "cluster connect_retries = 2")]
+    [InlineData("authorization { timeout: 3 }", "cluster authorization timeout = 3s")]
+    [InlineData("permissions { import: a }", "cluster permissions")]
+    public void ChangeOfTheCluster_TakesEffect(string text, string change) =>
+        Assert.Equal([change], Plan("cluster { port: 5 }", $"cluster {{ port: 5, {text} }}").Changes);
+
+    [Fact]
+    public void PermissionsOfRoutes_StayTheSame_UnlessTheyChange()
+    {
+        var old = Loading.Options("cluster { port: 5, permissions { import: [ a, b ] } }");
+        var same = ReloadPlan.Of(old, Loading.Options("cluster { port: 5, permissions { import: [ b, a ] } }"));
+        Assert.Same(old.Gateway.Cluster!.Permissions, same.Options!.Gateway.Cluster!.Permissions);
+        Assert.Equal(["cluster permissions"], ReloadPlan.Of(old, Loading.Options("cluster { port: 5, permissions { import: a } }")).Changes);
+    }
+
+    [Theory]
+    [InlineData("", "jetstream { domain: d }", null)]
+    [InlineData("jetstream: on", "", null)]
+    [InlineData("cluster { port: 5 }", "cluster { port: 5 }, jetstream: on", null)]
+    [InlineData("cluster { port: 5 }, jetstream: on", "cluster { port: 5 }", "Peers")]
+    [InlineData("", "jetstream: on, port: 5", "Port: old=4222, new=5")]
+    [InlineData("jetstream { key: k }", "", "Streaming.EncryptionKey")]
+    [InlineData("streaming { store: memory }", "streaming { store: memory }, jetstream: on", "jetstream: the restart would empty the memory store")]
+    public void TurningJetStreamOnOrOff_RestartsTheServer_UnlessItsStoreWouldSuffer(string old, string @new, string? refusal)
+    {
+        var plan = Plan(old, @new);
+        Assert.Equal(refusal is null ? (null, "jetstream") : ($"config reload not supported for {refusal}", null), (plan.Refusal, plan.RestartReason));
+    }
+
     [Fact]
     public void Passwords_AreNotShown()
     {
         const string Text = "cluster {{ port: 5, authorization {{ user: u, password: {0} }} }}\nauthorization {{ user: v, password: {0} }}";
-        var refused = Plan(Format(Text, "secret"), Format(Text, "other"));
-        Assert.Equal("config reload not supported for Cluster.Password", refused.Refusal);
+        Assert.Equal(["authorization password", "cluster authorization password"], Plan(Format(Text, "secret"), Format(Text, "other")).Changes.Order());
         const string Client = "authorization {{ user: v, password: {0} }}";
         Assert.Equal(["authorization password"], Plan(Format(Client, "secret"), Format(Client, "other")).Changes);
         const string Route = "cluster {{ port: 5, routes: [ \"nats://u:{0}@localhost:6\" ] }}";
-        Assert.Equal("config reload not supported for Cluster.Routes", Plan(Format(Route, "secret"), Format(Route, "other")).Refusal);
+        Assert.Equal(["cluster routes"], Plan(Format(Route, "secret"), Format(Route, "other")).Changes);
     }
 
     [Fact]

@@ -105,19 +105,15 @@ public sealed class TlsConfigTests(TestCertificates certificates) : IClassFixtur
     }
 
     [Fact]
-    public void CertificatesOfRoutes_AreReadAgain_AndTheRestTakesARestart()
+    public void CertificatesOfRoutes_AreReadAgain_AndANewBlockRestartsTheServer()
     {
         string Routes(string name, string more = "") =>
             $"cluster {{ port: 1, tls {{ cert_file: '{certificates.CertificateFile(name)}', key_file: '{certificates.KeyFile(name)}' {more} }} }}";
         var plan = ReloadPlan.Of(Options(Routes("server")), Options(Routes("renewed", ", min_version: '1.3'")));
         Assert.Null(plan.Refusal);
         Assert.Equal(["cluster tls = enabled"], plan.Changes);
-        Assert.Equal(
-            "config reload not supported for Cluster.Tls.Timeout: old=2s, new=3s",
-            ReloadPlan.Of(Options(Routes("server")), Options(Routes("server", ", timeout: 3"))).Refusal);
-        Assert.StartsWith(
-            "config reload not supported for Cluster.Tls", ReloadPlan.Of(Options("cluster { port: 1 }"), Options(Routes("server"))).Refusal,
-            StringComparison.Ordinal);
+        Assert.Equal(["cluster tls = enabled"], ReloadPlan.Of(Options(Routes("server")), Options(Routes("server", ", timeout: 3"))).Changes.TakeLast(1));
+        Assert.Equal("cluster.tls", ReloadPlan.Of(Options("cluster { port: 1 }"), Options(Routes("server"))).RestartReason);
     }
 
     [Theory]

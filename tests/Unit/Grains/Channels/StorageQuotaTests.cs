@@ -1,5 +1,8 @@
+using System.Text;
+using Bayou.Gateway.Accounts;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Channels;
@@ -21,6 +24,25 @@ public sealed class StorageQuotaTests
         Assert.Equal(1000, new StorageQuota { MaxBytes = 1000, IsOfTier = true }.LeftOf(replicas: 5, Usages));
         Assert.Null(new StorageQuota().LeftOf(replicas: 1, Usages));
     }
+
+    [Theory]
+    [InlineData(1000L, 500L, 990L, 400L)]
+    [InlineData(1000L, null, 990L, null)]
+    [InlineData(null, 500L, 390L, 390L)]
+    [InlineData(1000L, 0L, 890L, 890L)]
+    public void MemoryStreams_HaveARoomOfTheirOwn_IfTheAccountHasBoth(long? maxMemory, long? maxFile, long? inMemory, long? inFiles)
+    {
+        var limits = new StorageLimits { MaxMemoryBytes = maxMemory, MaxFileBytes = maxFile };
+        AccountUsage[] usages = [Usages[0], Usages[0] with { Bytes = 10, IsInMemory = true }];
+        Assert.Equal((inMemory, inFiles), (limits.ToQuota(isInMemory: true).LeftOf(1, usages), limits.ToQuota(isInMemory: false).LeftOf(1, usages)));
+    }
+
+    [Theory]
+    [InlineData("""{"storage":"memory"}""", true)]
+    [InlineData("""{"storage":"file","metadata":{"storage":"memory"}}""", false)]
+    [InlineData("", false)]
+    public void KindOfStorage_IsThatOfTheConfiguration(string config, bool isInMemory) =>
+        Assert.Equal(isInMemory, new StreamSettings { Name = "S", Config = Encoding.UTF8.GetBytes(config) }.IsInMemory());
 
     /// <summary>A full stream that drops its oldest messages needs no more room than it has.</summary>
     [Fact]
