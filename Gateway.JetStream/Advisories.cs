@@ -12,6 +12,9 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
 {
     private const string Prefix = "$JS.EVENT.ADVISORY.";
 
+    /// <summary>The system account, which hears of leaders, lost quorums and abandoned batches too; null if it is this account.</summary>
+    public Advisories? SystemAccount { get; init; }
+
     /// <summary>Announces that a stream or a consumer was created, updated or deleted.</summary>
     public void Tell(AdvisoryAction action, string stream, string? consumer = null)
     {
@@ -58,7 +61,7 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
 
     /// <summary>Announces that an atomic batch was given up before its commit.</summary>
     public void TellAbandoned(string stream, string batch, string reason) =>
-        Send("BATCH_ABANDONED", Create("stream_batch_abandoned", stream, consumer: null) with { Account = account, Batch = batch, Reason = reason });
+        SendToBoth("BATCH_ABANDONED", Create("stream_batch_abandoned", stream, consumer: null) with { Account = account, Batch = batch, Reason = reason });
 
     /// <summary>Announces an API request with its answer, and who asked.</summary>
     public void Audit(ApiCall call, byte[] answer, string server)
@@ -103,7 +106,7 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
     public void TellLeadership(string stream, string? consumer, GroupFigures group, bool isLost)
     {
         var what = isLost ? "quorum_lost" : "leader_elected";
-        Send(what.ToUpperInvariant(), Create($"{(consumer is null ? "stream" : "consumer")}_{what}", stream, consumer) with
+        SendToBoth(what.ToUpperInvariant(), Create($"{(consumer is null ? "stream" : "consumer")}_{what}", stream, consumer) with
         {
             Account = account,
             Leader = isLost ? null : group.Leader,
@@ -136,6 +139,12 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
 
     private void Send(string what, Advisory advisory) =>
         Publish(advisory.Consumer is { } consumer ? $"CONSUMER.{what}.{advisory.Stream}.{consumer}" : $"STREAM.{what}.{advisory.Stream}", advisory);
+
+    private void SendToBoth(string what, Advisory advisory)
+    {
+        Send(what, advisory);
+        SystemAccount?.Send(what, advisory);
+    }
 
     private void Publish(string subject, Advisory advisory)
     {

@@ -39,7 +39,8 @@ internal sealed partial class JetStreamApi
 
     public JetStreamApi(
         Account account, StreamCatalog catalog, GatewayOptions options, ServerIdentity identity, IGrainFactory grains, ChannelClient channels,
-        StoredMessages stored, ApiCounts counts, CurrentSettings settings, TimeProvider time, ILogger logger, IServerReplicas? replicas = null)
+        StoredMessages stored, ApiCounts counts, CurrentSettings settings, TimeProvider time, ILogger logger, IServerReplicas? replicas = null,
+        Account? system = null)
     {
         _router = account.Router;
         _channels = channels;
@@ -49,7 +50,10 @@ internal sealed partial class JetStreamApi
         Counts = new ApiCounts(counts);
         Replies = new InternalPublishers(_router);
         _isStrict = options.JetStream.IsStrict;
-        Advisories = new Advisories(Replies, account.Name, _domain, time);
+        Advisories = new Advisories(Replies, account.Name, _domain, time)
+        {
+            SystemAccount = system is null || system == account ? null : new(new InternalPublishers(system.Router), system.Name, _domain, time),
+        };
         Receivers = new JetStreamReceivers(_router, stored, _domain, time)
         {
             Advisories = Advisories,

@@ -47,7 +47,8 @@ public sealed class JetStreamGateway : IDisposable
         (_accounts, _service, _time, _roomBytes) = (accounts, service, time, streaming.StartBufferBytes);
         _hasStandbys = streaming.FaultToleranceGroup.Length > 0;
         _catalog = new StreamCatalog(accounts, grains, Listen, _hasStandbys ? InterestScope.Cluster : InterestScope.ThisServer, gate, time, logger);
-        _open = account => new JetStreamApi(account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas);
+        _open = account => new JetStreamApi(
+            account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas, accounts.System);
         Receivers = new AccountReceivers(Find);
         var isAlone = options.Cluster is null && !_hasStandbys;
         var health = new JetStreamHealth(accounts, replicas, () => service.IsServing && _catalog.Known.IsCompleted, () => _needsCluster || isAlone);

@@ -109,7 +109,10 @@ internal sealed partial class ReplicaAdvisories : IDisposable
         }
     }
 
-    private Advisories In(Account account) => new(new InternalPublishers(account.Router), account.Name, _options.JetStream.Domain, _time);
+    private Advisories In(Account account) => new(new InternalPublishers(account.Router), account.Name, _options.JetStream.Domain, _time)
+    {
+        SystemAccount = account == _accounts.System ? null : In(_accounts.System),
+    };
 
     [LoggerMessage(3206, LogLevel.Debug, "Advisory about the leader of {Stream} was not sent")]
     private partial void LogNotTold(Exception exception, string? stream);

@@ -68,7 +68,7 @@ public sealed record BatchLimits
     /// <summary>Bytes that one batch may keep waiting in the server (<c>max_bytes</c>). Default 128 MiB.</summary>
     public int MaxBytes { get; init; } = 128 << 20;
 
-    /// <summary>The same for all batches together (<c>max_bytes_total</c>). Default 0: eight times as many, as far as the process has memory for them.</summary>
+    /// <summary>The same for all batches together (<c>max_bytes_total</c>). Default 0: eight times as many, as far as the process has the memory.</summary>
     public long MaxTotalBytes { get; init; }
 
     /// <summary>Open batches of each kind for one stream (<c>max_inflight_per_stream</c>). Default 0: 50 atomic and 1,000 fast ones.</summary>

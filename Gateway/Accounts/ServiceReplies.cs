@@ -166,7 +166,7 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time) : 
             replyTo = request.Requester.Expect(this, replyTo, request.Export);
         }
 
-        byte[] target = request.IsBatch ? [.. request.ReplyTo, .. message.Subject[request.Subject.Length..]] : request.ReplyTo;
+        var target = request.IsBatch ? [.. request.ReplyTo, .. message.Subject[request.Subject.Length..]] : request.ReplyTo;
         var outcome = dispatcher.Forward(request.Requester.Router, message, target, replyTo, message.Headers);
         if (outcome.ReceiverCount == 0)
         {

@@ -33,7 +33,7 @@ public sealed class ReplicaAdvisoriesTests : IDisposable
     }
 
     [Fact]
-    public void LostQuorum_IsToldToTheAccount_OnceItHasLasted()
+    public void LostQuorum_IsToldToTheAccountAndTheSystemAccount_OnceItHasLasted()
     {
         foreach (var hasQuorum in (bool[])[false, true, false])
         {
@@ -45,7 +45,8 @@ public sealed class ReplicaAdvisoriesTests : IDisposable
         Look();
         Assert.Equal(["STREAM.QUORUM_LOST.ORDERS", "CONSUMER.QUORUM_LOST.ORDERS.packer"], SubjectsOf(_user));
         Assert.Contains("\"type\":\"io.nats.jetstream.advisory.v1.stream_quorum_lost\"", _user.Transport.Written, StringComparison.Ordinal);
-        Assert.Empty(SubjectsOf(_operator));
+        Assert.Equal(SubjectsOf(_user), SubjectsOf(_operator));
+        Assert.Contains("\"account\":\"APP\"", _operator.Transport.Written, StringComparison.Ordinal);
     }
 
     [Fact]
