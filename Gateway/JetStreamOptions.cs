@@ -65,8 +65,8 @@ public sealed record BatchLimits
     /// <summary>Messages of an atomic batch (<c>max_msgs</c>). Default 1,000.</summary>
     public int MaxMessages { get; init; } = 1000;
 
-    /// <summary>Bytes that one batch may keep waiting in the server (<c>max_bytes</c>). Default 128 MiB.</summary>
-    public int MaxBytes { get; init; } = 128 << 20;
+    /// <summary>Bytes that one batch may keep waiting in the server (<c>max_bytes</c>). Default 64 MiB.</summary>
+    public int MaxBytes { get; init; } = 64 << 20;
 
     /// <summary>The same for all batches together (<c>max_bytes_total</c>). Default 0: eight times as many, as far as the process has the memory.</summary>
     public long MaxTotalBytes { get; init; }

@@ -23,7 +23,7 @@ internal static class JetStreamSchema
         Option.Int32<BatchLimits>("max_msgs", (b, value) => value == 0 ? b : b with { MaxMessages = value }).Within(0, int.MaxValue)
             .Means("Messages of an atomic batch.", "1000"),
         Option.Int32<BatchLimits>("max_bytes", (b, value) => b with { MaxBytes = value }).Within(1, 128 << 20)
-            .Means("Bytes of an atomic batch, which is one entry of its stream's log, and of the waiting messages of a fast one.", "128MB"),
+            .Means("Bytes of an atomic batch, which is one entry of its stream's log, and of the waiting messages of a fast one.", "64MB"),
         Option.Integer<BatchLimits>("max_bytes_total", (b, value) => b with { MaxTotalBytes = value }).Within(0, long.MaxValue)
             .Means("The same for all open batches at one server; 0 is eight times `max_bytes`, but above 256MB at most a quarter of the memory.", "0"),
         Option.Int32<BatchLimits>("max_inflight_per_stream", (b, value) => b with { MaxOpenPerStream = value }).Within(0, int.MaxValue)
