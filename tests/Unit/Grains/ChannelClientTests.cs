@@ -55,9 +55,9 @@ public sealed class ChannelClientTests
     }
 
     [Fact]
-    public async Task CallsToAServerThatStandsStill_EndWithinTwoSeconds_OnceTheirChannelIsAbsent()
+    public Task CallsToAServerThatStandsStill_EndWithinTwoSeconds_OnceTheirChannelIsAbsent() => Task.Run(async () =>
     {
-        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        // Without the tests' context all that is due runs within Advance.
         var links = new AckTaker { Forwarded = null };
         var client = new ChannelClient(DispatchProxy.Create<IGrainFactory, MuteGrains>(), links, _time, NullLogger<ChannelClient>.Instance);
         var publishing = client.AppendAsync(Channel, new BatchBytes(new byte[1]));
@@ -81,7 +81,7 @@ public sealed class ChannelClientTests
                 _time.Advance(TimeSpan.FromMilliseconds(100));
             }
         }
-    }
+    }, TestContext.Current.CancellationToken);
 
     /// <summary>A failure without a change of the leader would happen again the next time.</summary>
     [Fact]
