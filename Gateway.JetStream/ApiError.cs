@@ -157,9 +157,9 @@ internal static class ApiErrors
     public static readonly ApiError MessageSchedulesSchedulerInvalid = new(400, 10212, "message schedules invalid scheduler");
     public static readonly ApiError MirrorDurableConsumerCfgInvalid = new(400, 10213, "stream mirror consumer config is invalid");
     public static readonly ApiError MirrorConsumerRequiresAckFC = new(400, 10214, "stream mirror consumer requires flow control ack policy");
-    public static readonly ApiError SourceConsumerRequiresAckFC = new(400, 10217, "stream source consumer requires flow control ack policy");
     public static readonly ApiError SourceDurableConsumerCfgInvalid = new(400, 10215, "stream source consumer config is invalid");
     public static readonly ApiError SourceDurableConsumerDuplicateDetected = new(400, 10216, "duplicate stream source consumer detected");
+    public static readonly ApiError SourceConsumerRequiresAckFC = new(400, 10217, "stream source consumer requires flow control ack policy");
     public static readonly ApiError ConsumerAckFCRequiresPush = new(400, 10218, "flow control ack policy requires a push based consumer");
     public static readonly ApiError ConsumerAckFCRequiresFC = new(400, 10219, "flow control ack policy requires flow control");
     public static readonly ApiError ConsumerAckFCRequiresMaxAckPending = new(400, 10220, "flow control ack policy requires max ack pending");

@@ -65,8 +65,8 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
 
     /// <summary>The sizes that nats-server takes. Larger messages that are stored already can still be read, copied and restored.</summary>
     private ApiError? CheckSize(in PublishedMessage message, ReadOnlySpan<byte> subject) =>
-        (message.Headers.IsEmpty ? 30L : 34L) + subject.Length + message.Headers.Length + message.Payload.Length > MaxFileRecordBytes
-            && config.Storage != StorageType.Memory ? StreamStoreFailed("message too large")
+        Accounting.SizeInStream(subject, message.Headers, message.Payload) > MaxFileRecordBytes && config.Storage != StorageType.Memory
+            ? StreamStoreFailed("message too large")
         : message.Headers.Length > ushort.MaxValue ? StreamHeaderExceedsMaximum
         : null;
 

@@ -46,7 +46,8 @@ public static class Accounting
         return total;
     }
 
-    private static uint SizeInStream(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload) =>
+    /// <summary>Accounted size of a message of a stream, from its parts.</summary>
+    public static uint SizeInStream(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload) =>
         (uint)(StreamOverheadBytes + subject.Length + payload.Length + (headers.IsEmpty ? 0 : HeadersOverheadBytes + headers.Length));
 
     private static uint Field(int length) => length == 0 ? 0 : Varint(1, (ulong)length) + (uint)length;

@@ -87,6 +87,11 @@ public sealed record ImportOptions
 
     /// <summary>The subject or pattern in the importing account.</summary>
     internal string LocalSubject => To.Length == 0 ? Subject : To;
+
+    /// <summary>
+    /// Unique among the imports of an account: from each exporter, a local subject may name only one service, and a stream may be imported once.
+    /// </summary>
+    internal (bool IsService, string Exporter, string Subject) Key => (IsService, Account, IsService ? LocalSubject : Subject);
 }
 
 /// <summary>Measurements of how long the answers of an exported service take (<c>latency</c>).</summary>

@@ -81,8 +81,7 @@ public static class AccountRules
                 continue;
             }
 
-            // From each account, a local subject may name only one service, and a stream may be imported once.
-            var isNew = seen.Add((import.IsService, import.Account, import.IsService ? import.LocalSubject : import.Subject));
+            var isNew = seen.Add(import.Key);
             var problem = SubjectRenaming.Parse(import.Subject, import.LocalSubject, out _)
                 ?? (FindExport(exporter, account.Name, import) is null ? $"account \"{exporter.Name}\" does not export it to \"{account.Name}\""
                     : isNew ? null

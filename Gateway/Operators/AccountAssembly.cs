@@ -14,7 +14,7 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
     private readonly ImportGraph _graph = new();
 
     /// <summary>Keys of the imports added so far, to detect duplicates.</summary>
-    private readonly HashSet<(string Importer, bool IsService, string Exporter, string Subject)> _names = [];
+    private readonly HashSet<(string Importer, (bool, string, string) Import)> _names = [];
 
     /// <summary>For each export that requires an activation, the importers that have one.</summary>
     private readonly Dictionary<ExportClaims, List<string>> _activated = new(ReferenceEqualityComparer.Instance);
@@ -70,8 +70,7 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
             return "import not authorized";
         }
 
-        // From each account, a local subject may name only one service, and a stream may be imported once.
-        var name = (importer.Name, options.IsService, options.Account, options.IsService ? options.LocalSubject : options.Subject);
+        var name = (importer.Name, options.Key);
         if (_names.Contains(name))
         {
             return "duplicate import";

@@ -13,27 +13,6 @@ public sealed record StreamEvent(string Stream, StreamEventKind Kind, string? Or
         new(stream, StreamEventKind.SetAside, origin, sequence, count, reason);
 }
 
-/// <summary>Limits how often the set-aside messages of one stream are announced. An advisory may itself be set aside, and that must end. Any thread.</summary>
-public sealed class SetAsideLimit
-{
-    private const int MaxPerMinute = 60;
-
-    private long _minute;
-    private int _count;
-
-    /// <summary>Counts an announcement at a moment of a steady clock; false if this minute has had enough of them.</summary>
-    public bool TryTake(TimeSpan now)
-    {
-        var minute = now.Ticks / TimeSpan.TicksPerMinute;
-        if (Interlocked.Exchange(ref _minute, minute) != minute)
-        {
-            Volatile.Write(ref _count, 0);
-        }
-
-        return Interlocked.Increment(ref _count) <= MaxPerMinute;
-    }
-}
-
 public enum StreamEventKind
 {
     /// <summary>Messages could not be copied, fired or republished. They stay where they are, and those behind them go on.</summary>
