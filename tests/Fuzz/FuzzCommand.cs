@@ -1,15 +1,16 @@
 using System.CommandLine;
+using Bayou.Fuzz.Answers;
 using Bayou.Fuzz.Requests;
 using Bayou.Fuzz.Retention;
 using Bayou.Fuzz.Runs;
 
 namespace Bayou.Fuzz;
 
-/// <summary>The long forms of the fuzzer and of the model.</summary>
+/// <summary>The long forms of the fuzzer, the model and the differential test.</summary>
 internal static class FuzzCommand
 {
     /// <summary>Whether a command line is for this command rather than for the test runner.</summary>
-    public static bool Handles(IReadOnlyList<string> args) => args is ["requests" or "retention" or "--help" or "-h", ..];
+    public static bool Handles(IReadOnlyList<string> args) => args is ["requests" or "retention" or "settings" or "sequences" or "record" or "--help" or "-h", ..];
 
     /// <summary>Runs a command line; 0 if nothing was found.</summary>
     public static Task<int> InvokeAsync(IReadOnlyList<string> args)
@@ -17,6 +18,7 @@ internal static class FuzzCommand
         var root = new RootCommand("Tries whole servers with random requests. BAYOU_PROGRAM names another build to try.");
         root.Subcommands.Add(Create("requests", "Send requests with extreme values, let time pass, and restart", new RequestFuzzer()));
         root.Subcommands.Add(Create("retention", "Compare work queues and interest streams with a model", new RetentionModel()));
+        root.Subcommands.Add(Create("sequences", "Compare publishes, pulls and acks with BAYOU_NATS_SERVER", Comparison.Live(SequenceScript.PlayAsync)));
         return root.Parse(args).InvokeAsync();
     }
 

@@ -6,6 +6,8 @@ internal interface ITrial
     /// <summary>Rounds on one store. Then the next seed begins with an empty one, which bounds the use of the disk.</summary>
     int RoundsPerSeed { get; }
 
+    ServerSetup SetupOf(int seed) => ServerSetup.Of(seed);
+
     Task<RoundResult> PlayAsync(Servers servers, Dice dice, RunPlan plan);
 }
 

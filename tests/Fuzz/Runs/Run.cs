@@ -20,7 +20,7 @@ internal sealed class Run(ITrial trial, RunPlan plan, Action<string> print)
         ThreadPool.SetMinThreads(32, 32);
         for (var seed = plan.Seed; GoesOn(cancellation); seed++)
         {
-            await using var servers = new Servers(plan.Servers, ServerSetup.Of(seed));
+            await using var servers = new Servers(plan.Servers, trial.SetupOf(seed));
             await servers.StartAsync();
             _clock.Start();
             print($"Seed {seed}: {servers.Setup}");

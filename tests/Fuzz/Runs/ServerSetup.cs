@@ -10,6 +10,9 @@ internal sealed record ServerSetup(bool IsEncrypted, bool HasAccount, bool HasLo
     public const string User = "app";
     public const string SystemUser = "sys";
 
+    /// <summary>The setup that nats-server takes too.</summary>
+    public static ServerSetup Plain { get; } = Of(0);
+
     public string Account => HasAccount ? "APP" : "$G";
 
     public int MaxLineBytes => HasLongLines ? 128 * 1024 : 4096;

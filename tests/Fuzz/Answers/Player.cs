@@ -1,0 +1,92 @@
+using System.Diagnostics;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Bayou.Fuzz.Runs;
+
+namespace Bayou.Fuzz.Answers;
+
+/// <summary>Sends the requests of a transcript to Bayou, and compares the answers. In a cluster streams get three replicas, and their leaders change.</summary>
+internal sealed class Player(Conversation conversation, Transcript transcript, RunPlan plan, Dice dice)
+{
+    private static readonly JsonSerializerOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    public Dictionary<string, int> Counts { get; } = new(StringComparer.Ordinal) { ["scripts"] = 1 };
+
+    /// <summary>Returns the first difference that is not allowed; null for none.</summary>
+    public async Task<Finding?> PlayAsync()
+    {
+        for (var step = 0; step < transcript.Steps.Count; step++)
+        {
+            if (plan.Servers > 1 && step > 0 && dice.OneIn(15))
+            {
+                await ChangeLeaderAsync();
+            }
+
+            var differences = await SettleAsync(step);
+            Count("steps");
+            var allowed = differences.Select(AllowedDifferences.Find).OfType<AllowedDifference>().Distinct().ToList();
+            allowed.ForEach(allowance => Count($"allowed ({allowance.Row})"));
+            if (allowed.Exists(static allowance => allowance.EndsScript))
+            {
+                return null;
+            }
+
+            if (differences.FindAll(static difference => AllowedDifferences.Find(difference) is null) is [var first, ..] wrong)
+            {
+                return new(first.Kind, string.Join('\n', wrong.Take(8)))
+                {
+                    History = string.Join('\n', first.Steps.Select(static (earlier, index) =>
+                        Finding.Show($"{Conversation.InboxOf(index)} {earlier.Request} -> {earlier.Answers.ToJsonString(Readable)}"))),
+                };
+            }
+        }
+
+        return null;
+    }
+
+    private async Task<List<Difference>> SettleAsync(int step)
+    {
+        var clock = Stopwatch.StartNew();
+        while (true)
+        {
+            var answers = await SendAsync(step);
+            var differences = Difference.Between([.. transcript.Steps.Take(step + 1)], answers)
+                .Where(difference => plan.Servers == 1 || !difference.Path.EndsWith(".num_replicas", StringComparison.Ordinal)).ToList();
+            var allowances = differences.ConvertAll(AllowedDifferences.Find);
+            if (transcript.Steps[step].Request.Kind != RequestKind.Read || answers.Count != 1 || clock.Elapsed > plan.Patience
+                || !allowances.Contains(null) || allowances.Exists(static allowance => allowance is { EndsScript: true }))
+            {
+                return differences;
+            }
+
+            Count("repeated reads");
+            await Task.Delay(20);
+        }
+    }
+
+    private async Task<JsonArray> SendAsync(int step)
+    {
+        var (request, expected) = transcript.Steps[step];
+        await conversation.SendAsync(
+            step, request with { Body = request.Body.Replace("\"num_replicas\":1", $"\"num_replicas\":{plan.Servers}", StringComparison.Ordinal) });
+        List<JsonObject> answers = [];
+        while (await conversation.NextAsync(answers.Count < expected.Count ? plan.Patience : TimeSpan.Zero) is { } answer)
+        {
+            answers.Add(answer);
+        }
+
+        return Conversation.Sort(answers);
+    }
+
+    private async Task ChangeLeaderAsync()
+    {
+        if ((await conversation.AskAsync("STREAM.LEADER.STEPDOWN.S"))["error"] is null)
+        {
+            Count("new leaders");
+            await conversation.AskAsync("STREAM.INFO.S");
+        }
+    }
+
+    private void Count(string name) => Counts[name] = Counts.GetValueOrDefault(name) + 1;
+}
