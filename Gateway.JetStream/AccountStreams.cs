@@ -51,6 +51,9 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     public async ValueTask<StreamSettings?> FindAsync(string name) =>
         ChannelKey.IsName(name) && (catalog.Find(KeyOf(name)) ?? await AskAsync(KeyOf(name))) is { } stream ? Shown(stream) : null;
 
+    /// <summary>Finds a stream without a call; null also for one that is too new for this gateway's catalog.</summary>
+    public StreamSettings? FindInCatalog(string name) => ChannelKey.IsName(name) && catalog.Find(KeyOf(name)) is { } stream ? Shown(stream) : null;
+
     public async Task<IReadOnlyList<StreamSettings>> ListAsync() =>
         [.. (await Streams.ListAsync()).Where(stream => ChannelKey.Parse(stream.Name).Account == account.Name).Select(Shown)];
 

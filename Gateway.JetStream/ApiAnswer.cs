@@ -33,6 +33,7 @@ internal static class ApiAnswer
             ApiOperation.ConsumerNames or ApiOperation.ConsumerList => page with { Consumers = [] },
             ApiOperation.StreamPurge => new Refusal(error) { Purged = 0 },
             ApiOperation.StreamRestore => new Refusal(error) { DeliverSubject = "" },
+            ApiOperation.ConsumerPause => new Refusal(error) { Paused = false, PauseUntil = DateTimeOffset.MinValue },
             _ => new Refusal(error),
         });
     }
@@ -61,6 +62,10 @@ internal sealed record Refusal(ApiError Error)
     public ulong? Purged { get; init; }
 
     public string? DeliverSubject { get; init; }
+
+    public bool? Paused { get; init; }
+
+    public DateTimeOffset? PauseUntil { get; init; }
 }
 
 /// <summary>The content of an answer that only reports success.</summary>

@@ -27,6 +27,7 @@ internal static class ApiErrors
     public static readonly ApiError MirrorWithSources = new(400, 10031, "stream mirrors can not also contain other sources");
     public static readonly ApiError MirrorWithSubjects = new(400, 10034, "stream mirrors can not contain subjects");
     public static readonly ApiError ClusterUnSupportFeature = new(503, 10036, "not currently supported in clustered mode");
+    public static readonly ApiError ExternalNotSupported = new(503, 10036, "mirrors and sources with \"external\" are not supported");
     public static readonly ApiError StreamMirrorNotUpdatable = new(400, 10055, "stream mirror configuration can not be updated");
     public static readonly ApiError SourceDuplicateDetected = new(400, 10140, "duplicate source configuration detected");
     public static readonly ApiError MirrorMaxMessageSizeTooBig = new(400, 10030, "stream mirror must have max message size >= source");
@@ -36,15 +37,11 @@ internal static class ApiErrors
     public static readonly ApiError MirrorWithFirstSeq = new(400, 10143, "stream mirrors can not have first sequence configured");
     public static readonly ApiError SourceMultipleFiltersNotAllowed =
         new(400, 10144, "source with multiple subject transforms cannot also have a single subject filter");
-    public static readonly ApiError SourceInvalidSubjectFilter = new(400, 10145, "source subject filter is invalid");
-    public static readonly ApiError SourceInvalidTransformDestination = new(400, 10146, "source transform destination is invalid");
     public static readonly ApiError SourceOverlappingSubjectFilters = new(400, 10147, "source filters can not overlap");
     public static readonly ApiError MirrorMultipleFiltersNotAllowed =
         new(400, 10150, "mirror with multiple subject transforms cannot also have a single subject filter");
-    public static readonly ApiError MirrorInvalidSubjectFilter = new(400, 10151, "mirror subject filter is invalid");
     public static readonly ApiError MirrorOverlappingSubjectFilters = new(400, 10152, "mirror subject filters can not overlap");
     public static readonly ApiError InsufficientResources = new(503, 10023, "insufficient resources");
-    public static readonly ApiError InvalidJson = InvalidJsonBecause("the body is malformed, or a field has a value of the wrong type");
     public static readonly ApiError MaximumConsumersLimit = new(400, 10026, "maximum consumers limit reached");
     public static readonly ApiError MaximumStreamsLimit = new(400, 10027, "maximum number of streams reached");
     public static readonly ApiError MemoryResourcesExceeded = new(500, 10028, "insufficient memory resources available");
@@ -68,9 +65,8 @@ internal static class ApiErrors
     public static readonly ApiError ConsumerDeliverCycle = new(400, 10081, "consumer deliver subject forms a cycle");
     public static readonly ApiError ConsumerMaxPendingAckPolicyRequired = new(400, 10082, "consumer requires ack policy for max ack pending");
     public static readonly ApiError ConsumerSmallHeartbeat = new(400, 10083, "consumer idle heartbeat needs to be >= 100ms");
-    public static readonly ApiError ConsumerPullRequiresAck = new(400, 10084, "consumer in pull mode requires ack policy");
+    public static readonly ApiError ConsumerPullRequiresAck = new(400, 10084, "consumer in pull mode requires explicit ack policy on workqueue stream");
     public static readonly ApiError ConsumerPullWithRateLimit = new(400, 10086, "consumer in pull mode can not have rate limit set");
-    public static readonly ApiError ConsumerMaxWaitingNegative = new(400, 10087, "consumer max waiting needs to be positive");
     public static readonly ApiError ConsumerHBRequiresPush = new(400, 10088, "consumer idle heartbeat requires a push based consumer");
     public static readonly ApiError ConsumerFCRequiresPush = new(400, 10089, "consumer flow control requires a push based consumer");
     public static readonly ApiError ConsumerDirectRequiresPush = new(400, 10090, "consumer direct requires a push based consumer");
@@ -79,13 +75,11 @@ internal static class ApiErrors
     public static readonly ApiError ConsumerWQMultipleUnfiltered = new(400, 10099, "multiple non-filtered consumers not allowed on workqueue stream");
     public static readonly ApiError ConsumerWQConsumerNotUnique = new(400, 10100, "filtered consumer not unique on workqueue stream");
     public static readonly ApiError ConsumerWQConsumerNotDeliverAll = new(400, 10101, "consumer must be deliver all on workqueue stream");
-    public static readonly ApiError ConsumerBadDurableName = new(400, 10103, "durable name can not contain '.', '*', '>'");
     public static readonly ApiError ConsumerWithFlowControlNeedsHeartbeats = new(400, 10108, "consumer with flow control also needs heartbeats");
     public static readonly ApiError StreamExpectedLastSeqPerSubjectInvalid =
         new(400, 10193, "missing sequence for expected last sequence per subject");
     public static readonly ApiError StreamSealed = new(400, 10109, "invalid operation on sealed stream");
     public static readonly ApiError ConsumerInvalidDeliverSubject = new(400, 10112, "invalid push consumer deliver subject");
-    public static readonly ApiError ConsumerMaxRequestBatchNegative = new(400, 10114, "consumer max request batch needs to be > 0");
     public static readonly ApiError ConsumerMaxRequestExpiresToSmall = new(400, 10115, "consumer max request expires needs to be >= 1ms");
     public static readonly ApiError ConsumerMaxDeliverBackoff = new(400, 10116, "max deliver is required to be > length of backoff values");
     public static readonly ApiError ConsumerReplicasExceedsStream = new(400, 10126, "consumer config replica count exceeds parent stream");
@@ -168,6 +162,18 @@ internal static class ApiErrors
     public static readonly ApiError MessageSchedulesTimeZoneInvalid = new(400, 10223, "message schedules time zone is invalid");
 
     public static ApiError InvalidJsonBecause(string reason) => new(400, 10025, $"invalid JSON: {reason}");
+
+    public static ApiError SourceInvalidSubjectFilter(string reason) => new(400, 10145, $"source transform source: {reason}");
+
+    public static ApiError SourceInvalidTransformDestination(string reason) => new(400, 10146, $"source transform: {reason}");
+
+    public static ApiError MirrorInvalidSubjectFilter(string reason) => new(400, 10151, $"mirror transform source: {reason}");
+
+    public static ApiError MirrorInvalidTransformDestination(string reason) => new(400, 10154, $"mirror transform: {reason}");
+
+    public static ApiError StreamTransformInvalidSource(string reason) => new(400, 10155, $"stream transform source: {reason}");
+
+    public static ApiError StreamTransformInvalidDestination(string reason) => new(400, 10156, $"stream transform: {reason}");
 
     public static ApiError Pedantic(string reason) => new(400, 10157, $"pedantic mode: {reason}");
 

@@ -67,6 +67,8 @@ namespace Bayou.Gateway.JetStream;
 [JsonSerializable(typeof(JetStreamReport))]
 internal sealed partial class ApiJson : JsonSerializerContext
 {
+    private static ReadOnlySpan<byte> Blanks => " \t\r\n"u8;
+
     /// <exception cref="InvalidOperationException">The value's type is not listed above.</exception>
     public static byte[] Write(object value) => JsonSerializer.SerializeToUtf8Bytes(value, value.GetType(), Default);
 
@@ -86,16 +88,18 @@ internal sealed partial class ApiJson : JsonSerializerContext
         }
     }
 
-    /// <summary>As <c>TryRead</c>, for a request whose body may be empty.</summary>
-    public static bool TryReadOptional<T>(ReadOnlySpan<byte> body, [NotNullWhen(true)] out T? value)
-        where T : class, new() => TryRead(body.IsEmpty ? "{}"u8 : body, out value);
+    /// <summary>Reads a body that <see cref="RequestBodies"/> has let pass. One that is no object asks for nothing.</summary>
+    public static T Read<T>(ReadOnlySpan<byte> body)
+        where T : class, new() => IsStructured(body) ? JsonSerializer.Deserialize(body, TypeOf<T>())! : new T();
+
+    /// <summary>Whether a body begins like an object or a list.</summary>
+    public static bool IsStructured(ReadOnlySpan<byte> body) => body.TrimStart(Blanks) is [(byte)'{' or (byte)'[', ..];
 
     /// <summary>Whether a body is blank or an empty JSON object, as some requests require.</summary>
     public static bool IsEmpty(ReadOnlySpan<byte> body)
     {
-        var blanks = " \t\r\n"u8;
-        body = body.Trim(blanks);
-        return body.IsEmpty || (body is [(byte)'{', .. var inner, (byte)'}'] && inner.Trim(blanks).IsEmpty);
+        body = body.Trim(Blanks);
+        return body.IsEmpty || (body is [(byte)'{', .. var inner, (byte)'}'] && inner.Trim(Blanks).IsEmpty);
     }
 
     private static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Default.GetTypeInfo(typeof(T))!;

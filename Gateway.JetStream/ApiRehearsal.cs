@@ -20,7 +20,7 @@ public static class ApiRehearsal
 
     private static T Read<T>(ApiOperation operation, ReadOnlySpan<byte> body)
         where T : class, new() =>
-        UnknownFields.Check(operation, body.ToArray()) is null && ApiJson.TryRead<T>(body, out var request)
+        RequestBodies.Check(operation, body.ToArray(), isStrict: true) is null && ApiJson.TryRead<T>(body, out var request)
             ? request
             : throw new InvalidOperationException($"The sample of {operation} is no valid request.");
 }

@@ -83,12 +83,12 @@ internal sealed record StepDownRequest
     /// <param name="stepDown">Moves the leadership to the named server, or to any; returns the reason if it cannot.</param>
     public static async Task<object> HandleAsync(ReadOnlyMemory<byte> body, GroupFigures? group, string? cluster, Func<string?, Task<string?>> stepDown)
     {
-        if (!ApiJson.TryReadOptional<StepDownRequest>(body.Span, out var request))
+        if (RequestBodies.Check<StepDownRequest>(body) is { } error)
         {
-            return ApiErrors.InvalidJson;
+            return error;
         }
 
-        var placement = request.Placement ?? new();
+        var placement = ApiJson.Read<StepDownRequest>(body.Span).Placement ?? new();
         var reason = placement switch
         {
             _ when placement.Tags is not null => "a leader cannot be chosen by tags; name a preferred server",

@@ -54,7 +54,7 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
     {
         foreach (var stream in (await Cluster.ListAsync()).Where(stream => stream.IsCapturing && ChannelKey.Parse(stream.Name).Account == account))
         {
-            if (await find(account).Streams.DeleteAsync(AccountStreams.Shown(stream), body: default) is ApiError error)
+            if (await find(account).Streams.DeleteAsync(AccountStreams.Shown(stream)) is ApiError error)
             {
                 return error;
             }
@@ -117,6 +117,5 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
 
     private async Task<object> InClusterAsync(byte[] body, Func<PeerRequest, Task<object>> handle) =>
         system.Streams.Account.ServerCount == 1 ? ApiErrors.ClusterRequired
-        : ApiJson.TryReadOptional<PeerRequest>(body, out var request) ? await handle(request)
-        : ApiErrors.InvalidJson;
+        : RequestBodies.Check<PeerRequest>(body) ?? await handle(ApiJson.Read<PeerRequest>(body));
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces.Streams;
 
@@ -16,13 +17,13 @@ internal sealed record ConsumerConfig
 
     public string? Description { get; init => field = Optional.Of(value); }
 
-    public DeliverPolicy DeliverPolicy { get; init; }
+    public DeliverPolicy DeliverPolicy { get; init => field = value == DeliverPolicy.Undefined ? DeliverPolicy.All : value; }
 
     [JsonPropertyName("opt_start_seq"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public ulong StartSequence { get; init; }
 
     [JsonPropertyName("opt_start_time")]
-    public DateTimeOffset? StartTime { get; init; }
+    public ExactTime? StartTime { get; init; }
 
     public AckPolicy AckPolicy { get; init; }
 
@@ -49,6 +50,10 @@ internal sealed record ConsumerConfig
     /// <summary>Percentage of acks that are reported.</summary>
     [JsonPropertyName("sample_freq")]
     public string? SampleFrequency { get; init => field = Optional.Of(value); }
+
+    /// <summary>The same as a number; null if it is none.</summary>
+    internal int? SampledPercent =>
+        int.TryParse(SampleFrequency?.TrimEnd('%'), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var share) && share >= 0 ? share : null;
 
     /// <summary>Most pull requests that may wait at a time.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -159,6 +164,9 @@ internal enum DeliverPolicy
     ByStartSequence,
     ByStartTime,
     LastPerSubject,
+
+    /// <summary>What the Go client writes for a policy that was not set; read as <see cref="All"/>.</summary>
+    Undefined,
 }
 
 [JsonConverter(typeof(EnumName<AckPolicy>))]

@@ -126,25 +126,18 @@ internal sealed record ConsumerCreateRequest
     /// <summary>Values that would be corrected, or taken from limits, are refused instead.</summary>
     public bool Pedantic { get; init; }
 
-    /// <summary>Reads a body and applies the consumer name from the subject. Returns an error if the body is invalid or contradicts the subject.</summary>
+    /// <summary>Reads a body and applies the consumer name from the subject. Returns an error if the body contradicts the subject.</summary>
     public static ApiError? Read(in ApiSubject subject, ReadOnlySpan<byte> body, out ConsumerCreateRequest request)
     {
-        if (!ApiJson.TryRead<ConsumerCreateRequest>(body, out var read))
-        {
-            request = new();
-            return ApiErrors.InvalidJson;
-        }
-
-        request = subject is { Consumer.Length: > 0, Operation: ApiOperation.ConsumerCreate }
-            ? read with { Config = read.Config with { Name = subject.Consumer } }
-            : read;
-        return Check(subject, read.Stream, read.Config);
+        var read = ApiJson.Read<ConsumerCreateRequest>(body);
+        request = subject.Consumer.Length > 0 ? read with { Config = read.Config with { Name = subject.Consumer } } : read;
+        return Check(subject, request.Stream, request.Config);
     }
 
     private static ApiError? Check(in ApiSubject subject, string? stream, ConsumerConfig config) => subject switch
     {
         _ when stream != subject.Stream => ApiErrors.StreamMismatch,
-        _ when subject.Consumer.AsSpan().ContainsAny('/', '\\') => ApiErrors.ConsumerNameContainsPathSeparators,
+        _ when SubjectNames.HasPathSeparator(config.Name) => ApiErrors.ConsumerNameContainsPathSeparators,
         { Operation: ApiOperation.ConsumerDurableCreate } when config.DurableName is null => ApiErrors.ConsumerDurableNameNotSet,
         { Consumer: "" } => config.DurableName is null ? null : ApiErrors.ConsumerEphemeralWithDurableName,
         _ when config.DurableName is { } durable && durable != subject.Consumer => ApiErrors.ConsumerDurableNameNotMatchSubject,

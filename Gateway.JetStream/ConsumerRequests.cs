@@ -19,9 +19,9 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
 
     public async Task<byte[]> HandleAsync(ApiSubject subject, ReadOnlyMemory<byte> body)
     {
-        var answer = await streams.FindAsync(subject.Stream) is { } stream
-            ? await streams.UnlessAbsentAsync(stream, () => HandleAsync(subject, stream, body))
-            : ApiErrors.StreamNotFound;
+        var answer = subject.Operation is ApiOperation.ConsumerCreate or ApiOperation.ConsumerDurableCreate
+            ? await PutAsync(subject, body)
+            : await OnStreamAsync(subject.Stream, stream => HandleAsync(subject, stream, body));
         return ApiAnswer.Write(subject.Operation, answer);
     }
 
@@ -42,13 +42,14 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         return isTaken ? default(ReadOnlyMemory<byte>?) : Protocol.ServerWriter.NoResponders.ToArray();
     }
 
+    private async Task<object> OnStreamAsync(string name, Func<StreamSettings, Task<object>> handle) =>
+        await streams.FindAsync(name) is { } stream ? await streams.UnlessAbsentAsync(stream, () => handle(stream)) : ApiErrors.StreamNotFound;
+
     private async Task<object> HandleAsync(ApiSubject subject, StreamSettings stream, ReadOnlyMemory<byte> body)
     {
         var grain = () => grains.GetStream(stream.Channel);
         switch (subject.Operation)
         {
-            case ApiOperation.ConsumerCreate or ApiOperation.ConsumerDurableCreate:
-                return await PutAsync(subject, stream, body);
             case ApiOperation.ConsumerNames or ApiOperation.ConsumerList:
                 return await ListAsync(subject.Operation, stream, body);
             case ApiOperation.ConsumerInfo:
@@ -82,11 +83,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
 
     private async Task<object> PauseAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body)
     {
-        if (!ApiJson.TryReadOptional<PauseRequest>(body.Span, out var request))
-        {
-            return ApiErrors.InvalidJson;
-        }
-
+        var request = ApiJson.Read<PauseRequest>(body.Span);
         var config = SettingsCodec.ConfigOf(consumer) with { PauseUntil = request.PauseUntil };
         if (await RequireLevelAsync(config) is { } obstacle)
         {
@@ -102,20 +99,13 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
     }
 
     private async Task<object> UnpinAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body) =>
-        !ApiJson.TryRead<UnpinRequest>(body.Span, out var request) ? ApiErrors.InvalidJson
-        : request.Group.Length == 0 ? ApiErrors.InvalidJsonBecause("consumer group not specified")
-        : !ConsumerRules.IsGroupName(request.Group) ? ApiErrors.ConsumerInvalidGroupName
-        : SettingsCodec.ConfigOf(consumer).PriorityGroups?.Contains(request.Group) != true ? ApiErrors.ConsumerInvalidPriorityGroup
+        SettingsCodec.ConfigOf(consumer).PriorityGroups?.Contains(ApiJson.Read<UnpinRequest>(body.Span).Group) != true ? ApiErrors.ConsumerInvalidPriorityGroup
         : await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).UnpinAsync(consumer.Name)) == true ? new Done()
         : ApiErrors.ConsumerNotFound;
 
     private async Task<object> ResetAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body)
     {
-        if (!ApiJson.TryReadOptional<ResetRequest>(body.Span, out var request))
-        {
-            return ApiErrors.InvalidJson;
-        }
-
+        var request = ApiJson.Read<ResetRequest>(body.Span);
         if (request.Sequence > 0 && await FindWrongResetAsync(stream, SettingsCodec.ConfigOf(consumer), request.Sequence) is { } reason)
         {
             return ApiErrors.ConsumerInvalidReset(reason);
@@ -136,7 +126,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         DeliverPolicy.All => null,
         DeliverPolicy.ByStartSequence => sequence < config.StartSequence ? "below start seq" : null,
         DeliverPolicy.ByStartTime => (await streams.ReadAsync(stream, new MessageGetRequest { Sequence = sequence, NextOf = ChannelPattern.All }))?.Timestamp
-            < UnixTime.ToNanoseconds(config.StartTime!.Value) ? "below start time" : null,
+            < UnixTime.ToNanoseconds(config.StartTime!.Value.Time) ? "below start time" : null,
         _ => "not allowed",
     };
 
@@ -145,13 +135,13 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
     private TimeSpan PauseLeftOf(ConsumerSettings consumer) =>
         TimeSpan.FromTicks(Math.Max(0, consumer.PausedUntil - UnixTime.ToNanoseconds(time.GetUtcNow())) / TimeSpan.NanosecondsPerTick);
 
-    private async Task<object> PutAsync(ApiSubject subject, StreamSettings stream, ReadOnlyMemory<byte> body)
-    {
-        if (ConsumerCreateRequest.Read(subject, body.Span, out var request) is { } error)
-        {
-            return error;
-        }
+    private async Task<object> PutAsync(ApiSubject subject, ReadOnlyMemory<byte> body) =>
+        ConsumerCreateRequest.Read(subject, body.Span, out var request)
+        ?? (request.Config.Replicas > 1 && streams.Account.ServerCount == 1 ? ApiErrors.StreamReplicasNotSupported : null)
+        ?? await OnStreamAsync(subject.Stream, stream => PutAsync(request, stream));
 
+    private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream)
+    {
         var known = request.Config.GivenName is { } name ? await streams.ReadConsumersAsync(stream, name) : [];
         var dependsOnOthers = stream.Retention == StreamRetention.WorkQueue && !FitsWorkQueue(request.Config, known.Values.FirstOrDefault());
         return await PutAsync(request, stream, dependsOnOthers ? await streams.ReadConsumersAsync(stream, name: null) : known);
@@ -209,16 +199,12 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
 
     private async Task<object> ListAsync(ApiOperation operation, StreamSettings stream, ReadOnlyMemory<byte> body)
     {
-        if (!ApiJson.TryReadOptional<PageRequest>(body.Span, out var page))
-        {
-            return ApiErrors.InvalidJson;
-        }
-
+        var page = ApiJson.Read<PageRequest>(body.Span);
         var limit = operation == ApiOperation.ConsumerNames ? PageRequest.MaxNames : PageRequest.MaxDetails;
         var (count, shown) = await ReadPageAsync(stream, page.Offset, limit);
         return operation == ApiOperation.ConsumerNames
-            ? new ConsumerNames(count, page.Offset, limit, [.. shown.Select(static consumer => consumer.Settings.Name)])
-            : new ConsumerList(count, page.Offset, limit, [.. shown.Select(Describe)]);
+            ? new ConsumerNames(count, page.OffsetIn(count), limit, [.. shown.Select(static consumer => consumer.Settings.Name)])
+            : new ConsumerList(count, page.OffsetIn(count), limit, [.. shown.Select(Describe)]);
     }
 
     private async Task<(int Count, ConsumerFigures[] Shown)> ReadPageAsync(StreamSettings stream, int offset, int limit)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
@@ -7,7 +6,7 @@ using static Bayou.Gateway.JetStream.ApiErrors;
 
 namespace Bayou.Gateway.JetStream;
 
-/// <summary>Applies defaults to a consumer's configuration and finds its first error, in the words of nats-server.</summary>
+/// <summary>Applies defaults to a consumer's configuration and finds its first error, in the order and the words of nats-server.</summary>
 internal static class ConsumerRules
 {
     private const int DefaultMaxWaiting = 512;
@@ -33,9 +32,18 @@ internal static class ConsumerRules
         JetStreamLimits limits,
         out ConsumerConfig stored)
     {
-        var current = request.Config.GivenName is { } name ? consumers.GetValueOrDefault(name) : null;
-        var config = WithDefaults(current is null ? request.Config : request.Config with { PauseUntil = current.PauseUntil }, stream, limits);
-        stored = config;
+        // Earlier versions stored values that are now normalised, and that must not count as a change.
+        var current = request.Config.GivenName is { } name && consumers.TryGetValue(name, out var found) ? Normalise(found) : null;
+        var config = WithDefaults(Normalise(request.Config), stream, limits, request.Pedantic);
+        config = current is null ? config : config with
+        {
+            PauseUntil = current.PauseUntil,
+            StartTime = config.StartTime?.Time == current.StartTime?.Time ? current.StartTime : config.StartTime,
+        };
+
+        // A consumer that was made to last does not begin to expire because an update leaves out its durable name.
+        var isEphemeral = config.DurableName is null && current is null or { DurableName: null, InactiveThreshold.Ticks: > 0 };
+        stored = isEphemeral && config.InactiveThreshold <= TimeSpan.Zero ? config with { InactiveThreshold = DefaultInactiveThreshold } : config;
         if (((request.Pedantic ? CheckPedantic(request.Config, stream, limits) : null) ?? Check(config, stream, limits)) is { } error)
         {
             return error;
@@ -45,8 +53,11 @@ internal static class ConsumerRules
         {
             (null, ConsumerAction.Update) => ConsumerDoesNotExist,
             (null, _) when stream.MaxConsumers > 0 && consumers.Count >= stream.MaxConsumers => MaximumConsumersLimit,
-            (null, _) => CheckWorkQueue(config, stream, consumers),
-            (_, ConsumerAction.Create) when !config.IsSameAs(current) => ConsumerAlreadyExists,
+            (null, _) => CheckWorkQueue(config, stream, consumers)
+                ?? (Encoding.UTF8.GetByteCount(config.GivenName ?? "") > SubjectNames.MaxNameBytes ? ConsumerNameTooLong(SubjectNames.MaxNameBytes) : null),
+
+            // A single nats-server compares before it fills in the threshold of an ephemeral consumer, and a cluster afterwards.
+            (_, ConsumerAction.Create) when !Normalise(limits.MaxReplicas == 1 ? config : stored).IsSameAs(current) => ConsumerAlreadyExists,
             _ => CheckShare(config, stream, consumers) ?? (FindForbiddenChange(current, config) is { } reason ? ConsumerCreate(reason) : null),
         };
     }
@@ -75,58 +86,76 @@ internal static class ConsumerRules
         { IdleHeartbeat.Ticks: < 0 } => Pedantic("idle_heartbeat must not be negative"),
         { InactiveThreshold.Ticks: < 0 } => Pedantic("inactive_threshold must not be negative"),
         { PriorityTimeout.Ticks: < 0 } => Pedantic("priority_timeout must not be negative"),
-        { RedeliveryWaits: [var first, ..] } when first != (config.AckWait == TimeSpan.Zero ? DefaultAckWait : config.AckWait) =>
-            Pedantic("first backoff value has to equal batch AckWait"),
+        { RedeliveryWaits: [var first, ..] } when first != AckWaitOf(config) => Pedantic("first backoff value has to equal batch AckWait"),
         { MaxAckPending: 0 } when stream.ConsumerLimits.MaxAckPending > 0 => Pedantic("max_ack_pending must be set if it's configured in stream limits"),
         { InactiveThreshold.Ticks: 0 } when stream.ConsumerLimits.InactiveThreshold > TimeSpan.Zero =>
             Pedantic("inactive_threshold must be set if it's configured in stream limits"),
         { IsPush: false, MaxRequestBatch: 0 } when limits.MaxRequestBatch > 0 => Pedantic("max_request_batch must be set if it's JetStream limits are set"),
-        { AckPolicy: AckPolicy.FlowControl, IsPush: true, FlowControl: false } => ConsumerAckFCRequiresFC,
-        { AckPolicy: AckPolicy.FlowControl, IsPush: true } when config.IdleHeartbeat != AckHeartbeat =>
-            StreamInvalidConfig("flow control ack policy heartbeat needs to be 1s"),
         _ => null,
     };
 
-    private static ConsumerConfig WithDefaults(ConsumerConfig config, StreamConfig stream, JetStreamLimits limits)
+    /// <summary>Replaces negative values that mean nothing, and gives a durable consumer its name in both fields.</summary>
+    private static ConsumerConfig Normalise(ConsumerConfig config) => config with
     {
-        config = config.AckPolicy == AckPolicy.FlowControl ? config with { FlowControl = true, IdleHeartbeat = AckHeartbeat } : config;
+        Name = config.Name ?? config.DurableName,
+        MaxDeliveries = config.MaxDeliveries > 0 ? config.MaxDeliveries : -1,
+        MaxWaiting = Math.Max(0, config.MaxWaiting),
+        MaxAckPending = Math.Max(-1, config.MaxAckPending),
+        MaxRequestBatch = Math.Max(0, config.MaxRequestBatch),
+        MaxRequestExpires = NotNegative(config.MaxRequestExpires),
+        MaxRequestBytes = Math.Max(0, config.MaxRequestBytes),
+        IdleHeartbeat = NotNegative(config.IdleHeartbeat),
+        InactiveThreshold = NotNegative(config.InactiveThreshold),
+        PriorityTimeout = NotNegative(config.PriorityTimeout),
+    };
+
+    private static TimeSpan NotNegative(TimeSpan duration) => duration < TimeSpan.Zero ? TimeSpan.Zero : duration;
+
+    private static TimeSpan AckWaitOf(ConsumerConfig config) =>
+        config is { AckWait.Ticks: 0, AckPolicy: AckPolicy.All or AckPolicy.Explicit } ? DefaultAckWait : config.AckWait;
+
+    private static ConsumerConfig WithDefaults(ConsumerConfig config, StreamConfig stream, JetStreamLimits limits, bool isPedantic)
+    {
+        config = config.AckPolicy == AckPolicy.FlowControl && !isPedantic ? config with { FlowControl = true, IdleHeartbeat = AckHeartbeat } : config;
         var hasAcks = config.AckPolicy != AckPolicy.None;
-        var inactiveThreshold = config.InactiveThreshold == TimeSpan.Zero ? stream.ConsumerLimits.InactiveThreshold : config.InactiveThreshold;
         return config with
         {
             MaxWaiting = config is { IsPush: false, MaxWaiting: 0 } ? DefaultMaxWaiting : config.MaxWaiting,
-            AckWait = config.RedeliveryWaits is [var first, ..] ? first
-                : config is { AckWait.Ticks: 0, AckPolicy: AckPolicy.All or AckPolicy.Explicit } ? DefaultAckWait
-                : config.AckWait,
-            MaxDeliveries = config.MaxDeliveries == 0 ? -1 : config.MaxDeliveries,
+            AckWait = config.RedeliveryWaits is [var first, ..] ? first : AckWaitOf(config),
             MaxAckPending = config.MaxAckPending != 0 ? config.MaxAckPending
                 : stream.ConsumerLimits.MaxAckPending != 0 ? stream.ConsumerLimits.MaxAckPending
                 : !hasAcks ? 0
                 : limits.MaxAckPending > 0 ? Math.Min(limits.MaxAckPending, DefaultMaxAckPending)
                 : DefaultMaxAckPending,
             MaxRequestBatch = config is { IsPush: false, MaxRequestBatch: 0 } ? limits.MaxRequestBatch : config.MaxRequestBatch,
-            InactiveThreshold = config.DurableName is null && inactiveThreshold <= TimeSpan.Zero ? DefaultInactiveThreshold : inactiveThreshold,
+            InactiveThreshold = config.InactiveThreshold == TimeSpan.Zero ? stream.ConsumerLimits.InactiveThreshold : config.InactiveThreshold,
             PriorityTimeout = config is { Priority: PullPriority.PinnedClient, PriorityTimeout.Ticks: <= 0 } ? DefaultPinTimeout : config.PriorityTimeout,
         };
     }
 
     private static ApiError? Check(ConsumerConfig config, StreamConfig stream, JetStreamLimits limits) =>
-        CheckReplicas(config, stream, limits)
+        (config.Name is { } name && !SubjectNames.IsName(name) ? StreamInvalidConfig($"consumer name can not contain {SubjectNames.Forbidden}") : null)
+        ?? CheckReplicas(config, stream)
         ?? CheckAcks(config)
-        ?? CheckTexts(config)
+        ?? (Encoding.UTF8.GetByteCount(config.Description ?? "") > MaxDescriptionBytes ? ConsumerDescriptionTooLong(MaxDescriptionBytes) : null)
         ?? (config.IsPush ? CheckPush(config, stream) : CheckPull(config, stream, limits))
         ?? (limits.MaxAckPending > 0 && config.MaxAckPending > limits.MaxAckPending ? ConsumerMaxPendingAckExcess(limits.MaxAckPending) : null)
         ?? CheckLimits(config, stream.ConsumerLimits)
+        ?? CheckDirect(config)
         ?? CheckFilters(config)
         ?? (FindWrongStart(config) is { } reason ? ConsumerInvalidPolicy($"consumer delivery policy is deliver {reason}") : null)
+        ?? CheckOptions(config)
         ?? CheckPriority(config);
 
     private static ApiError? CheckAcks(ConsumerConfig config) => config switch
     {
         _ when config.RedeliveryWaits?.Any(static wait => wait < TimeSpan.Zero) == true => ConsumerBackOffNegative,
         { AckWait.Ticks: < 0 } => ConsumerAckWaitNegative,
-        { AckPolicy: not AckPolicy.FlowControl } => null,
+        { AckPolicy: not AckPolicy.FlowControl } =>
+            config.MaxDeliveries > 0 && config.RedeliveryWaits?.Count > config.MaxDeliveries ? ConsumerMaxDeliverBackoff : null,
         { IsPush: false } => ConsumerAckFCRequiresPush,
+        { FlowControl: false } => ConsumerAckFCRequiresFC,
+        _ when config.IdleHeartbeat != AckHeartbeat => StreamInvalidConfig("flow control ack policy heartbeat needs to be 1s"),
         { MaxAckPending: <= 0 } => ConsumerAckFCRequiresMaxAckPending,
         not { AckWait.Ticks: 0, RedeliveryWaits: null } => ConsumerAckFCRequiresNoAckWait,
         { MaxDeliveries: > 0 } => ConsumerAckFCRequiresNoMaxDeliver,
@@ -135,34 +164,39 @@ internal static class ConsumerRules
 
     private static ApiError? CheckPriority(ConsumerConfig config) => config switch
     {
-        { Priority: null } => InvalidJsonBecause($"unknown priority policy: \"{config.PriorityPolicy}\""),
         { Priority: PullPriority.None, PriorityGroups: not null } => ConsumerPriorityGroupWithPolicyNone,
         { Priority: PullPriority.None } => config.PriorityTimeout > TimeSpan.Zero ? ConsumerPinnedTTLWithoutPriorityPolicyNone : null,
         { IsPush: true } => ConsumerPushWithPriorityGroup,
         { PriorityGroups: null } => ConsumerPriorityPolicyWithoutGroup,
-        _ when config.PriorityGroups.Contains("") => ConsumerEmptyGroupName,
-        _ => config.PriorityGroups.All(IsGroupName) ? null : ConsumerInvalidGroupName,
+        _ => config.PriorityGroups.FirstOrDefault(static group => !IsGroupName(group)) switch
+        {
+            null => null,
+            "" => ConsumerEmptyGroupName,
+            _ => ConsumerInvalidGroupName,
+        },
     };
 
-    private static ApiError? CheckReplicas(ConsumerConfig config, StreamConfig stream, JetStreamLimits limits) => config switch
+    private static ApiError? CheckReplicas(ConsumerConfig config, StreamConfig stream) => config switch
     {
-        { Replicas: > 1 } when limits.MaxReplicas == 1 => StreamReplicasNotSupported,
         _ when config.Replicas > stream.Replicas => ConsumerReplicasExceedsStream,
         { Replicas: < 0 } => ReplicasCountCannotBeNegative,
         { Replicas: not 0 } when stream.Retention != RetentionPolicy.Limits && config.Replicas != stream.Replicas => ConsumerReplicasShouldMatchStream,
         _ => null,
     };
 
-    private static ApiError? CheckTexts(ConsumerConfig config) => config switch
+    private static ApiError? CheckDirect(ConsumerConfig config) => config switch
     {
-        { DurableName: not null, Name: not null } when config.DurableName != config.Name => ConsumerCreateDurableAndNameMismatch,
-        { GivenName: { } name } when !SubjectNames.IsName(name) => ConsumerBadDurableName,
-        { GivenName: { } name } when Encoding.UTF8.GetByteCount(name) > SubjectNames.MaxNameBytes => ConsumerNameTooLong(SubjectNames.MaxNameBytes),
-        _ when config.RedeliveryWaits is { } waits && config.MaxDeliveries != -1 && waits.Count > config.MaxDeliveries => ConsumerMaxDeliverBackoff,
-        _ when Encoding.UTF8.GetByteCount(config.Description ?? "") > MaxDescriptionBytes => ConsumerDescriptionTooLong(MaxDescriptionBytes),
+        { Direct: true, IsPush: false } => ConsumerDirectRequiresPush,
+        { Direct: true, DurableName: not null } => ConsumerDirectRequiresEphemeral,
+        _ => null,
+    };
+
+    private static ApiError? CheckOptions(ConsumerConfig config) => config switch
+    {
+        { SampleFrequency: { } frequency, SampledPercent: null } => ConsumerInvalidSampling($"\"{frequency}\" is no percentage"),
+        { FlowControl: true, IdleHeartbeat.Ticks: 0 } => ConsumerWithFlowControlNeedsHeartbeats,
+        { DurableName: not null } when config.DurableName != config.Name => ConsumerCreateDurableAndNameMismatch,
         _ when SubjectNames.CountBytes(config.Metadata) > MaxMetadataBytes => ConsumerMetadataLength("128KB"),
-        { SampleFrequency: { } frequency } when !int.TryParse(frequency.TrimEnd('%'), NumberStyles.None, CultureInfo.InvariantCulture, out _) =>
-            ConsumerInvalidSampling($"\"{frequency}\" is no percentage"),
         _ => null,
     };
 
@@ -174,8 +208,6 @@ internal static class ConsumerRules
         { MaxWaiting: not 0 } => ConsumerPushMaxWaiting,
         { MaxAckPending: > 0, AckPolicy: AckPolicy.None } => ConsumerMaxPendingAckPolicyRequired,
         _ when config.IdleHeartbeat > TimeSpan.Zero && config.IdleHeartbeat < ShortestHeartbeat => ConsumerSmallHeartbeat,
-        { FlowControl: true } when config.IdleHeartbeat == TimeSpan.Zero => ConsumerWithFlowControlNeedsHeartbeats,
-        { Direct: true, DurableName: not null } => ConsumerDirectRequiresEphemeral,
         _ => null,
     };
 
@@ -183,13 +215,10 @@ internal static class ConsumerRules
     {
         { AckPolicy: AckPolicy.None } when stream.Retention == RetentionPolicy.WorkQueue => ConsumerPullRequiresAck,
         { RateLimitBits: > 0 } => ConsumerPullWithRateLimit,
-        { MaxWaiting: < 0 } => ConsumerMaxWaitingNegative,
         _ when config.IdleHeartbeat > TimeSpan.Zero => ConsumerHBRequiresPush,
         { FlowControl: true } => ConsumerFCRequiresPush,
-        { MaxRequestBatch: < 0 } => ConsumerMaxRequestBatchNegative,
         _ when config.MaxRequestExpires != TimeSpan.Zero && config.MaxRequestExpires < ShortestExpiry => ConsumerMaxRequestExpiresToSmall,
         _ when limits.MaxRequestBatch > 0 && config.MaxRequestBatch > limits.MaxRequestBatch => ConsumerMaxRequestBatchExceeded(limits.MaxRequestBatch),
-        { Direct: true } => ConsumerDirectRequiresPush,
         _ => null,
     };
 
@@ -197,9 +226,11 @@ internal static class ConsumerRules
     {
         { FilterSubject: not null, FilterSubjects: not null } => ConsumerDuplicateFilterSubjects,
         _ when config.Filters.Contains("") => ConsumerEmptyFilter,
-        _ when !config.Filters.All(SubjectNames.IsSubject) => StreamInvalidConfig("invalid subject"),
-        _ when SubjectNames.FindOverlap(config.Filters) is not null => ConsumerOverlappingSubjectFilters,
-        _ => null,
+        _ => config.Filters
+            .Select((filter, index) => !SubjectNames.IsSubject(filter) ? StreamInvalidConfig("invalid subject")
+                : SubjectNames.IsCovered(config.Filters, index) ? ConsumerOverlappingSubjectFilters
+                : null)
+            .FirstOrDefault(static error => error is not null),
     };
 
     private static string? FindWrongStart(ConsumerConfig config) => config switch
@@ -228,10 +259,9 @@ internal static class ConsumerRules
     {
         _ when stream.Retention != RetentionPolicy.WorkQueue || config.Direct => null,
         { AckPolicy: AckPolicy.None or AckPolicy.All } => ConsumerWQRequiresExplicitAck,
-        { Filters: [] } when consumers.Count > 0 => ConsumerWQMultipleUnfiltered,
-        _ when CheckShare(config, stream, consumers) is { } error => error,
         { DeliverPolicy: not DeliverPolicy.All } => ConsumerWQConsumerNotDeliverAll,
-        _ => null,
+        { Filters: [] } when consumers.Count > 0 => ConsumerWQMultipleUnfiltered,
+        _ => CheckShare(config, stream, consumers),
     };
 
     private static ApiError? CheckShare(ConsumerConfig config, StreamConfig stream, IReadOnlyDictionary<string, ConsumerConfig> consumers) =>

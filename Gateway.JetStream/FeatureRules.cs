@@ -1,11 +1,12 @@
 using Bayou.Grains.Interfaces.Streams;
-using static Bayou.Gateway.JetStream.ApiErrors;
 
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>Rules for a stream's settings for TTLs, markers, schedules, counters and batches. The errors are in nats-server's words.</summary>
 internal static class FeatureRules
 {
+    private const string CounterWithTtl = "counter stream cannot use message TTLs";
+
     /// <summary>Turns on the settings that markers and schedules need.</summary>
     public static StreamConfig WithNeeds(StreamConfig config) => config.MarkerTtl <= TimeSpan.Zero && !config.AllowSchedules ? config : config with
     {
@@ -14,24 +15,26 @@ internal static class FeatureRules
         DenyPurge = config.DenyPurge && config.AllowRollup,
     };
 
-    public static ApiError? Check(StreamConfig config) => config switch
+    /// <summary>Finds settings that exclude each other. A pedantic request must have what <see cref="WithNeeds"/> would turn on.</summary>
+    public static string? FindConflict(StreamConfig requested) => requested switch
     {
-        { PersistMode: not (null or "async") and var mode } => InvalidJsonBecause($"can not unmarshal \"{mode}\""),
-        _ when FindConflict(config) is { } reason => StreamInvalidConfig(reason),
-        { Mirror: not null, IsCounter: true } => MirrorWithCounters,
-        { Mirror: not null, AllowAtomic: true } => MirrorWithAtomicPublish,
-        { Mirror: not null, AllowBatched: true } => MirrorWithBatchPublish,
-        { Mirror: not null, AllowSchedules: true } => MirrorWithMsgSchedules,
-        { Sources: not null, AllowSchedules: true } => SourceWithMsgSchedules,
-        _ => null,
-    };
-
-    /// <summary>Refuses what <see cref="WithNeeds"/> would turn on, for a pedantic request.</summary>
-    public static ApiError? CheckNeeds(StreamConfig requested) => requested switch
-    {
-        { MarkerTtl.Ticks: > 0, AllowTtl: false } => StreamInvalidConfig("subject delete marker cannot be set if message TTLs are disabled"),
-        { MarkerTtl.Ticks: > 0, AllowRollup: false } => StreamInvalidConfig("subject delete marker cannot be set if roll-ups are disabled"),
-        { AllowSchedules: true, AllowRollup: false } => StreamInvalidConfig("message scheduling cannot be set if roll-ups are disabled"),
+        { DenyPurge: true, AllowRollup: true } => "roll-ups require the purge permission",
+        { IsCounter: true, Discard: DiscardPolicy.New } => "counter stream cannot use discard new",
+        { IsCounter: true, AllowTtl: true } => CounterWithTtl,
+        { IsCounter: true, AllowSchedules: true } => "counter stream cannot use message schedules",
+        { IsCounter: true, Retention: not RetentionPolicy.Limits } => "counter stream can only use limits retention",
+        { DiscardNewPerSubject: true, Discard: DiscardPolicy.Old } => "discard new per subject requires discard new policy to be set",
+        { DiscardNewPerSubject: true, MaxMessagesPerSubject: <= 0 } => "discard new per subject requires max msgs per subject > 0",
+        { MarkerTtl.Ticks: < 0 } => "subject delete marker TTL must not be negative",
+        { MarkerTtl.TotalSeconds: > 0 and < 1 } => "subject delete marker TTL must be at least 1 second",
+        { Pedantic: true, MarkerTtl.Ticks: > 0, AllowTtl: false } => "subject delete marker cannot be set if message TTLs are disabled",
+        { Pedantic: true, MarkerTtl.Ticks: > 0, AllowRollup: false } => "subject delete marker cannot be set if roll-ups are disabled",
+        { AllowSchedules: true, Discard: DiscardPolicy.New } => "message scheduling cannot use discard new",
+        { Pedantic: true, AllowSchedules: true, AllowRollup: false } => "message scheduling cannot be set if roll-ups are disabled",
+        { PersistMode: not null, Storage: not StorageType.File } => "async persist mode is only supported on file storage",
+        { PersistMode: not null, Replicas: > 1 } => "async persist mode is not supported on replicated streams",
+        { PersistMode: not null, AllowAtomic: true } => "async persist mode is not supported with atomic batch publish",
+        { IsCounter: true, MarkerTtl.Ticks: > 0 } => CounterWithTtl,
         _ => null,
     };
 
@@ -59,27 +62,11 @@ internal static class FeatureRules
     /// <summary>Whether a leader below <see cref="Grains.Interfaces.FormatLevels.CurrentJetStream"/> would get a valid configuration wrong.</summary>
     public static bool NeedsCurrentLevel(StreamConfig config)
     {
-        var origins = config.Mirror is { } mirror ? [mirror] : config.Sources ?? [];
+        var origins = config.Origins;
         var mappings = origins.SelectMany(static origin => origin.ToOrigin().Mappings)
             .Append(new(config.SubjectTransform?.Source ?? "", config.SubjectTransform?.Destination ?? ""))
             .Append(new(config.Republish?.Source ?? "", config.Republish?.Destination ?? ""));
         return config.AllowTtl || config.AllowSchedules || config.IsCounter || config.AllowAtomic || origins.Any(static origin => origin.Consumer is not null)
             || mappings.Any(static mapping => mapping.Destination.Length > 0 && SubjectTransform.Of(mapping).IsRecent);
     }
-
-    private static string? FindConflict(StreamConfig config) => config switch
-    {
-        { IsCounter: true, Discard: DiscardPolicy.New } => "counter stream cannot use discard new",
-        { IsCounter: true, AllowTtl: true } => "counter stream cannot use message TTLs",
-        { IsCounter: true, AllowSchedules: true } => "counter stream cannot use message schedules",
-        { IsCounter: true, Retention: not RetentionPolicy.Limits } => "counter stream can only use limits retention",
-        { MarkerTtl.Ticks: < 0 } => "subject delete marker TTL must not be negative",
-        { MarkerTtl.TotalSeconds: > 0 and < 1 } => "subject delete marker TTL must be at least 1 second",
-        { MarkerTtl.Ticks: > 0, Mirror: not null } => "subject delete markers forbidden on mirrors",
-        { AllowSchedules: true, Discard: DiscardPolicy.New } => "message scheduling cannot use discard new",
-        { PersistMode: not null, Storage: not StorageType.File } => "async persist mode is only supported on file storage",
-        { PersistMode: not null, Replicas: > 1 } => "async persist mode is not supported on replicated streams",
-        { PersistMode: not null, AllowAtomic: true } => "async persist mode is not supported with atomic batch publish",
-        _ => null,
-    };
 }

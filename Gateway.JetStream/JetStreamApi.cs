@@ -253,8 +253,7 @@ internal sealed partial class JetStreamApi
     private ApiError? Check(ApiCall call, ApiOperation operation) =>
         !Streams.Account.AreAllowed ? ApiErrors.NotEnabledForAccount
         : call.NeedsHigherLevel ? ApiErrors.RequiredApiLevel
-        : _isStrict ? UnknownFields.Check(operation, call.Body)
-        : null;
+        : RequestBodies.Check(operation, call.Body, _isStrict);
 
     private async Task<ApiReply?> HandleEarlyAsync(Task<bool> held, ApiCall call, string replyTo) =>
         await held ? await HandleAsync(call, replyTo)

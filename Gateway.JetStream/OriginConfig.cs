@@ -19,7 +19,7 @@ internal sealed record OriginConfig
     public string? FilterSubject { get; init => field = Optional.Of(value); }
 
     /// <summary>An alternative to <see cref="FilterSubject"/>: several filters, each with the subject that its messages get.</summary>
-    public IReadOnlyList<TransformConfig>? SubjectTransforms { get; init => field = Optional.Of(value); }
+    public IReadOnlyList<TransformConfig>? SubjectTransforms { get; init => field = Optional.ObjectsOf(value); }
 
     /// <summary>Refused: streams of other accounts and domains are out of reach.</summary>
     public JsonElement? External { get; init; }

@@ -1,5 +1,5 @@
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Interfaces.Streams;
 using static Bayou.Gateway.JetStream.ApiErrors;
 
 namespace Bayou.Gateway.JetStream;
@@ -7,53 +7,87 @@ namespace Bayou.Gateway.JetStream;
 /// <summary>Rules for mirrors and sources, in the order and the words of nats-server.</summary>
 internal static class OriginRules
 {
-    public static ApiError? Check(StreamConfig config)
+    /// <summary>Checks the origins of a request, also against the configurations of those that exist.</summary>
+    public static ApiError? Check(StreamConfig config, StreamLookup find)
     {
-        var mirror = config.Mirror;
-        var sources = config.Sources ?? [];
-        return mirror switch
-        {
-            null => null,
-            _ when config.FirstSequence > 0 => MirrorWithFirstSeq,
-            _ when config.Subjects.Count > 0 => MirrorWithSubjects,
-            _ when sources.Count > 0 => MirrorWithSources,
-            { FilterSubject: not null, SubjectTransforms: not null } => MirrorMultipleFiltersNotAllowed,
-            { SubjectTransforms: not null } when HasWrongFilter(mirror) => MirrorInvalidSubjectFilter,
-            _ when HasOverlap(mirror) => MirrorOverlappingSubjectFilters,
-            _ when HasWrongConsumer(mirror) => MirrorDurableConsumerCfgInvalid,
-            { External: not null } => ClusterUnSupportFeature,
-            _ when !IsStream(mirror.Name) => MirrorInvalidStreamName,
-            _ => null,
-        }
-        ?? sources.Select(CheckSource).FirstOrDefault(static error => error is not null)
-        ?? (sources.Where(static source => source.Consumer is not null).CountBy(static source => (source.Name, source.Consumer!.Name))
-            .Any(static shared => shared.Value > 1) ? SourceDurableConsumerDuplicateDetected : null)
-        ?? (sources.DistinctBy(static source => source.ToOrigin().Key).Count() < sources.Count ? SourceDuplicateDetected : null);
+        var stored = find(config.Name);
+        HashSet<TransformConfig> known = [.. (stored?.Origins ?? []).SelectMany(static origin => origin.SubjectTransforms ?? [])];
+        return (config.Mirror is { } mirror ? CheckMirror(config, mirror, find(mirror.Name), known) : CheckSources(config, find, known))
+            ?? CheckCycle(config, find);
     }
 
-    /// <summary>The first wrong filter or transform that nats-server notices only when it sets the stream up; null for none.</summary>
-    public static string? FindWrongSubject(StreamConfig config) => config.Mirror is { } mirror
-        ? FindWrongSubject(mirror, "mirror", separator: "")
-        : config.Sources?.Select(static source => FindWrongSubject(source, "source", separator: ":")).FirstOrDefault(static problem => problem is not null);
+    /// <summary>The first filter that is no subject, which nats-server notices only when it sets the stream up; null for none.</summary>
+    public static string? FindWrongFilter(StreamConfig config) =>
+        config.Origins.Select(static origin => origin.FilterSubject).OfType<string>().FirstOrDefault(static one => !SubjectNames.IsSubject(one)) is { } filter
+            ? $"subject filter '{filter}' for the {(config.Mirror is null ? "source:" : "mirror")} invalid subject"
+            : null;
 
-    /// <summary>Checks the rules that depend on the configurations of the origin streams, as far as those exist.</summary>
-    public static ApiError? CheckOthers(StreamConfig config, Func<string, StreamConfig?> find) =>
-        config.Mirror is { } mirror && IsTooSmallFor(config, find(mirror.Name)) ? MirrorMaxMessageSizeTooBig
-        : config.Sources?.Any(source => IsTooSmallFor(config, find(source.Name))) == true ? SourceMaxMessageSizeTooBig
-        : CheckCycle(config, find);
+    private static ApiError? CheckMirror(StreamConfig config, OriginConfig mirror, StreamConfig? origin, HashSet<TransformConfig> known) => config switch
+    {
+        { FirstSequence: > 0 } => MirrorWithFirstSeq,
+        { Subjects.Count: > 0 } => MirrorWithSubjects,
+        { Sources: not null } => MirrorWithSources,
+        { IsCounter: true } => MirrorWithCounters,
+        { AllowAtomic: true } => MirrorWithAtomicPublish,
+        { AllowBatched: true } => MirrorWithBatchPublish,
+        { AllowSchedules: true } => MirrorWithMsgSchedules,
+        _ when HasWrongConsumer(mirror) => MirrorDurableConsumerCfgInvalid,
+        { Mirror: { FilterSubject: not null, SubjectTransforms: not null } } => MirrorMultipleFiltersNotAllowed,
+        { MarkerTtl.Ticks: > 0 } => StreamInvalidConfig("subject delete markers forbidden on mirrors"),
+        _ when CheckMirrorTransforms(mirror.SubjectTransforms ?? [], known) is { } error => error,
+        { Mirror.External: not null } => ExternalNotSupported,
+        _ when !IsStream(mirror.Name) => MirrorInvalidStreamName,
+        _ when IsTooSmallFor(config, origin) => MirrorMaxMessageSizeTooBig,
+        { Pedantic: true } when origin is not null && config.MirrorDirect != origin.AllowDirect =>
+            Pedantic("origin stream has direct get set, mirror has it disabled"),
+        _ => null,
+    };
+
+    private static ApiError? CheckMirrorTransforms(IReadOnlyList<TransformConfig> transforms, HashSet<TransformConfig> known) => transforms
+        .Select((one, index) => StreamSubjectRules.CheckTransform(one, known.Contains(one), MirrorInvalidSubjectFilter, MirrorInvalidTransformDestination)
+            ?? (transforms.Skip(index + 1).Any(other => ChannelPattern.Overlap(one.Source, other.Source)) ? MirrorOverlappingSubjectFilters : null))
+        .FirstOrDefault(static error => error is not null);
+
+    private static ApiError? CheckSources(StreamConfig config, StreamLookup find, HashSet<TransformConfig> known)
+    {
+        var keys = new HashSet<string>(StringComparer.Ordinal);
+        HashSet<(string Stream, string Consumer)> consumers = [];
+        return config.Sources?.Select(source => source switch
+        {
+            _ when config.AllowSchedules => SourceWithMsgSchedules,
+            _ when !IsStream(source.Name) => SourceInvalidStreamName,
+            { External: null } when !keys.Add(source.ToOrigin().Key) => SourceDuplicateDetected,
+            { FilterSubject: not null, SubjectTransforms: not null } => SourceMultipleFiltersNotAllowed,
+            _ when CheckSourceTransforms(source.SubjectTransforms ?? [], known) is { } error => error,
+            _ when HasWrongConsumer(source) => SourceDurableConsumerCfgInvalid,
+            { External: not null } => ExternalNotSupported,
+            { Consumer.Name: var consumer } when !consumers.Add((source.Name, consumer)) => SourceDurableConsumerDuplicateDetected,
+            _ => IsTooSmallFor(config, find(source.Name)) ? SourceMaxMessageSizeTooBig : null,
+        }).FirstOrDefault(static error => error is not null);
+    }
+
+    /// <summary>Filters of a source may overlap in part, unlike those of a mirror. The first transform that matches is applied.</summary>
+    private static ApiError? CheckSourceTransforms(IReadOnlyList<TransformConfig> transforms, HashSet<TransformConfig> known)
+    {
+        List<string> filters = [.. transforms.Select(static transform => transform.Source)];
+        return transforms
+            .Select(one => StreamSubjectRules.CheckTransform(one, known.Contains(one), SourceInvalidSubjectFilter, SourceInvalidTransformDestination))
+            .FirstOrDefault(static error => error is not null)
+            ?? (filters.Where((_, index) => SubjectNames.IsCovered(filters, index)).Any() ? SourceOverlappingSubjectFilters : null);
+    }
 
     private static bool IsTooSmallFor(StreamConfig config, StreamConfig? origin) =>
         config.MaxMessageBytes > 0 && config.MaxMessageBytes < origin?.MaxMessageBytes;
 
     /// <summary>Refuses cycles of mirrors and sources, in which messages would go round for ever.</summary>
-    private static ApiError? CheckCycle(StreamConfig config, Func<string, StreamConfig?> find)
+    private static ApiError? CheckCycle(StreamConfig config, StreamLookup find)
     {
         var visited = new HashSet<string>(StringComparer.Ordinal);
         var due = new Queue<StreamConfig>([config]);
         while (due.TryDequeue(out var next))
         {
             visited.Add(next.Name);
-            foreach (var origin in next.Mirror is { } mirror ? [mirror] : next.Sources ?? [])
+            foreach (var origin in next.Origins)
             {
                 if (!visited.Contains(origin.Name))
                 {
@@ -77,44 +111,11 @@ internal static class OriginRules
         }
     }
 
-    private static ApiError? CheckSource(OriginConfig source) => source switch
-    {
-        _ when !IsStream(source.Name) => SourceInvalidStreamName,
-        { External: not null } => ClusterUnSupportFeature,
-        { FilterSubject: not null, SubjectTransforms: not null } => SourceMultipleFiltersNotAllowed,
-        _ when source.ToOrigin().Mappings.Any(static mapping => IsMalformed(mapping.Destination)) => SourceInvalidTransformDestination,
-        { SubjectTransforms: not null } when HasWrongFilter(source) => SourceInvalidSubjectFilter,
-        _ when HasOverlap(source) => SourceOverlappingSubjectFilters,
-        _ when HasWrongConsumer(source) => SourceDurableConsumerCfgInvalid,
-        _ => null,
-    };
-
     /// <summary>A prepared consumer decides alone where copying begins and which messages it takes.</summary>
     private static bool HasWrongConsumer(OriginConfig origin) => origin.Consumer is { } consumer
         && !(SubjectNames.IsName(consumer.Name) && SubjectNames.IsSubject(consumer.DeliverSubject) && SubjectNames.IsLiteral(consumer.DeliverSubject)
-            && origin is { StartSequence: 0, StartTime: null, FilterSubject: null, SubjectTransforms: null });
+            && origin is { StartSequence: 0, StartTime: null, FilterSubject: null });
 
     /// <summary>Whether the name is valid for a stream in this account.</summary>
     private static bool IsStream(string name) => SubjectNames.IsName(name) && ChannelKey.IsName(name);
-
-    private static bool HasWrongFilter(OriginConfig origin) => FiltersOf(origin).Any(static filter => !SubjectNames.IsSubject(filter));
-
-    private static bool HasOverlap(OriginConfig origin) => SubjectNames.FindOverlap(FiltersOf(origin)) is not null;
-
-    /// <summary>Whether a destination is invalid for any source: it is not a subject, or it uses an unknown function.</summary>
-    private static bool IsMalformed(string destination) => destination.Length > 0
-        && (destination.Split('.') is var tokens && (tokens.Contains("") || tokens.AsSpan(..^1).Contains(">"))
-            || SubjectTransform.Parse(destination.EndsWith(".>", StringComparison.Ordinal) ? ">" : "a", destination, out _)
-                ?.Contains("unknown function", StringComparison.Ordinal) == true);
-
-    private static string? FindWrongSubject(OriginConfig origin, string role, string separator) =>
-        origin.FilterSubject is { } filter && !SubjectNames.IsSubject(filter) ? $"subject filter '{filter}' for the {role}{separator} invalid subject"
-        : origin.ToOrigin().Mappings
-            .Where(static mapping => mapping.Destination.Length > 0)
-            .Select(mapping => SubjectTransform.Parse(mapping.Source, mapping.Destination, out _) is { } problem
-                ? $"subject transform from '{mapping.Source}' to '{mapping.Destination}' for the {role}: {problem}"
-                : null)
-            .FirstOrDefault(static problem => problem is not null);
-
-    private static List<string> FiltersOf(OriginConfig origin) => [.. origin.ToOrigin().Mappings.Select(static mapping => mapping.Source)];
 }

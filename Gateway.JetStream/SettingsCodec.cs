@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
@@ -93,7 +92,7 @@ internal static class SettingsCodec
             _ => ConsumerStart.Sequence,
         },
         StartAfter = config.StartSequence > 0 ? config.StartSequence - 1 : 0,
-        StartTime = config.StartTime is { } time ? UnixTime.ToNanoseconds(time) : 0,
+        StartTime = config.StartTime is { } start ? UnixTime.ToNanoseconds(start.Time) : 0,
         InactiveThreshold = config.InactiveThreshold > TimeSpan.Zero ? config.InactiveThreshold : TimeSpan.Zero,
         IsVolatile = config is { DurableName: null, AckPolicy: AckPolicy.None, MemoryStorage: true },
         MaxWaiting = CountOf(config.MaxWaiting),
@@ -102,7 +101,7 @@ internal static class SettingsCodec
         Stream = stream,
         Heartbeat = config.IdleHeartbeat,
         HasFlowControl = config.FlowControl,
-        SampledAcks = int.TryParse(config.SampleFrequency?.TrimEnd('%'), NumberStyles.None, CultureInfo.InvariantCulture, out var share) ? share : 0,
+        SampledAcks = config.SampledPercent ?? 0,
         BytesPerSecond = (long)(config.RateLimitBits / 8),
         IsPaced = config.ReplayPolicy == ReplayPolicy.Original,
         TakesOver = config.Metadata?.GetValueOrDefault(ChannelWishes.TakesOver) ?? string.Empty,

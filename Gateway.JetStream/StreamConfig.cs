@@ -61,7 +61,10 @@ internal sealed record StreamConfig
     public OriginConfig? Mirror { get; init; }
 
     /// <summary>Other streams whose messages are copied into this stream.</summary>
-    public IReadOnlyList<OriginConfig>? Sources { get; init => field = Optional.Of(value); }
+    public IReadOnlyList<OriginConfig>? Sources { get; init => field = Optional.ObjectsOf(value); }
+
+    /// <summary>The mirrored stream, or the sources.</summary>
+    internal IReadOnlyList<OriginConfig> Origins => Mirror is { } mirror ? [mirror] : Sources ?? [];
 
     public Compression Compression { get; init; }
 

@@ -90,7 +90,7 @@ internal sealed record StreamInfoRequest
     /// <summary>Most subjects that one answer lists.</summary>
     public const int MaxSubjects = 100_000;
 
-    public int Offset { get; init; }
+    public int Offset { get; init => field = Math.Max(0, value); }
 
     public bool DeletedDetails { get; init; }
 
@@ -106,10 +106,13 @@ internal sealed record PageRequest
     /// <summary>Most streams or consumers that one answer describes.</summary>
     public const int MaxDetails = 256;
 
-    public int Offset { get; init; }
+    public int Offset { get; init => field = Math.Max(0, value); }
 
     /// <summary>Only streams that may store a message of this subject.</summary>
     public string? Subject { get; init => field = Optional.Of(value); }
+
+    /// <summary>The offset that the answer names, for a list of that length.</summary>
+    public int OffsetIn(int count) => Math.Min(Offset, count);
 }
 
 internal sealed record StreamNames(int Total, int Offset, int Limit, IReadOnlyList<string> Streams);

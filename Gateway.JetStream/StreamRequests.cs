@@ -42,14 +42,16 @@ internal sealed class StreamRequests(
             ApiOperation.StreamCreate => await CreateAsync(subject.Stream, body),
             ApiOperation.StreamNames => await ListNamesAsync(body),
             ApiOperation.StreamList => await ListAsync(body),
-            _ => await FindAsync(subject.Stream) is { } stream ? await HandleAsync(subject.Operation, stream, body) : ApiErrors.StreamNotFound,
+            _ => await FindAsync(subject.Stream) is { } stream ? await HandleAsync(subject.Operation, stream, body)
+                : subject.Operation == ApiOperation.StreamUpdate ? await RefuseUpdateAsync(subject.Stream, ApiJson.Read<StreamConfig>(body.Span))
+                : ApiErrors.StreamNotFound,
         };
         return ApiAnswer.Write(subject.Operation, answer);
     }
 
     private Task<object> HandleAsync(ApiOperation operation, StreamSettings stream, ReadOnlyMemory<byte> body) => operation switch
     {
-        ApiOperation.StreamDelete => DeleteAsync(stream, body),
+        ApiOperation.StreamDelete => DeleteAsync(stream),
         ApiOperation.StreamRemovePeer or ApiOperation.StreamEvacuatePeer => RemovePeerAsync(stream, body),
         _ => UnlessAbsentAsync(stream, () => AskLeaderAsync(operation, stream, body)),
     };
@@ -98,11 +100,7 @@ internal sealed class StreamRequests(
 
     private async Task<object> CreateAsync(string name, ReadOnlyMemory<byte> body)
     {
-        if (!ApiJson.TryRead<StreamConfig>(body.Span, out var requested))
-        {
-            return ApiErrors.InvalidJson;
-        }
-
+        var requested = ApiJson.Read<StreamConfig>(body.Span);
         var (config, error) = await SettleAsync(name, requested);
         if (error is not null)
         {
@@ -132,10 +130,14 @@ internal sealed class StreamRequests(
     }
 
     /// <summary>Applies defaults to a new stream's configuration, and returns it with its first error, if any.</summary>
-    public async Task<(StreamConfig Config, ApiError? Error)> SettleAsync(string name, StreamConfig requested)
+    /// <param name="name">The name in the request's subject.</param>
+    /// <param name="requested">The request.</param>
+    /// <param name="former">For a restore, what counts as the stream's stored configuration.</param>
+    public async Task<(StreamConfig Config, ApiError? Error)> SettleAsync(string name, StreamConfig requested, StreamConfig? former = null)
     {
-        var error = StreamRules.Create(name, requested, Limits, out var config) ?? await CheckStorageAsync(config) ?? await CheckOthersAsync(config);
-        config = error is null ? await FollowOriginAsync(config) : config;
+        var find = await LookUpAsync(requested);
+        var error = StreamRules.Create(name, requested, Limits, out var config, other => (other == name ? former : null) ?? find(other))
+            ?? await CheckStorageAsync(config);
         error ??= ChannelWishes.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null;
         return (config, error ?? (FeatureRules.NeedsCurrentLevel(config) ? await account.RequireCurrentLevelAsync() : null));
     }
@@ -143,11 +145,6 @@ internal sealed class StreamRequests(
     /// <summary>A stream's configuration, to be compared with a requested one. Features that an earlier version has dropped count as requested.</summary>
     private static StreamConfig ConfigOf(StreamSettings stream, StreamConfig requested) =>
         SettingsCodec.LacksFeatures(stream) ? FeatureRules.WithFeaturesOf(SettingsCodec.ConfigOf(stream), requested) : SettingsCodec.ConfigOf(stream);
-
-    /// <summary>Sets a mirror's <c>mirror_direct</c> to its origin's <c>allow_direct</c>, whatever the client asks for.</summary>
-    private async Task<StreamConfig> FollowOriginAsync(StreamConfig config) => config.Mirror is { } mirror && await FindAsync(mirror.Name) is { } origin
-        ? config with { MirrorDirect = SettingsCodec.ConfigOf(origin).AllowDirect }
-        : config;
 
     private async Task<ApiError?> CheckStorageAsync(StreamConfig config)
     {
@@ -171,24 +168,19 @@ internal sealed class StreamRequests(
     /// <summary>The server's limit for streams of a storage type; null for none.</summary>
     public long? ServerLimitOf(StorageType storage) => storage == StorageType.Memory ? Options.MaxMemoryBytes : Options.MaxFileBytes;
 
-    private async Task<ApiError?> CheckOthersAsync(StreamConfig config)
+    /// <summary>The streams that the rules may ask for. Only origins are worth a call: one may have been made at another server a moment ago.</summary>
+    private async ValueTask<StreamLookup> LookUpAsync(StreamConfig config)
     {
-        if (config is { Mirror: null, Sources: null })
-        {
-            return null;
-        }
-
-        var all = (await account.ListAsync()).ToDictionary(static stream => stream.Name, StringComparer.Ordinal);
-        return OriginRules.CheckOthers(config, name => all.TryGetValue(name, out var stream) ? SettingsCodec.ConfigOf(stream) : null);
+        var all = config.Origins.Count == 0 ? null : (await account.ListAsync()).ToDictionary(static stream => stream.Name, StringComparer.Ordinal);
+        return name => (all is null ? account.FindInCatalog(name) : all.GetValueOrDefault(name)) is { } stream ? SettingsCodec.ConfigOf(stream) : null;
     }
+
+    private async Task<ApiError> RefuseUpdateAsync(string name, StreamConfig requested) =>
+        StreamRules.RefuseUpdate(name, requested, Limits, await LookUpAsync(requested));
 
     private async Task<object> UpdateAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
     {
-        if (!ApiJson.TryRead<StreamConfig>(body.Span, out var requested))
-        {
-            return ApiErrors.InvalidJson;
-        }
-
+        var requested = ApiJson.Read<StreamConfig>(body.Span);
         if (!stream.IsCapturing && !ChannelWishes.Captures(requested))
         {
             return ApiErrors.StreamUpdate($"the stream is a channel of NATS Streaming; \"{ChannelWishes.Capture}\": \"on\" in its metadata changes that");
@@ -196,8 +188,9 @@ internal sealed class StreamRequests(
 
         var current = ConfigOf(stream, requested);
         current = stream.IsCapturing ? current : current with { DenyDelete = false, DenyPurge = false };
-        var problem = StreamRules.Update(current, requested, Limits, await ReadConsumersAsync(stream, name: null), out var config);
-        if ((problem ?? await CheckStorageAsync(config) ?? await CheckOthersAsync(config)) is { } error)
+        var find = await LookUpAsync(requested);
+        var problem = StreamRules.Update(current, requested, Limits, await ReadConsumersAsync(stream, name: null), out var config, find);
+        if ((problem ?? await CheckStorageAsync(config)) is { } error)
         {
             return error;
         }
@@ -208,8 +201,7 @@ internal sealed class StreamRequests(
             return obstacle;
         }
 
-        config = config.Mirror is null ? config with { MirrorDirect = false } : await FollowOriginAsync(config);
-        var settings = SettingsCodec.ToSettings(config, stream.Channel, stream.Created) with { IsPromoted = isPromoted };
+        var settings = SettingsCodec.ToSettings(config, stream.Channel, stream.Created) with { IsPromoted = isPromoted, FirstSequence = stream.FirstSequence };
 
         // An unchanged configuration keeps its bytes, by which a cluster in the middle of an upgrade recognises it.
         var isSame = stream.IsCapturing && config.IsSameAs(SettingsCodec.ConfigOf(stream));
@@ -223,13 +215,8 @@ internal sealed class StreamRequests(
         return await DescribeAsync(change.Stream!, new StreamQuestion(FollowsChange: true));
     }
 
-    public async Task<object> DeleteAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
+    public async Task<object> DeleteAsync(StreamSettings stream)
     {
-        if (!ApiJson.IsEmpty(body.Span))
-        {
-            return ApiErrors.NotEmptyRequest;
-        }
-
         if (!stream.IsCapturing)
         {
             return ApiErrors.StreamMsgDeleteFailed("the stream is a channel of NATS Streaming, and is deleted by the server's administration");
@@ -254,8 +241,7 @@ internal sealed class StreamRequests(
     /// <summary>Moves a replica to another server. nats-server removes it even if no other server can take it; here it stays then.</summary>
     private async Task<object> RemovePeerAsync(StreamSettings stream, ReadOnlyMemory<byte> body) =>
         account.ServerCount == 1 ? ApiErrors.ClusterRequired
-        : !ApiJson.TryReadOptional<PeerRequest>(body.Span, out var request) ? ApiErrors.InvalidJson
-        : request.Named is null ? ApiErrors.BadRequest
+        : ApiJson.Read<PeerRequest>(body.Span) is not { Named: not null } request ? ApiErrors.BadRequest
         : await account.MoveAsync(stream.Name, request) ?? (object)new Done();
 
     /// <summary>Reads the configuration of the named consumer, or of all the stream's consumers if the name is null.</summary>
@@ -297,22 +283,14 @@ internal sealed class StreamRequests(
 
     private async Task<object> ListNamesAsync(ReadOnlyMemory<byte> body)
     {
-        if (!ApiJson.TryReadOptional<PageRequest>(body.Span, out var page))
-        {
-            return ApiErrors.InvalidJson;
-        }
-
+        var page = ApiJson.Read<PageRequest>(body.Span);
         var names = (await MatchAsync(page)).ConvertAll(static stream => stream.Name);
-        return new StreamNames(names.Count, page.Offset, PageRequest.MaxNames, [.. names.Skip(page.Offset).Take(PageRequest.MaxNames)]);
+        return new StreamNames(names.Count, page.OffsetIn(names.Count), PageRequest.MaxNames, [.. names.Skip(page.Offset).Take(PageRequest.MaxNames)]);
     }
 
     private async Task<object> ListAsync(ReadOnlyMemory<byte> body)
     {
-        if (!ApiJson.TryReadOptional<PageRequest>(body.Span, out var page))
-        {
-            return ApiErrors.InvalidJson;
-        }
-
+        var page = ApiJson.Read<PageRequest>(body.Span);
         var streams = await MatchAsync(page);
         var shown = streams.Skip(page.Offset).Take(PageRequest.MaxDetails).ToList();
         var led = replicas is null ? null : await replicas.InspectAsync(shown);
@@ -322,7 +300,7 @@ internal sealed class StreamRequests(
 
         // A single nats-server names no leader in lists, and tools would show it as a cluster.
         return new StreamList(
-            streams.Count, page.Offset, PageRequest.MaxDetails,
+            streams.Count, page.OffsetIn(streams.Count), PageRequest.MaxDetails,
             account.ServerCount > 1 ? infos : Array.ConvertAll(infos, static info => info with { Cluster = null }))
         {
             Missing = infos.Length == shown.Count ? null : [.. shown.Where((_, index) => answers[index] is null).Select(static stream => stream.Name)],
@@ -349,11 +327,7 @@ internal sealed class StreamRequests(
 
     private async Task<object> InspectAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
     {
-        if (!ApiJson.TryReadOptional<StreamInfoRequest>(body.Span, out var request))
-        {
-            return ApiErrors.InvalidJson;
-        }
-
+        var request = ApiJson.Read<StreamInfoRequest>(body.Span);
         var info = await DescribeAsync(stream, new StreamQuestion(request.SubjectsFilter, request.Offset, request.DeletedDetails));
         var origin = stream.Mirror?.Name ?? stream.Name;
         if (account.ServerCount > 1 && account.FindMirrors(origin).Any())
@@ -431,16 +405,7 @@ internal sealed class StreamRequests(
 
     private async Task<object> PurgeAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
     {
-        if (!ApiJson.TryReadOptional<PurgeRequest>(body.Span, out var request))
-        {
-            return ApiErrors.InvalidJson;
-        }
-
-        if (request.Check() is { } error)
-        {
-            return error;
-        }
-
+        var request = ApiJson.Read<PurgeRequest>(body.Span);
         switch (SettingsCodec.ConfigOf(stream))
         {
             case { Sealed: true }: return ApiErrors.StreamSealed;
@@ -454,21 +419,7 @@ internal sealed class StreamRequests(
 
     private async Task<object> GetAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
     {
-        if (body.IsEmpty)
-        {
-            return ApiErrors.BadRequest;
-        }
-
-        if (!ApiJson.TryRead<MessageGetRequest>(body.Span, out var request))
-        {
-            return ApiErrors.InvalidJson;
-        }
-
-        if (request.IsEmpty || request.HasConflict || request is not { Batch: 0, MaxBytes: 0, NewestOf: null })
-        {
-            return ApiErrors.BadRequest;
-        }
-
+        var request = ApiJson.Read<MessageGetRequest>(body.Span);
         return await ReadAsync(stream, request) is not { } message
             ? ApiErrors.NoMessageFound
             : new MessageGetResult(new MessageContent
@@ -490,16 +441,7 @@ internal sealed class StreamRequests(
 
     private async Task<object> EraseAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
     {
-        if (body.IsEmpty)
-        {
-            return ApiErrors.BadRequest;
-        }
-
-        if (!ApiJson.TryRead<MessageDeleteRequest>(body.Span, out var request))
-        {
-            return ApiErrors.InvalidJson;
-        }
-
+        var request = ApiJson.Read<MessageDeleteRequest>(body.Span);
         switch (SettingsCodec.ConfigOf(stream))
         {
             case { Sealed: true }: return ApiErrors.StreamSealed;

@@ -1,7 +1,5 @@
 using System.Text;
 using Bayou.Gateway.Protocol;
-using Bayou.Grains.Interfaces;
-using Bayou.Grains.Interfaces.Streams;
 using static Bayou.Gateway.JetStream.ApiErrors;
 
 namespace Bayou.Gateway.JetStream;
@@ -23,26 +21,25 @@ internal static class StreamRules
     /// Checks a new stream against the name in the request's subject, and gives the configuration to store if there is no error. An existing stream is no error
     /// if it has <see cref="StreamConfig.IsSameAs">the same configuration</see>; one with <see cref="SubjectNames.Overlap">overlapping subjects</see> is.
     /// </summary>
-    public static ApiError? Create(string name, StreamConfig requested, JetStreamLimits limits, out StreamConfig stored)
+    public static ApiError? Create(string name, StreamConfig requested, JetStreamLimits limits, out StreamConfig stored, StreamLookup? find = null)
     {
-        stored = WithDefaults(requested, limits);
-        return stored switch
+        var error = Check(requested, limits, find, out stored);
+        return requested switch
         {
-            _ when stored.Name != name => StreamMismatch,
-            _ when name.AsSpan().ContainsAny('/', '\\') => StreamNameContainsPathSeparators,
+            _ when requested.Name != name => StreamMismatch,
+            _ when SubjectNames.HasPathSeparator(name) => StreamNameContainsPathSeparators,
             { Sealed: true } => StreamInvalidConfig("stream configuration for create can not be sealed"),
             { MirrorDirect: true, Mirror: null } => StreamInvalidConfig("stream has no mirror but does have mirror direct"),
-            _ => CheckPedantic(requested, stored) ?? Check(stored, limits)
-                ?? (OriginRules.FindWrongSubject(stored) is { } problem ? StreamCreate(problem) : null)
-                ?? (FindWrongTransform(stored) is { } reason ? StreamCreate($"stream subject transform {reason}") : null),
+            _ => error ?? CheckPlacement(stored, limits) ?? CheckFilters(stored, find?.Invoke(name)),
         };
     }
 
     /// <summary>Checks an update of an existing stream. New limits must not conflict with its consumers, which are given by name.</summary>
     public static ApiError? Update(
-        StreamConfig current, StreamConfig requested, JetStreamLimits limits, IReadOnlyDictionary<string, ConsumerConfig> consumers, out StreamConfig stored)
+        StreamConfig current, StreamConfig requested, JetStreamLimits limits, IReadOnlyDictionary<string, ConsumerConfig> consumers, out StreamConfig stored,
+        StreamLookup? find = null)
     {
-        var changed = WithDefaults(requested, limits);
+        var error = Check(requested, limits, name => name == current.Name ? current : find?.Invoke(name), out var changed);
         stored = !changed.Sealed ? changed : changed with
         {
             MaxAge = TimeSpan.Zero,
@@ -51,41 +48,97 @@ internal static class StreamRules
             DenyPurge = true,
             AllowRollup = false,
         };
-        return changed.Name != current.Name ? StreamMismatch
-            : CheckPedantic(requested, changed) ?? Check(changed, limits)
+        return error
+            ?? (changed.Name != current.Name ? StreamMismatch : null)
+            ?? Invalid(FindForbiddenChange(current, changed))
             ?? (changed.Mirror is null || HasSameMirror(current, changed) ? null : StreamMirrorNotUpdatable)
-            ?? (FindForbiddenChange(current, changed) is { } reason ? StreamInvalidConfig(reason) : null)
-            ?? (OriginRules.FindWrongSubject(changed) is { } mistake ? StreamUpdate(mistake) : null)
-            ?? (FindWrongTransform(changed) is { } problem ? StreamUpdate($"stream configuration for subject transform {problem}") : null)
-            ?? (changed.ConsumerLimits != current.ConsumerLimits ? CheckConsumers(changed.ConsumerLimits, consumers) : null);
+            ?? Invalid(FeatureRules.FindForbiddenChange(current, changed))
+            ?? (HasNewLimit(current.ConsumerLimits, changed.ConsumerLimits) ? CheckConsumers(changed.ConsumerLimits, consumers) : null)
+            ?? CheckPlacement(changed, limits)
+            ?? (OriginRules.FindWrongFilter(changed) is { } mistake ? StreamUpdate(mistake) : null);
     }
+
+    /// <summary>The error for an update of a stream that does not exist. A fault of the request comes first.</summary>
+    public static ApiError RefuseUpdate(string name, StreamConfig requested, JetStreamLimits limits, StreamLookup find) =>
+        Check(requested, limits, find, out _) ?? (requested.Name != name ? StreamMismatch : StreamNotFound);
 
     /// <summary>
     /// Whether a create request only repeats the stored configuration. Programs repeat their request at each start, so what earlier versions stored
-    /// differently is ignored: compression, mirror direct, and the default window of a stream with sources.
+    /// differently is ignored: compression, mirror direct, the default window of a stream with sources, and values that are now normalised.
     /// </summary>
-    public static bool Repeats(StreamConfig requested, StreamConfig stored) => stored.IsSameAs(requested with
+    public static bool Repeats(StreamConfig requested, StreamConfig stored) => Normalise(stored).IsSameAs(Normalise(requested) with
     {
         Compression = stored.Compression,
         MirrorDirect = stored.MirrorDirect,
         DuplicateWindow = requested is { Sources: not null, DuplicateWindow.Ticks: 0 } ? stored.DuplicateWindow : requested.DuplicateWindow,
     });
 
-    /// <summary>Refuses a pedantic request whose values would be corrected.</summary>
-    private static ApiError? CheckPedantic(StreamConfig requested, StreamConfig settled) => requested switch
+    /// <summary>Fills in the defaults that nats-server shows.</summary>
+    public static StreamConfig WithDefaults(StreamConfig config, JetStreamLimits limits)
     {
-        { Pedantic: false } => null,
-        { MaxMessages: < -1 } => Pedantic("max_msgs must be set to -1"),
-        { MaxMessagesPerSubject: < -1 } => Pedantic("max_msgs_per_subject must be set to -1"),
-        { MaxBytes: < -1 } => Pedantic("max_bytes must be set to -1"),
-        { MaxMessageBytes: < -1 } => Pedantic("max_msg_size must be set to -1"),
-        { MaxConsumers: < -1 } => Pedantic("max_consumers must be set to -1"),
-        { DuplicateWindow.Ticks: 0 } when settled.DuplicateWindow > TimeSpan.Zero && settled.DuplicateWindow < DefaultDuplicateWindow => Pedantic(
-            settled.DuplicateWindow == requested.MaxAge
-                ? "duplicate window cannot be bigger than max age"
-                : "duplicate window limits are higher than current limits"),
-        _ => FeatureRules.CheckNeeds(requested),
+        var window = HasShortWindow(limits) ? limits.DuplicateWindow : DefaultDuplicateWindow;
+        config = Normalise(FeatureRules.WithNeeds(config)) with
+        {
+            Pedantic = false,
+            Subjects = config is { Subjects.Count: 0, Mirror: null, Sources: null } ? [config.Name] : config.Subjects,
+            Replicas = config.Replicas == 0 ? 1 : config.Replicas,
+            DuplicateWindow = config is not { DuplicateWindow.Ticks: 0, Mirror: null, Sources: null } ? config.DuplicateWindow
+                : config.MaxAge != TimeSpan.Zero && config.MaxAge < window ? config.MaxAge
+                : window,
+        };
+        return config with { Republish = StreamSubjectRules.CompleteRepublish(config) };
+    }
+
+    /// <summary>Gives "no limit" and "no placement" one spelling each.</summary>
+    private static StreamConfig Normalise(StreamConfig config) => config with
+    {
+        MaxMessages = config.MaxMessages > 0 ? config.MaxMessages : -1,
+        MaxMessagesPerSubject = config.MaxMessagesPerSubject > 0 ? config.MaxMessagesPerSubject : -1,
+        MaxBytes = config.MaxBytes > 0 ? config.MaxBytes : -1,
+        MaxMessageBytes = config.MaxMessageBytes > 0 ? config.MaxMessageBytes : -1,
+        MaxConsumers = config.MaxConsumers > 0 ? config.MaxConsumers : -1,
+        Placement = config.Placement is { Cluster: null, Tags: null, Preferred: null } ? null : config.Placement,
     };
+
+    private static ApiError? Check(StreamConfig requested, JetStreamLimits limits, StreamLookup? find, out StreamConfig config)
+    {
+        find ??= static _ => null;
+        config = WithDefaults(requested, limits);
+        config = config.Mirror is { } mirror && find(mirror.Name) is { } origin ? config with { MirrorDirect = origin.AllowDirect } : config;
+        return CheckTexts(config)
+            ?? CheckNumbers(requested, limits)
+            ?? Invalid(FindWrongWindow(config, limits) ?? FeatureRules.FindConflict(requested))
+            ?? OriginRules.Check(requested, find)
+            ?? StreamSubjectRules.Check(requested, config, find(config.Name))
+            ?? (config.Placement?.Preferred is null ? null : StreamInvalidConfig("preferred server not permitted in placement"));
+    }
+
+    /// <summary>A pedantic request is refused where a value would be corrected.</summary>
+    private static ApiError? CheckNumbers(StreamConfig requested, JetStreamLimits limits) => requested switch
+    {
+        { Replicas: > MaxReplicas } => StreamInvalidConfig($"maximum replicas is {MaxReplicas}"),
+        { Replicas: < 0 } => ReplicasCountCannotBeNegative,
+        { Pedantic: true, MaxMessages: < -1 } => Pedantic("max_msgs must be set to -1"),
+        { Pedantic: true, MaxMessagesPerSubject: < -1 } => Pedantic("max_msgs_per_subject must be set to -1"),
+        { Pedantic: true, MaxBytes: < -1 } => Pedantic("max_bytes must be set to -1"),
+        { Pedantic: true, MaxMessageBytes: < -1 } => Pedantic("max_msg_size must be set to -1"),
+        { Pedantic: true, MaxConsumers: < -1 } => Pedantic("max_consumers must be set to -1"),
+        { MaxAge.Ticks: < 0 } => StreamInvalidConfig("max age can not be negative"),
+        { MaxAge.Ticks: > 0 } when requested.MaxAge < ShortestTime => StreamInvalidConfig("max age needs to be >= 100ms"),
+        not { Pedantic: true, DuplicateWindow.Ticks: 0, Mirror: null, Sources: null } => null,
+        _ when HasShortWindow(limits) => Pedantic("duplicate window limits are higher than current limits"),
+        { MaxAge.Ticks: > 0 } when requested.MaxAge < DefaultDuplicateWindow => Pedantic("duplicate window cannot be bigger than max age"),
+        _ => null,
+    };
+
+    /// <summary>nats-server sees that a name is taken before it looks at filters.</summary>
+    private static ApiError? CheckFilters(StreamConfig config, StreamConfig? existing) => OriginRules.FindWrongFilter(config) is not { } problem ? null
+        : existing is not null && OriginRules.FindWrongFilter(existing) is null ? StreamNameExist
+        : StreamCreate(problem);
+
+    private static bool HasShortWindow(JetStreamLimits limits) => limits.DuplicateWindow > TimeSpan.Zero && limits.DuplicateWindow < DefaultDuplicateWindow;
+
+    private static ApiError? Invalid(string? reason) => reason is null ? null : StreamInvalidConfig(reason);
 
     private static string? FindForbiddenChange(StreamConfig current, StreamConfig changed) => changed switch
     {
@@ -95,8 +148,12 @@ internal static class StreamRules
         { Sealed: false } when current.Sealed => "stream configuration update can not unseal a sealed stream",
         { DenyDelete: false } when current.DenyDelete => "stream configuration update can not cancel deny message deletes",
         { DenyPurge: false } when current.DenyPurge => "stream configuration update can not cancel deny purge",
-        _ => FeatureRules.FindForbiddenChange(current, changed),
+        _ => null,
     };
+
+    private static bool HasNewLimit(ConsumerLimits current, ConsumerLimits changed) =>
+        (changed.MaxAckPending > 0 && changed.MaxAckPending != current.MaxAckPending)
+        || (changed.InactiveThreshold > TimeSpan.Zero && changed.InactiveThreshold != current.InactiveThreshold);
 
     private static ApiError? CheckConsumers(ConsumerLimits limits, IReadOnlyDictionary<string, ConsumerConfig> consumers)
     {
@@ -104,40 +161,9 @@ internal static class StreamRules
         return string.Join(", ", beyond) is { Length: > 0 } names ? StreamUpdate($"change to limits violates consumers: {names}") : null;
     }
 
-    /// <summary>Fills in the defaults that nats-server shows.</summary>
-    public static StreamConfig WithDefaults(StreamConfig config, JetStreamLimits limits)
-    {
-        var longest = limits.DuplicateWindow;
-        var window = longest > TimeSpan.Zero && longest < DefaultDuplicateWindow ? longest : DefaultDuplicateWindow;
-        return FeatureRules.WithNeeds(config) with
-        {
-            Pedantic = false,
-            Subjects = config is { Subjects.Count: 0, Mirror: null, Sources: null } ? [config.Name] : config.Subjects,
-            Republish = config.Republish is { Source: "" } all ? all with { Source = ChannelPattern.All } : config.Republish,
-            Replicas = config.Replicas == 0 ? 1 : config.Replicas,
-            MaxMessages = config.MaxMessages == 0 ? -1 : config.MaxMessages,
-            MaxMessagesPerSubject = config.MaxMessagesPerSubject == 0 ? -1 : config.MaxMessagesPerSubject,
-            MaxBytes = config.MaxBytes == 0 ? -1 : config.MaxBytes,
-            MaxMessageBytes = config.MaxMessageBytes == 0 ? -1 : config.MaxMessageBytes,
-            MaxConsumers = config.MaxConsumers == 0 ? -1 : config.MaxConsumers,
-            DuplicateWindow = config.DuplicateWindow != TimeSpan.Zero || config is not { Mirror: null, Sources: null } ? config.DuplicateWindow
-                : config.MaxAge != TimeSpan.Zero && config.MaxAge < window ? config.MaxAge
-                : window,
-        };
-    }
-
-    private static ApiError? Check(StreamConfig config, JetStreamLimits limits) =>
-        CheckTexts(config)
-        ?? (config.Replicas < 0 ? ReplicasCountCannotBeNegative : null)
-        ?? (FindWrongLimit(config, limits) is { } limit ? StreamInvalidConfig(limit) : null)
-        ?? FeatureRules.Check(config)
-        ?? OriginRules.Check(config)
-        ?? ((FindWrongSubject(config) ?? FindWrongRepublish(config)) is { } reason ? StreamInvalidConfig(reason) : null)
-        ?? CheckPlacement(config, limits);
-
     private static ApiError? CheckTexts(StreamConfig config) => config switch
     {
-        _ when !SubjectNames.IsName(config.Name) => StreamInvalidConfig("stream name is required and can not contain '.', '*', '>'"),
+        _ when !SubjectNames.IsName(config.Name) => StreamInvalidConfig($"stream name is required and can not contain {SubjectNames.Forbidden}"),
         _ when Encoding.UTF8.GetByteCount(config.Name) > SubjectNames.MaxNameBytes =>
             StreamInvalidConfig($"stream name is too long, maximum allowed is {SubjectNames.MaxNameBytes}"),
         _ when Encoding.UTF8.GetByteCount(config.Description ?? "") > MaxDescriptionBytes =>
@@ -150,69 +176,25 @@ internal static class StreamRules
     /// <summary>Checks replicas and placement. A single server stores a placement and ignores it, as nats-server does.</summary>
     private static ApiError? CheckPlacement(StreamConfig config, JetStreamLimits limits) => config switch
     {
-        { Placement.Preferred: not null } => StreamInvalidConfig("preferred server not permitted in placement"),
         { Replicas: > 1 } when limits.MaxReplicas == 1 => StreamReplicasNotSupported,
         _ when config.Replicas > limits.MaxReplicas => ClusterNoPeers,
         { Placement.Cluster: { } cluster } when limits.MaxReplicas > 1 && cluster != limits.ClusterName => ClusterNoPeers,
         _ => null,
     };
 
-    private static string? FindWrongLimit(StreamConfig config, JetStreamLimits limits) => config switch
+    private static string? FindWrongWindow(StreamConfig config, JetStreamLimits limits) => config switch
     {
-        { Replicas: > MaxReplicas } => $"maximum replicas is {MaxReplicas}",
-        _ when config.MaxAge > TimeSpan.Zero && config.MaxAge < ShortestTime => "max age needs to be >= 100ms",
         _ when config.DuplicateWindow < TimeSpan.Zero => "duplicates window can not be negative",
         _ when config.MaxAge != TimeSpan.Zero && config.DuplicateWindow > config.MaxAge => "duplicates window can not be larger then max age",
         _ when limits.DuplicateWindow > TimeSpan.Zero && config.DuplicateWindow > limits.DuplicateWindow =>
             $"duplicates window can not be larger then server limit of {GoFormat.Duration(limits.DuplicateWindow)}",
         _ when config.DuplicateWindow < ShortestTime && config.DuplicateWindow != TimeSpan.Zero => "duplicates window needs to be >= 100ms",
-        { DenyPurge: true, AllowRollup: true } => "roll-ups require the purge permission",
-        { DiscardNewPerSubject: true, Discard: DiscardPolicy.Old } => "discard new per subject requires discard new policy to be set",
-        { DiscardNewPerSubject: true, MaxMessagesPerSubject: <= 0 } => "discard new per subject requires max msgs per subject > 0",
         _ => null,
     };
 
     private static bool HasSameMirror(StreamConfig one, StreamConfig other) =>
         new StreamConfig { Mirror = one.Mirror }.IsSameAs(new StreamConfig { Mirror = other.Mirror });
-
-    private static string? FindWrongRepublish(StreamConfig config) => config.Republish switch
-    {
-        null or { Destination: "" } => null,
-        { } republish when SubjectNames.Overlap(config.Subjects, [republish.Destination]) => "stream configuration for republish destination forms a cycle",
-        { } republish when SubjectTransform.Parse(republish.Source, republish.Destination, out _) is not null =>
-            $"stream configuration for republish with transform from '{republish.Source}' to '{republish.Destination}' not valid",
-        _ => null,
-    };
-
-    private static string? FindWrongTransform(StreamConfig config) =>
-        config.SubjectTransform is { Destination.Length: > 0 } transform
-        && SubjectTransform.Parse(transform.Source, transform.Destination, out _) is { } problem
-            ? $"from '{transform.Source}' to '{transform.Destination}': {problem}"
-            : null;
-
-    private static string? FindWrongSubject(StreamConfig config)
-    {
-        var subjects = config.Subjects;
-        return subjects.Select(subject => FindWrong(subject, config)).FirstOrDefault(static reason => reason is not null)
-            ?? (subjects.Distinct(StringComparer.Ordinal).Count() < subjects.Count ? "duplicate subjects detected" : null)
-            ?? (SubjectNames.FindOverlap(subjects) is var (one, other) ? $"subject \"{one}\" overlaps with \"{other}\"" : null);
-    }
-
-    /// <summary>Checks one subject of a stream. A stream that stored and acknowledged API or system traffic would answer itself.</summary>
-    private static string? FindWrong(string subject, StreamConfig config)
-    {
-        return subject switch
-        {
-            _ when !SubjectNames.IsSubject(subject) => "invalid subject",
-            ">" when !config.NoAck => "capturing all subjects requires no-ack to be true",
-            ">" when config.Replicas != 1 => "capturing all subjects requires replicas of 1",
-            _ when config.NoAck => null,
-            _ when IsWithin("$JSC.>") || (IsWithin("$JS.>") && !IsWithin("$JS.EVENT.>")) || SubjectNames.Overlap([subject], [ApiSubject.Prefix + ">"]) =>
-                "subjects that overlap with jetstream api require no-ack to be true",
-            _ when IsWithin("$SYS.>") && !IsWithin("$SYS.ACCOUNT.>") => "subjects that overlap with system api require no-ack to be true",
-            _ => null,
-        };
-
-        bool IsWithin(string pattern) => ChannelPattern.Matches(pattern, subject);
-    }
 }
+
+/// <summary>The stored configuration of a stream of the same account; null if there is no such stream.</summary>
+internal delegate StreamConfig? StreamLookup(string name);

@@ -12,10 +12,15 @@ internal static class SubjectNames
     /// <summary>Longest name of a stream or a consumer, in bytes.</summary>
     public const int MaxNameBytes = 255;
 
-    private static readonly SearchValues<char> NotInNames = SearchValues.Create(" \t\r\n\f.*>");
+    /// <summary>The characters that a name cannot have, as errors list them.</summary>
+    public const string Forbidden = @"'.', '*', '>', '\', '/'";
 
-    /// <summary>Whether the name can be one token of a subject.</summary>
+    private static readonly SearchValues<char> NotInNames = SearchValues.Create(" \t\r\n\f.*>\\/");
+
+    /// <summary>Whether the name can be one token of a subject, and the name of a folder in a backup.</summary>
     public static bool IsName(string name) => name.Length > 0 && !name.AsSpan().ContainsAny(NotInNames);
+
+    public static bool HasPathSeparator(string? name) => name.AsSpan().ContainsAny('/', '\\');
 
     public static bool IsSubject(string subject) => SubjectRules.IsValid(Encoding.UTF8.GetBytes(subject));
 
@@ -25,22 +30,9 @@ internal static class SubjectNames
     public static bool Overlap(IReadOnlyList<string> some, IReadOnlyList<string> others) =>
         some.Any(one => others.Any(other => ChannelPattern.Overlap(one, other)));
 
-    /// <summary>The first two subjects of a list that overlap; null if none do.</summary>
-    public static (string One, string Other)? FindOverlap(IReadOnlyList<string> subjects)
-    {
-        for (var i = 0; i < subjects.Count; i++)
-        {
-            for (var j = i + 1; j < subjects.Count; j++)
-            {
-                if (ChannelPattern.Overlap(subjects[i], subjects[j]))
-                {
-                    return (subjects[i], subjects[j]);
-                }
-            }
-        }
-
-        return null;
-    }
+    /// <summary>Whether another filter of a list matches all that the one at an index does.</summary>
+    public static bool IsCovered(IReadOnlyList<string> filters, int index) => filters
+        .Where((other, place) => place != index && ChannelPattern.Overlap(other, filters[index]) && ChannelPattern.Matches(other, filters[index])).Any();
 
     /// <summary>Bytes of all keys and values.</summary>
     public static int CountBytes(IReadOnlyDictionary<string, string>? metadata) =>

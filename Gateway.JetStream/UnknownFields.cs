@@ -1,6 +1,5 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Bayou.Gateway.JetStream.Backups;
 
 namespace Bayou.Gateway.JetStream;
 
@@ -10,45 +9,20 @@ namespace Bayou.Gateway.JetStream;
 /// </summary>
 internal static class UnknownFields
 {
-    /// <summary>The error for the first unknown field of a request; null if there is none. A malformed body is left to the request's handler.</summary>
-    public static ApiError? Check(ApiOperation operation, byte[] body)
+    /// <summary>The error for the first unknown field of a request; null if there is none.</summary>
+    /// <exception cref="JsonException">The body is malformed.</exception>
+    public static ApiError? Check(Type type, ReadOnlyMemory<byte> body)
     {
-        if (TypeOf(operation) is not { } type || body.Length == 0)
-        {
-            return null;
-        }
-
         try
         {
             using var request = JsonDocument.Parse(body);
             return Find(request.RootElement, type) is { } name ? ApiErrors.InvalidJsonBecause($"json: unknown field \"{name}\"") : null;
         }
-        catch (JsonException)
-        {
-            return null;
-        }
         catch (InvalidOperationException)
         {
-            // The name of a field is not UTF-8, or has half of a surrogate pair.
-            return ApiErrors.InvalidJson;
+            return ApiErrors.InvalidJsonBecause("the name of a field is not UTF-8, or has half of a surrogate pair");
         }
     }
-
-    private static Type? TypeOf(ApiOperation operation) => operation switch
-    {
-        ApiOperation.StreamCreate or ApiOperation.StreamUpdate => typeof(StreamConfig),
-        ApiOperation.StreamInfo => typeof(StreamInfoRequest),
-        ApiOperation.StreamNames or ApiOperation.StreamList or ApiOperation.ConsumerNames or ApiOperation.ConsumerList => typeof(PageRequest),
-        ApiOperation.StreamPurge => typeof(PurgeRequest),
-        ApiOperation.StreamMsgGet => typeof(MessageGetRequest),
-        ApiOperation.StreamMsgDelete => typeof(MessageDeleteRequest),
-        ApiOperation.StreamSnapshot => typeof(SnapshotRequest),
-        ApiOperation.StreamLeaderStepdown or ApiOperation.ConsumerLeaderStepdown => typeof(StepDownRequest),
-        ApiOperation.ConsumerCreate or ApiOperation.ConsumerDurableCreate => typeof(ConsumerCreateRequest),
-        ApiOperation.StreamRemovePeer or ApiOperation.StreamEvacuatePeer => typeof(PeerRequest),
-        ApiOperation.ConsumerPause => typeof(PauseRequest),
-        _ => null,
-    };
 
     private static string? Find(JsonElement value, Type type) => (value.ValueKind, ApiJson.Default.GetTypeInfo(type)) switch
     {

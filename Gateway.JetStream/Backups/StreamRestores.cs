@@ -164,19 +164,19 @@ internal sealed partial class StreamRestores(
 
     private async Task<(RestoreRequest Request, StreamConfig Config, ApiError? Error)> CheckAsync(string name, ReadOnlyMemory<byte> body)
     {
-        if (ApiJson.IsEmpty(body.Span))
-        {
-            return (new(), new(), ApiErrors.BadRequest);
-        }
+        var request = ApiJson.Read<RestoreRequest>(body.Span);
 
-        if (!ApiJson.TryRead<RestoreRequest>(body.Span, out var request))
+        // Updates can give a stream what a new one must not have: a seal, and the flag that a promoted mirror keeps.
+        var settled = request.Config with
         {
-            return (new(), new(), ApiErrors.InvalidJson);
-        }
+            Name = request.Config.Name is { Length: > 0 } given ? given : name,
+            Sealed = false,
+            MirrorDirect = request.Config is { MirrorDirect: true, Mirror: not null },
+        };
 
-        // The rules refuse a new stream that is sealed, but a restored stream may be sealed, so it is checked without that flag.
-        var settled = request.Config with { Name = request.Config.Name is { Length: > 0 } given ? given : name, Sealed = false };
-        var (config, error) = await streams.SettleAsync(name, settled);
+        // The backup may be of a version that took more subjects and transforms.
+        var former = settled with { Subjects = [.. settled.Subjects.Where(static subject => !StreamSubjectRules.CapturesApi(subject))] };
+        var (config, error) = await streams.SettleAsync(name, settled, former);
         config = config with { Sealed = request.Config.Sealed };
         error ??= await streams.FindAsync(name) is not null ? ApiErrors.StreamNameExistRestoreFailed
             : _restores.Count >= MaxUnderWay ? ApiErrors.InsufficientResources

@@ -73,19 +73,14 @@ internal sealed class StreamSnapshots(
 
     private async Task<(SnapshotRequest Request, StreamSettings? Stream, ApiError? Error)> CheckAsync(string name, ReadOnlyMemory<byte> body)
     {
-        if (ApiJson.IsEmpty(body.Span))
-        {
-            return (new(), null, ApiErrors.BadRequest);
-        }
-
         if (await streams.FindAsync(name) is not { } stream)
         {
             return (new(), null, ApiErrors.StreamNotFound);
         }
 
-        return !ApiJson.TryRead<SnapshotRequest>(body.Span, out var request) ? (new(), null, ApiErrors.InvalidJson)
-            : !SubjectNames.IsSubject(request.DeliverSubject) || !SubjectNames.IsLiteral(request.DeliverSubject)
-                ? (request, null, ApiErrors.SnapshotDeliverSubjectInvalid)
+        var request = ApiJson.Read<SnapshotRequest>(body.Span);
+        return !SubjectNames.IsSubject(request.DeliverSubject) || !SubjectNames.IsLiteral(request.DeliverSubject)
+            ? (request, null, ApiErrors.SnapshotDeliverSubjectInvalid)
             : (request, stream, null);
     }
 

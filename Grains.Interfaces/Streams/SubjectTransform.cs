@@ -38,7 +38,7 @@ public sealed class SubjectTransform
         var tokens = new TransformToken[destinations.Length];
         for (var i = 0; i < tokens.Length; i++)
         {
-            if (TransformToken.Parse(destinations[i], wildcardCount, out tokens[i]) is { } problem)
+            if (TransformToken.Parse(destinations[i], wildcardCount, hasRest: sources[^1] == ">", out tokens[i]) is { } problem)
             {
                 return $"invalid mapping destination: {problem}";
             }

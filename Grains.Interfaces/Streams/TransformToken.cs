@@ -53,12 +53,12 @@ internal readonly struct TransformToken
     public bool IsRecent => _function is Function.Partition or Function.Random && _wildcards.Length == 0;
 
     /// <summary>Parses a token; returns the error, or null.</summary>
-    public static string? Parse(string token, int wildcardCount, out TransformToken parsed)
+    public static string? Parse(string token, int wildcardCount, bool hasRest, out TransformToken parsed)
     {
         parsed = new TransformToken(Function.Literal, [], 0, token);
         if (token is ['$', ..] && int.TryParse(token.AsSpan(1), CultureInfo.InvariantCulture, out _))
         {
-            return Parse(token, Function.Wildcard, [token[1..]], wildcardCount, ref parsed);
+            return Parse(token, Function.Wildcard, [token[1..]], wildcardCount, hasRest, ref parsed);
         }
 
         if (token is not ['{', '{', _, .., '}', '}'])
@@ -69,7 +69,7 @@ internal readonly struct TransformToken
         var call = token.AsSpan()[2..^2].Trim();
         var open = call.IndexOf('(');
         return open > 0 && call[^1] == ')' && FindFunction(call[..open].TrimEnd()) is { } function
-            ? Parse(token, function, call[(open + 1)..^1].ToString().Split(','), wildcardCount, ref parsed)
+            ? Parse(token, function, call[(open + 1)..^1].ToString().Split(','), wildcardCount, hasRest, ref parsed)
             : $"unknown function in {token}";
     }
 
@@ -136,7 +136,7 @@ internal readonly struct TransformToken
         _ => null,
     };
 
-    private static string? Parse(string token, Function function, string[] arguments, int wildcardCount, ref TransformToken parsed)
+    private static string? Parse(string token, Function function, string[] arguments, int wildcardCount, bool hasRest, ref TransformToken parsed)
     {
         var (least, most) = function switch { Function.Wildcard or Function.Random => (1, 1), Function.Partition => (1, int.MaxValue), _ => (2, 2) };
         if (arguments.Length < least || arguments is [""] || arguments.Length > most)
@@ -159,7 +159,7 @@ internal readonly struct TransformToken
         {
             if (wildcard < 1 || wildcard > wildcardCount)
             {
-                return wildcardCount == 0 ? $"{OutOfRange} in {token}" : $"{OutOfRange} in {token}: [{wildcard}]";
+                return wildcardCount == 0 && !hasRest ? $"{OutOfRange} in {token}" : $"{OutOfRange} in {token}: [{wildcard}]";
             }
         }
 

@@ -19,6 +19,9 @@ internal static class FuzzCommand
         root.Subcommands.Add(Create("requests", "Send requests with extreme values, let time pass, and restart", new RequestFuzzer()));
         root.Subcommands.Add(Create("retention", "Compare work queues and interest streams with a model", new RetentionModel()));
         root.Subcommands.Add(Create("sequences", "Compare publishes, pulls and acks with BAYOU_NATS_SERVER", Comparison.Live(SequenceScript.PlayAsync)));
+        root.Subcommands.Add(Create("settings", "Compare odd settings with BAYOU_NATS_SERVER", Comparison.Live(SettingsScript.PlayAsync)));
+        root.Subcommands.Add(new Command("record", "Record the answers of BAYOU_NATS_SERVER for the quick form"));
+        root.Subcommands[^1].SetAction(static _ => Recordings.WriteAsync());
         return root.Parse(args).InvokeAsync();
     }
 

@@ -33,6 +33,12 @@ internal sealed record Difference(IReadOnlyList<Step> Steps, JsonArray Answers, 
 
     public bool HasSent(string text) => Request.Body.Contains(text, StringComparison.Ordinal);
 
+    public bool TheySay(string text) => TheirError.Contains(text, StringComparison.Ordinal);
+
+    public bool WeSay(string text) => OurError.Contains(text, StringComparison.Ordinal);
+
+    public bool BothSay(string text) => TheySay(text) && WeSay(text);
+
     public override string ToString() => Finding.Show($"{Path}: nats-server {Theirs ?? "nothing"}, Bayou {Ours ?? "nothing"}");
 
     private static string ErrorOf(JsonArray answers) =>

@@ -13,9 +13,6 @@ namespace Bayou.Fuzz.Requests;
 /// <summary>The fuzzer really sends every subject, field and header that the server knows. A new one fails here until the fuzzer has learned it.</summary>
 public sealed partial class VocabularyTests
 {
-    private static readonly string Repository =
-        typeof(VocabularyTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static attribute => attribute.Key == "Repository").Value!;
-
     private static readonly (string Subject, Type Body)[] BodyTypes =
     [
         ("STREAM.CREATE", typeof(StreamConfig)), ("STREAM.UPDATE", typeof(StreamConfig)), ("STREAM.INFO", typeof(StreamInfoRequest)),
@@ -94,7 +91,7 @@ public sealed partial class VocabularyTests
     }
 
     private static IEnumerable<string> Sources(string name) =>
-        from project in Directory.EnumerateDirectories(Repository, "G*")
+        from project in Directory.EnumerateDirectories(Repository.Root, "G*")
         from file in Directory.EnumerateFiles(project, name, SearchOption.AllDirectories)
         where !file.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal)
         select File.ReadAllText(file);

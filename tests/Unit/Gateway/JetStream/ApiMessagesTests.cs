@@ -37,7 +37,7 @@ public sealed class ApiMessagesTests
     [Theory]
     [InlineData("2024-01-01T01:02:03.1234567+01:00", "2024-01-01T00:02:03.1234567Z")]
     [InlineData("2024-01-01T00:00:00.123456700Z", "2024-01-01T00:00:00.1234567Z")]
-    [InlineData("2024-01-01T00:00:00.123456701Z", "2024-01-01T00:00:00.1234568Z")]
+    [InlineData("2024-01-01T00:00:00.123456701Z", "2024-01-01T00:00:00.123456701Z")]
     [InlineData("2024-01-01T00:00:00Z", "2024-01-01T00:00:00Z")]
     [InlineData("2024-01-01T00:00:00", null)]
     [InlineData("2024-01-01", null)]
@@ -74,7 +74,7 @@ public sealed class ApiMessagesTests
     [InlineData("""{"next_by_subj":"a","last_by_subj":"a"}""", true)]
     public void Get_AsksForOneMessage(string body, bool isRefused)
     {
-        Assert.True(ApiJson.TryReadOptional<MessageGetRequest>(Encoding.UTF8.GetBytes(body), out var request));
+        var request = ApiJson.Read<MessageGetRequest>(Encoding.UTF8.GetBytes(body));
         Assert.Equal(isRefused, request.IsEmpty || request.HasConflict);
     }
 

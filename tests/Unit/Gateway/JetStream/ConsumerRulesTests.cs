@@ -29,8 +29,8 @@ public sealed class ConsumerRulesTests
     [Theory]
     [InlineData("\"ack_policy\":\"none\"", """{"ack_policy":"none","ack_wait":null,"max_ack_pending":null}""")]
     [InlineData("\"ack_policy\":\"all\"", """{"ack_policy":"all"}""")]
-    [InlineData("\"max_waiting\":-1", "400/10087 consumer max waiting needs to be positive")]
-    [InlineData("\"max_ack_pending\":-1,\"max_deliver\":-5", """{"max_deliver":-5,"max_ack_pending":-1}""")]
+    [InlineData("\"max_waiting\":-1", "{}")]
+    [InlineData("\"max_ack_pending\":-1,\"max_deliver\":-5", """{"max_ack_pending":-1}""")]
     [InlineData("\"max_ack_pending\":5000000000,\"max_deliver\":5000000000", """{"max_deliver":5000000000,"max_ack_pending":5000000000}""")]
     [InlineData("\"max_deliver\":5,\"backoff\":[1000000000,2000000000]", """{"ack_wait":1000000000,"max_deliver":5,"backoff":[1000000000,2000000000]}""")]
     [InlineData("\"max_deliver\":1,\"backoff\":[1000000000,2000000000]", "400/10116 max deliver is required to be > length of backoff values")]
@@ -52,10 +52,10 @@ public sealed class ConsumerRulesTests
     [InlineData("\"rate_limit_bps\":5", "400/10086 consumer in pull mode can not have rate limit set")]
     [InlineData("\"idle_heartbeat\":1000000000", "400/10088 consumer idle heartbeat requires a push based consumer")]
     [InlineData("\"flow_control\":true", "400/10089 consumer flow control requires a push based consumer")]
-    [InlineData("\"max_batch\":-1", "400/10114 consumer max request batch needs to be > 0")]
+    [InlineData("\"max_batch\":-1", "{}")]
     [InlineData("\"max_expires\":1", "400/10115 consumer max request expires needs to be >= 1ms")]
     [InlineData("\"num_replicas\":-1", "400/10133 replicas count cannot be negative")]
-    [InlineData("\"num_replicas\":2", "500/10074 replicas > 1 not supported in non-clustered mode")]
+    [InlineData("\"num_replicas\":2", "400/10126 consumer config replica count exceeds parent stream")]
     [InlineData("\"filter_subject\":\"a\",\"filter_subjects\":[\"b\"]", "400/10136 consumer cannot have both FilterSubject and FilterSubjects specified")]
     [InlineData("\"filter_subject\":\"a..b\"", "500/10052 invalid subject")]
     [InlineData("\"filter_subjects\":[\"\"]", "400/10139 consumer filter in FilterSubjects cannot be empty")]
@@ -108,7 +108,7 @@ public sealed class ConsumerRulesTests
     }
 
     [Theory]
-    [InlineData("\"ack_policy\":\"none\"", "400/10084 consumer in pull mode requires ack policy")]
+    [InlineData("\"ack_policy\":\"none\"", "400/10084 consumer in pull mode requires explicit ack policy on workqueue stream")]
     [InlineData("\"ack_policy\":\"all\"", "400/10098 workqueue stream requires explicit ack")]
     [InlineData("\"deliver_policy\":\"new\",\"filter_subject\":\"a.c\"", "400/10101 consumer must be deliver all on workqueue stream")]
     [InlineData("", "400/10099 multiple non-filtered consumers not allowed on workqueue stream")]
@@ -166,6 +166,30 @@ public sealed class ConsumerRulesTests
         Assert.Equal(ApiErrors.ConsumerAlreadyExists, Settle(Orders, consumers, "\"max_ack_pending\":3", out _, ConsumerAction.Create));
         Assert.Null(Settle(Orders, consumers, "\"max_ack_pending\":3", out _, ConsumerAction.Update));
         Assert.Null(Settle(Orders, consumers, "\"max_ack_pending\":3", out _));
+    }
+
+    [Fact]
+    public void WhatAnEarlierVersionStored_CanBeRepeatedAndUpdated()
+    {
+        const string Fields = """
+            "max_deliver":-5,"idle_heartbeat":-100,"deliver_policy":"by_start_time","opt_start_time":"2024-01-01T00:00:00.123456701Z"
+            """;
+        Assert.Null(Settle(Orders, NoConsumers, Fields, out var stored));
+        var consumers = new Dictionary<string, ConsumerConfig>
+        {
+            ["D"] = stored with { Name = null, MaxDeliveries = -5, IdleHeartbeat = TimeSpan.FromTicks(-1), StartTime = new(stored.StartTime!.Value.Time) },
+        };
+
+        Assert.Null(Settle(Orders, consumers, Fields, out _, ConsumerAction.Create));
+        Assert.Null(Settle(Orders, consumers, Fields + ",\"max_ack_pending\":3", out _, ConsumerAction.Update));
+    }
+
+    [Fact]
+    public void UpdateWithoutTheDurableName_DoesNotLetTheConsumerExpire()
+    {
+        Assert.Null(Settle(Orders, NoConsumers, "", out var stored));
+        Assert.Null(Settle(Orders, new Dictionary<string, ConsumerConfig> { ["D"] = stored }, "\"durable_name\":null", out var updated));
+        Assert.Equal(TimeSpan.Zero, updated.InactiveThreshold);
     }
 
     private static StreamConfig StreamOf(string fields)

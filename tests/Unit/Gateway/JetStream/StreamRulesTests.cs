@@ -25,11 +25,10 @@ public sealed class StreamRulesTests
 
     [Theory]
     [InlineData("", "{}")]
-    [InlineData("\"max_msgs\":0,\"max_bytes\":-5,\"max_consumers\":-7,\"max_msg_size\":-9,\"max_msgs_per_subject\":-3",
-        """{"max_consumers":-7,"max_bytes":-5,"max_msgs_per_subject":-3,"max_msg_size":-9}""")]
+    [InlineData("\"max_msgs\":0,\"max_bytes\":-5,\"max_consumers\":-7,\"max_msg_size\":-9,\"max_msgs_per_subject\":-3", "{}")]
     [InlineData("\"max_age\":1", "500/10052 max age needs to be >= 100ms")]
     [InlineData("\"max_age\":100000000", """{"max_age":100000000,"duplicate_window":100000000}""")]
-    [InlineData("\"max_age\":-1", "500/10052 duplicates window can not be negative")]
+    [InlineData("\"max_age\":-1", "500/10052 max age can not be negative")]
     [InlineData("\"max_age\":1000000000,\"duplicate_window\":2000000000", "500/10052 duplicates window can not be larger then max age")]
     [InlineData("\"duplicate_window\":-1", "500/10052 duplicates window can not be negative")]
     [InlineData("\"duplicate_window\":1", "500/10052 duplicates window needs to be >= 100ms")]
@@ -48,7 +47,7 @@ public sealed class StreamRulesTests
     [InlineData("\"first_seq\":100,\"storage\":\"memory\"", """{"storage":"memory","first_seq":100}""")]
     [InlineData("\"subject_transform\":{\"src\":\"S\",\"dest\":\"T\"}", """{"subject_transform":{"src":"S","dest":"T"}}""")]
     [InlineData("\"subject_transform\":{\"src\":\"S\",\"dest\":\"$1\"}",
-        "500/10049 stream subject transform from 'S' to '$1': invalid mapping destination: wildcard index out of range in $1")]
+        "400/10156 stream transform: invalid mapping destination: wildcard index out of range in $1")]
     [InlineData("\"metadata\":{\"b\":\"2\",\"a\":null}", """{"metadata":{"a":"","b":"2"}}""")]
     [InlineData("\"metadata\":{},\"subjects\":[],\"description\":\"\"", "{}")]
     [InlineData("\"consumer_limits\":{\"max_ack_pending\":7}", """{"consumer_limits":{"max_ack_pending":7}}""")]
@@ -68,7 +67,7 @@ public sealed class StreamRulesTests
     [InlineData("""[null]""", "invalid subject")]
     [InlineData("""["a..b"]""", "invalid subject")]
     [InlineData("""["a b"]""", "invalid subject")]
-    [InlineData("""["a","a"]""", "duplicate subjects detected")]
+    [InlineData("""["a","a"]""", "subject \"a\" overlaps with \"a\"")]
     [InlineData("""["a.*","a.b"]""", "subject \"a.*\" overlaps with \"a.b\"")]
     [InlineData("""["x","a.b","*.b"]""", "subject \"a.b\" overlaps with \"*.b\"")]
     [InlineData("""[">"]""", "capturing all subjects requires no-ack to be true")]
@@ -111,8 +110,8 @@ public sealed class StreamRulesTests
     [InlineData("S", "T", "400/10056 stream name in subject does not match request")]
     [InlineData("x/y", "x/y", "400/10128 Stream name can not contain path separators")]
     [InlineData("x\\y", "x\\y", "400/10128 Stream name can not contain path separators")]
-    [InlineData("a*b", "a*b", "500/10052 stream name is required and can not contain '.', '*', '>'")]
-    [InlineData("", "", "500/10052 stream name is required and can not contain '.', '*', '>'")]
+    [InlineData("a*b", "a*b", "500/10052 stream name is required and can not contain '.', '*', '>', '\\', '/'")]
+    [InlineData("", "", "500/10052 stream name is required and can not contain '.', '*', '>', '\\', '/'")]
     public void Name_IsATokenAndThatOfTheSubject(string subject, string name, string expected) =>
         Assert.Equal(expected, Show(StreamRules.Create(subject, new StreamConfig { Name = name }, Alone, out var stored), stored, Usual));
 
@@ -127,7 +126,7 @@ public sealed class StreamRulesTests
         Assert.Equal("500/10052 stream metadata exceeds maximum size of 131072 bytes", Create($"\"metadata\":{{\"a\":\"{new string('x', 131072)}\"}}"));
     }
 
-    /// <summary>In the words of nats-server 2.10.27. <c>BACK</c> takes the messages of <c>S</c>.</summary>
+    /// <summary>In the words of nats-server 2.14. <c>BACK</c> takes the messages of <c>S</c>.</summary>
     [Theory]
     [InlineData("\"mirror\":{\"name\":\"A\"},\"subjects\":[\"zz\"]", "400/10034 stream mirrors can not contain subjects")]
     [InlineData("\"mirror\":{\"name\":\"A\"},\"sources\":[{\"name\":\"B\"}]", "400/10031 stream mirrors can not also contain other sources")]
@@ -135,19 +134,23 @@ public sealed class StreamRulesTests
     [InlineData("\"mirror\":{\"name\":\"\"}", "400/10142 mirrored stream name is invalid")]
     [InlineData("\"mirror\":{\"name\":\"A\",\"filter_subject\":\"a\",\"subject_transforms\":[{\"src\":\"a\",\"dest\":\"b\"}]}",
         "400/10150 mirror with multiple subject transforms cannot also have a single subject filter")]
-    [InlineData("\"mirror\":{\"name\":\"A\",\"subject_transforms\":[{\"src\":\"a..b\",\"dest\":\"b\"}]}", "400/10151 mirror subject filter is invalid")]
+    [InlineData("\"mirror\":{\"name\":\"A\",\"subject_transforms\":[{\"src\":\"a..b\",\"dest\":\"b\"}]}",
+        "400/10151 mirror transform source: invalid subject a..b")]
     [InlineData("\"mirror\":{\"name\":\"A\",\"subject_transforms\":[{\"src\":\"a.>\",\"dest\":\"b.>\"},{\"src\":\"a.b\",\"dest\":\"b\"}]}",
         "400/10152 mirror subject filters can not overlap")]
     [InlineData("\"mirror\":{\"name\":\"S\"}", "500/10052 detected cycle")]
     [InlineData("\"sources\":[{\"name\":\"A\"},{\"name\":\"A\"}]", "400/10140 duplicate source configuration detected")]
     [InlineData("\"sources\":[{\"name\":\"A\"},{\"name\":\"A\",\"filter_subject\":\"a\"}]", "")]
+    [InlineData("\"sources\":[null]", "400/10141 sourced stream name is invalid")]
+    [InlineData("\"sources\":[{\"name\":\"A\",\"subject_transforms\":[null]}]", "")]
     [InlineData("\"sources\":[{\"name\":\"a.b\"}]", "400/10141 sourced stream name is invalid")]
     [InlineData("\"sources\":[{\"name\":\"A\",\"filter_subject\":\"a\",\"subject_transforms\":[{\"src\":\"a\",\"dest\":\"b\"}]}]",
         "400/10144 source with multiple subject transforms cannot also have a single subject filter")]
     [InlineData("\"sources\":[{\"name\":\"A\",\"subject_transforms\":[{\"src\":\"a\",\"dest\":\"b.{{x(1)}}\"}]}]",
-        "400/10146 source transform destination is invalid")]
-    [InlineData("\"sources\":[{\"name\":\"A\",\"subject_transforms\":[{\"src\":\"a..b\",\"dest\":\"b\"}]}]", "400/10145 source subject filter is invalid")]
-    [InlineData("\"sources\":[{\"name\":\"A\",\"subject_transforms\":[{\"src\":\"a.b\",\"dest\":\"b.>\"},{\"src\":\"a.>\",\"dest\":\"b\"}]}]",
+        "400/10146 source transform: invalid mapping destination: unknown function in {{x(1)}}")]
+    [InlineData("\"sources\":[{\"name\":\"A\",\"subject_transforms\":[{\"src\":\"a..b\",\"dest\":\"b\"}]}]",
+        "400/10145 source transform source: invalid subject a..b")]
+    [InlineData("\"sources\":[{\"name\":\"A\",\"subject_transforms\":[{\"src\":\"a.b\",\"dest\":\"b\"},{\"src\":\"a.>\",\"dest\":\"b.>\"}]}]",
         "400/10147 source filters can not overlap")]
     [InlineData("\"sources\":[{\"name\":\"S\"}]", "500/10052 detected cycle")]
     [InlineData("\"sources\":[{\"name\":\"BACK\"}]", "500/10052 detected cycle")]
@@ -160,7 +163,7 @@ public sealed class StreamRulesTests
     public void OtherStreams_MustMakeSense(string fields, string expected)
     {
         var back = new StreamConfig { Name = "BACK", MaxMessageBytes = 100, Sources = [new OriginConfig { Name = "S" }] };
-        var error = StreamRules.Create("S", Stream(fields), Alone, out var stored) ?? OriginRules.CheckOthers(stored, name => name == "BACK" ? back : null);
+        var error = StreamRules.Create("S", Stream(fields), Alone, out _, name => name == "BACK" ? back : null);
         Assert.Equal(expected, error is null ? "" : $"{error.Code}/{error.ErrorCode} {error.Description}");
     }
 
@@ -190,7 +193,7 @@ public sealed class StreamRulesTests
     [InlineData("\"num_replicas\":3", """{"num_replicas":3}""")]
     [InlineData("\"num_replicas\":5", "400/10005 no suitable peers for placement")]
     [InlineData("\"placement\":{\"cluster\":\"other\"}", "400/10005 no suitable peers for placement")]
-    [InlineData("\"placement\":{}", """{"placement":{}}""")]
+    [InlineData("\"placement\":{}", "{}")]
     [InlineData("\"duplicate_window\":61000000000", "500/10052 duplicates window can not be larger then server limit of 1m0s")]
     public void Cluster_HasLimitsOfItsOwn(string fields, string expected)
     {
@@ -220,6 +223,23 @@ public sealed class StreamRulesTests
     {
         Assert.Null(StreamRules.Create("S", Stream(before), Alone, out var current));
         Assert.Equal(expected, Show(StreamRules.Update(current, Stream(fields), Alone, NoConsumers, out var stored), stored, Usual));
+    }
+
+    [Theory]
+    [InlineData("\"subjects\":[\"*.orders\"]")]
+    [InlineData("\"subjects\":[\"*.>\"]")]
+    [InlineData("\"subjects\":[\"$NRG.x\"]")]
+    [InlineData("\"subject_transform\":{\"src\":\"a..b\"}")]
+    [InlineData("\"sources\":[{\"name\":\"A\",\"subject_transforms\":[{\"src\":\"a\",\"dest\":\"b c\"}]}]")]
+    public void WhatAnEarlierVersionStored_CanBeRepeatedAndUpdated_ButNotCreated(string fields)
+    {
+        var current = StreamRules.WithDefaults(Stream(fields), Alone) with { MaxBytes = -5, Placement = new() };
+
+        Assert.NotNull(StreamRules.Create("S", Stream(fields), Alone, out _));
+        Assert.Null(StreamRules.Create("S", Stream(fields), Alone, out var repeated, name => name == "S" ? current : null));
+        Assert.True(StreamRules.Repeats(repeated, current));
+        Assert.Null(StreamRules.Update(current, current with { MaxMessages = 5 }, Alone, NoConsumers, out _));
+        Assert.NotNull(StreamRules.Update(current, current with { Subjects = ["*.new"] }, Alone, NoConsumers, out _));
     }
 
     [Fact]

@@ -58,7 +58,7 @@ public sealed class SubjectTransformTests
     [InlineData("a.*", "s.{{wildcard(2)}}", "invalid mapping destination: wildcard index out of range in {{wildcard(2)}}: [2]")]
     [InlineData("a.*", "s.$2", "invalid mapping destination: wildcard index out of range in $2: [2]")]
     [InlineData("a.b", "s.$1", "invalid mapping destination: wildcard index out of range in $1")]
-    [InlineData("a.>", "s.$1.>", "invalid mapping destination: wildcard index out of range in $1")]
+    [InlineData("a.>", "s.$1.>", "invalid mapping destination: wildcard index out of range in $1: [1]")]
     [InlineData("a.>", "s.b", "invalid subject")]
     [InlineData("a.b", "s.>", "invalid subject")]
     [InlineData("a.*", "s.*", "invalid subject")]
