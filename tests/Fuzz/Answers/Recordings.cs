@@ -7,7 +7,7 @@ internal static class Recordings
 {
     public static Task<Transcript[]> ReadAsync(string name) => Transcript.ReadAsync(PathOf(name));
 
-    /// <summary>Records them anew, with a fixed seed.</summary>
+    /// <summary>Records them again, with a fixed seed.</summary>
     public static async Task WriteAsync()
     {
         await Transcript.WriteAsync(PathOf("settings"), await Recorder.RecordAsync(SettingsScript.PlayAsync, new Dice(1, 1), count: 100));

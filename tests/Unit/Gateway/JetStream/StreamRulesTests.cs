@@ -58,7 +58,8 @@ public sealed class StreamRulesTests
 
     [Theory]
     [InlineData("""["a.>","a"]""", "")]
-    [InlineData("""["*.x","a.y"]""", "")]
+    [InlineData("""["b.*","a.y"]""", "")]
+    [InlineData("""["*.x"]""", "subjects that overlap with jetstream api require no-ack to be true")]
     [InlineData("""["S.é"]""", "")]
     [InlineData("""["$KV.b.>"]""", "")]
     [InlineData("""["$JS.EVENT.ADVISORY.>"]""", "")]
