@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the sources as they stand. The last line sums up, "N passed, N failed"; the exit code is 0 only if nothing failed.
 #
-#   ./test.sh                            quick, after every change: unit tests, seeds of the simulation, a server with two clients
+#   ./test.sh                            quick, after every change: unit tests, released stores, seeds of the simulation, a server with two clients
 #   ./test.sh all                        all that must hold before a change lands, as CI runs it
 #   ./test.sh long                       what takes longer still
 #   ./test.sh <suite> [class] [option]   one suite, by the name of its folder in tests/; options are those of xunit's runner
@@ -14,7 +14,6 @@ export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 TESTINGPLATFORM_TELEMETRY_O
 
 readonly CONFIGURATION=Release
 readonly CLIENTS=tests/Conformance/Clients # Has the lock file of the clients from npm.
-readonly SUITE_TIMEOUT=900                 # Seconds; what hangs has failed like anything else.
 readonly COMPILE_BETTER_AFTER=0x2710       # Milliseconds, as the runtime wants them: ten seconds.
 readonly PATIENT="Simulation Mutants"      # Suites that mind no other load.
 readonly TOOLS="$PWD/artifacts/tools"      # Programs that are installed for the tests alone.
@@ -22,6 +21,7 @@ export PATH="$PATH:$TOOLS/bin"
 readonly STAGE="${1:-quick}"
 WORK=$(mktemp -d)
 readonly WORK
+suite_timeout=900 # Seconds; what hangs has failed like anything else.
 passed=0 failed=0 skipped=0
 times=()    # What took a second or more, and how long.
 patient=""  # Process that runs these beside the others.
@@ -41,7 +41,7 @@ trap cleanup EXIT
 limited() {
   (
     trap - INT QUIT TERM
-    exec timeout --kill-after=10 "$SUITE_TIMEOUT" "$@"
+    exec timeout --kill-after=10 "$suite_timeout" "$@"
   ) &
   wait $!
 }
@@ -74,11 +74,15 @@ check() {
 # skip <what> <why>: a check that cannot be made here.
 skip() {
   skipped=$((skipped + 1))
-  printf '\nSkipped: %s (%s)\n' "$1" "$2"
+  printf '%s: %s\n' "$1" "$2" >>"$WORK/skips"
 }
 
 # The end of a long output is what people see first, and often all that is kept of it.
 finish() {
+  if [[ -s "$WORK/skips" ]]; then
+    say "What was skipped"
+    sort -u "$WORK/skips"
+  fi
   if [[ -s "$WORK/failures" ]]; then
     say "What failed"
     cat "$WORK/failures"
@@ -171,6 +175,15 @@ failures() {
   }' "$1" | readable
 }
 
+# The tests of a report that were skipped, each with its reason.
+skips() {
+  awk -v RS='<test ' '/^[^>]* result="Skip"/ {
+    name = $0; sub(/^[^>]* name="/, "", name); sub(/["(].*/, "", name)
+    reason = $0; sub(/^.*<reason>(<!\[CDATA\[)?/, "", reason); sub(/(\]\]>)?<\/reason>.*/, "", reason)
+    print name ": " reason
+  }' "$1" | readable
+}
+
 # The ten tests of a report that took longest, but none that nobody waits for.
 slowest() {
   grep -o '<test [^>]*' "$1" | sed -E 's/.* name="([^"]*)".* time="([^"]*)".*/\2 \1/' | readable |
@@ -206,6 +219,7 @@ tally() {
   ((status != 0 && bad == 0)) && bad=1
   passed=$((passed + ok)) failed=$((failed + bad)) skipped=$((skipped + $(sum_of skipped "$report")))
   failures "$report" >>"$WORK/failures"
+  skips "$report" >>"$WORK/skips"
   printf '\nSlowest of %s:\n' "$name"
   slowest "$report"
   printf '%s: %d passed, %d failed in %d s\n' "$name" "$ok" "$bad" "$(<"$WORK/$name.seconds")"
@@ -242,7 +256,7 @@ suites() {
 }
 
 # Whole clusters on virtual machines, a run for each seed. Fails if a run does, or if something that runs are there for never happened.
-simulate() { limited dotnet run --project tests/Simulation -c "$CONFIGURATION" --no-build -- run --seeds "$1"; }
+simulate() { limited dotnet run --project tests/Simulation -c "$CONFIGURATION" --no-build -- run --first-seed "${BAYOU_SEED:-1}" --seeds "$1"; }
 
 # run_patient [option of the runner...]: with what the others leave of the processors.
 run_patient() {
@@ -297,8 +311,9 @@ load() { "bench/Load/bin/$CONFIGURATION/net10.0/bayou-load" "$@" --server "nats:
 read_durable_back() { (cd "$CLIENTS" && node streaming.mjs closes_and_resumes_a_durable "$server_port"); }
 
 quick() {
-  check "Build" build Solution.sln '-t:tests\Unit;tests\Simulation' || finish
+  check "Build" build Solution.sln '-t:tests\Unit;tests\Simulation;tests\Process' || finish
   run_suite Unit -trait- Stage=long -trait- Kind=Process # Those start other programs.
+  run_suite Process -class '*.ReleasedStoreTests'
   check "Simulation: 200 seeds" simulate_quietly 200
   check "Server" start_server || return
   check "Load: stan-consume" load stan-consume
@@ -330,11 +345,14 @@ all() {
 }
 
 long() {
+  suite_timeout=3600
   install_programs
   install_emulator
   check "Build" build Solution.sln || finish
   publish_server
   export BAYOU_PROPERTY_CASES="${BAYOU_PROPERTY_CASES:-100000}" BAYOU_KILL_ROUNDS="${BAYOU_KILL_ROUNDS:-50}"
+  export BAYOU_SEED="${BAYOU_SEED:-$((RANDOM * 32768 + RANDOM))}"
+  say "BAYOU_SEED=$BAYOU_SEED repeats this run"
   run_suites -trait Stage=long
   run_suite Unit
   run_suite Process -class '*.KillRoundsTests'

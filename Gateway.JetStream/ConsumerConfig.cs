@@ -165,7 +165,7 @@ internal enum DeliverPolicy
     ByStartTime,
     LastPerSubject,
 
-    /// <summary>What the Go client writes for a policy that was not set; read as <see cref="All"/>.</summary>
+    /// <summary>The Go client's word for a policy that was not set; read as <see cref="All"/>.</summary>
     Undefined,
 }
 

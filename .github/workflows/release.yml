@@ -7,7 +7,10 @@ permissions:
   contents: write
   packages: write
 jobs:
+  long:
+    uses: ./.github/workflows/nightly.yml
   release:
+    needs: long
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     env:

@@ -16,6 +16,7 @@ namespace Bayou.Grains.Administration;
 /// <summary>Lists and changes streams, using this silo's replica of the metadata.</summary>
 [Reentrant]
 [StatelessWorker(1)]
+[GrainType("streams")]
 public sealed partial class StreamsGrain(
     ReplicaHost host, IGrainFactory grains, StreamingOptions options, TimeProvider time, IHostApplicationLifetime application,
     IClusterAdministration cluster, SiloCalls silos, ILogger<StreamsGrain> logger) : Grain, IStreamsGrain

@@ -4,6 +4,7 @@ using Bayou.Grains.Replicas;
 namespace Bayou.Grains.Encryption;
 
 /// <summary>Keeps the fingerprint of the key with the rest of the metadata.</summary>
+[GrainType("encryption")]
 public sealed class EncryptionGrain([PersistentState(EncryptionGrain.StateName, MetadataGrainStorage.ProviderName)] IPersistentState<EncryptionState> state)
     : Grain, IEncryptionGrain
 {

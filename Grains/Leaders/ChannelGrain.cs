@@ -16,6 +16,7 @@ namespace Bayou.Grains.Leaders;
 /// proposal is applied. It follows the channel's leader from silo to silo.
 /// </summary>
 [LeaderPlacement]
+[GrainType("channel")]
 public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, SiloDeliveries deliveries, StreamingOptions options, TimeProvider time)
     : Grain, IChannelGrain
 {

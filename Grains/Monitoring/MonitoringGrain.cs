@@ -14,6 +14,7 @@ namespace Bayou.Grains.Monitoring;
 /// silo's own replica is used, and the page says so. Stateless, so any number of activations may run.
 /// </summary>
 [StatelessWorker]
+[GrainType("monitoring")]
 public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions, StreamingOptions options, ChannelReader reader, SiloCalls silos)
     : Grain, IMonitoringGrain
 {

@@ -13,6 +13,7 @@ namespace Bayou.Grains.Monitoring;
 
 /// <summary>Answers requests for one silo. Stateless.</summary>
 [NamedSiloPlacement, Reentrant]
+[GrainType("silo")]
 public sealed class SiloGrain(ReplicaHost host, ReplicaReader replicas, ChannelReader channels, ChannelCensus census) : Grain, ISiloGrain
 {
     public Task<IReadOnlyList<ReplicaFigures>> DescribeReplicasAsync() => replicas.ReadAsync();

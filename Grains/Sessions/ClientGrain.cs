@@ -13,6 +13,7 @@ namespace Bayou.Grains.Sessions;
 /// exclude each other by <see cref="_changing"/>.
 /// </summary>
 [Reentrant]
+[GrainType("client")]
 public sealed partial class ClientGrain(
     [PersistentState(SessionState.Name, MetadataGrainStorage.SessionProviderName)] IPersistentState<SessionState> session,
     IGrainFactory grains,

@@ -5,6 +5,7 @@ using Bayou.Grains.Replicas;
 namespace Bayou.Grains.Sessions;
 
 /// <summary>Keeps one connID's client id.</summary>
+[GrainType("connid")]
 public sealed class ConnIdGrain([PersistentState("connid", MetadataGrainStorage.SessionProviderName)] IPersistentState<ConnIdState> state) : Grain, IConnIdGrain
 {
     public Task SetAsync(ClientId client)

@@ -12,6 +12,7 @@ namespace Bayou.Grains.Sessions;
 /// previous activation has expired, the list is marked as possibly incomplete.
 /// </summary>
 [KeepAlive]
+[GrainType("gatewayregistry")]
 public sealed class GatewayRegistryGrain(ReplicaHost host, SessionDirectory sessions, TimeProvider time) : Grain, IGatewayRegistryGrain
 {
     private readonly long _begun = time.GetTimestamp();

@@ -10,7 +10,8 @@ namespace Bayou.Fuzz;
 internal static class FuzzCommand
 {
     /// <summary>Whether a command line is for this command rather than for the test runner.</summary>
-    public static bool Handles(IReadOnlyList<string> args) => args is ["requests" or "retention" or "settings" or "sequences" or "record" or "--help" or "-h", ..];
+    public static bool Handles(IReadOnlyList<string> args) =>
+        args is ["requests" or "retention" or "settings" or "sequences" or "record" or "--help" or "-h", ..];
 
     /// <summary>Runs a command line; 0 if nothing was found.</summary>
     public static Task<int> InvokeAsync(IReadOnlyList<string> args)

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
@@ -49,11 +51,62 @@ public sealed class ReleasedStoreTests
         }
     }
 
+    [Theory]
+    [InlineData("level3-stopped", 4, "49c77dab7a7540a6")]
+    [InlineData("level3-killed", 6, "97c1f78fd5eedbc8")]
+    public async Task Store_of_level_3_has_its_bursts_copies_timers_and_counters(string name, int seed, string hashOfNoise)
+    {
+        using var directory = new TemporaryDirectory();
+        await UnpackAsync(name, directory);
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var client = await NatsConnection.ConnectAsync(server.Port);
+
+        // One more message shows that the mirror and the source go on where they were.
+        await client.RequestAsync("packed", Encoding.UTF8.GetBytes(TextOf(301)));
+        foreach (var (stream, count) in ((string, int)[])[("TEXT", 4000), ("PACKED", 301), ("COPY", 301), ("ALL", 301)])
+        {
+            Assert.Equal(Enumerable.Range(1, count).Select(TextOf), (await ReadAsync(client, stream, count)).Select(static message => message.Text));
+        }
+
+        byte[] noise = [.. (await ReadAsync(client, "NOISE", 400)).SelectMany(static message => message.Payload)];
+        Assert.Equal(hashOfNoise, Convert.ToHexStringLower(SHA256.HashData(noise))[..16]);
+        Assert.Equal("now", (await ReadAsync(client, "TIMED", 1, "timed.due.*"))[0].Text);
+        Assert.Equal("stays", (await ReadAsync(client, "TIMED", 1, "timed.long"))[0].Text);
+        Assert.Equal(["debit", "credit"], (await ReadAsync(client, "TIMED", 2, "timed.ledger")).Select(static message => message.Text));
+        Assert.Equal(8, (await PublishAsync(client, "text.1", "Nats-Msg-Id: id8")).GetProperty("seq").GetInt32());
+        Assert.Equal($"{(10 * seed) + 1}", (await PublishAsync(client, "hits.home", "Nats-Incr: +1")).GetProperty("val").GetString());
+        Assert.True((await client.AskJetStreamAsync("CONSUMER.INFO.TEXT.paused")).GetProperty("paused").GetBoolean());
+        Assert.Equal(1, (await client.AskJetStreamAsync("STREAM.INFO.JOBS")).GetProperty("state").GetProperty("messages").GetInt32());
+
+        string TextOf(int order) => $$"""{"order":{{order}},"seed":{{seed}},"note":"{{string.Concat(Enumerable.Repeat("one coffee, ", 20 + (order % 9)))}}"}""";
+    }
+
+    /// <summary>Waits for the first messages of a stream.</summary>
+    private static async Task<List<NatsMessage>> ReadAsync(NatsConnection client, string stream, int count, string filter = ">")
+    {
+        var inbox = client.Subscribe(UniqueName.Inbox());
+        await client.AskJetStreamAsync(
+            "CONSUMER.CREATE." + stream, $$"""{"stream_name":"{{stream}}","config":{"deliver_subject":"{{inbox.Subject}}","filter_subject":"{{filter}}"} }""");
+        List<NatsMessage> messages = [];
+        while (messages.Count < count)
+        {
+            messages.Add(await inbox.NextAsync());
+        }
+
+        return messages;
+    }
+
+    private static async Task<JsonElement> PublishAsync(NatsConnection client, string subject, string header)
+    {
+        var inbox = client.Subscribe(UniqueName.Inbox());
+        client.Send(Operations.PublishWithHeaders($"{subject} {inbox.Subject}", $"NATS/1.0\r\n{header}\r\n\r\n", []));
+        return JsonElement.Parse((await inbox.NextAsync()).Payload);
+    }
+
     /// <summary>Unpacks a store; returns the folder that has its description.</summary>
     private static async Task<string> UnpackAsync(string name, TemporaryDirectory target)
     {
-        var folder = Path.Combine(TestData.Root, "bayou-stores");
-        Assert.SkipUnless(Directory.Exists(folder), $"No stores of the released server: {folder} does not exist. Set BAYOU_TESTDATA to the shared test data.");
+        var folder = Path.Combine(AppContext.BaseDirectory, "ReleasedStores");
         await Programs.RunAsync(["tar", "-xJf", Path.Combine(folder, name + ".tar.xz"), "-C", target.Path]);
         return folder;
     }

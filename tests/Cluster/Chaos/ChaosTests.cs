@@ -12,9 +12,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan OneCut = TimeSpan.FromSeconds(1);
 
-    /// <summary>A short run that ends processes. <see cref="WalkThrough.WalkThroughTests"/> kills each process before every landing.</summary>
     [Fact]
-    [Trait("Stage", "long")]
     public Task Cluster_keeps_what_it_acknowledged_when_processes_are_killed_and_stopped() => RunAsync(Fault.Restarts);
 
     [Fact]
@@ -54,7 +52,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
             Assert.Skip($"{reason}; what happens to a cluster at a {name} is not tested here.");
         }
 
-        var result = await new ChaosRun(new BayouTarget(), fault, Duration, seed: 1).ExecuteAsync(TestContext.Current.CancellationToken);
+        var result = await new ChaosRun(new BayouTarget(), fault, Duration, TestSeed.Value).ExecuteAsync(TestContext.Current.CancellationToken);
         output.WriteLine($"{result.Injections} injections, writable {result.Recovery.TotalSeconds:F1} s after the last: {result.Report}");
 
         Assert.True(result.Report.IsGood, result.Report.ToString());

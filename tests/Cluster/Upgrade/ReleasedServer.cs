@@ -22,7 +22,7 @@ public sealed class ReleasedServer : IDisposable
         {
             Assert.SkipUnless(Programs.Have("git"), "git is not installed; upgrades from the released server are not tested here.");
             var (exitCode, _) = await Programs.TryAsync(["git", "cat-file", "-e", commit + "^{commit}"], Sources.Folder);
-            Assert.SkipUnless(exitCode == 0, $"This clone lacks the released commit {commit}; upgrades from it are not tested here. Fetch the whole history.");
+            TestData.Require(exitCode == 0, $"This clone lacks the released commit {commit}; upgrades from it are not tested here. Fetch the whole history.");
 
             var root = (await Programs.RunAsync(["git", "rev-parse", "--show-toplevel"], Sources.Folder)).Trim();
             var folder = Directory.CreateDirectory(_directory.File(commit)).FullName;

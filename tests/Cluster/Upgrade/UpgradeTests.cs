@@ -22,12 +22,17 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
     /// <summary>Time for two comparisons of replicas: leaders ask for one a minute, of the state a minute before.</summary>
     private static readonly TimeSpan TwoMarks = TimeSpan.FromSeconds(135);
 
+    [Fact]
+    public Task Servers_of_the_last_release_take_this_build_one_by_one_and_go_back() => RollAsync(ReleasedServer.Third, hasLockedPorts: true);
+
     [Theory]
     [InlineData(ReleasedServer.First, false)]
     [InlineData(ReleasedServer.Second, true)]
-    [InlineData(ReleasedServer.Third, true)]
     [Trait("Stage", "long")]
-    public async Task Servers_take_this_build_one_by_one_and_go_back_and_their_clients_go_on(string release, bool hasLockedPorts)
+    public Task Servers_take_this_build_one_by_one_and_go_back_and_their_clients_go_on(string release, bool hasLockedPorts) =>
+        RollAsync(release, hasLockedPorts);
+
+    private async Task RollAsync(string release, bool hasLockedPorts)
     {
         var old = await released.GetProgramAsync(release);
         using var directory = new TemporaryDirectory();
@@ -67,13 +72,15 @@ public sealed class UpgradeTests(ReleasedServer released, ITestOutputHelper outp
         }
     }
 
-    [Fact]
+    [Theory]
+    [InlineData(ReleasedServer.Second)]
+    [InlineData(ReleasedServer.Third)]
     [Trait("Stage", "long")]
-    public async Task JetStream_answers_at_servers_of_both_builds()
+    public async Task JetStream_answers_at_servers_of_both_builds(string release)
     {
         using var directory = new TemporaryDirectory();
         await using var cluster = ServerCluster.PrepareThree(directory.Path, static node => node with { More = "jetstream: enabled" });
-        cluster["c"].Program = await released.GetProgramAsync(ReleasedServer.Second);
+        cluster["c"].Program = await released.GetProgramAsync(release);
         await cluster.RestoreAsync();
         foreach (var creator in cluster.Nodes)
         {

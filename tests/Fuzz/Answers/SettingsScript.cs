@@ -50,7 +50,8 @@ internal sealed class SettingsScript(Recorder server, Dice dice)
         string? stored = null;
         for (var request = 0; request < Requests; request++)
         {
-            var fields = Add(stored ?? dice.Pick("'durable_name':'C'", "'durable_name':'C'", "'name':'C'") + ",'ack_policy':'explicit'", OddSettings.OfConsumers);
+            var fields = Add(
+                stored ?? dice.Pick("'durable_name':'C'", "'durable_name':'C'", "'name':'C'") + ",'ack_policy':'explicit'", OddSettings.OfConsumers);
             var config = Json(fields);
 
             // Without a name in the subject or the body, each server would draw its own.

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace Bayou.Fuzz.Answers;
 
-/// <summary>What a client sent to nats-server, step by step, and what it got back.</summary>
+/// <summary>The requests of a client to nats-server, step by step, with their answers.</summary>
 internal sealed record Transcript(IReadOnlyList<Step> Steps)
 {
     public static async Task<Transcript[]> ReadAsync(string path)

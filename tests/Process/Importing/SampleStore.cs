@@ -40,7 +40,7 @@ internal sealed partial class SampleStore
     /// <summary>A store by name; without the data the test is skipped.</summary>
     public static SampleStore Open(string name)
     {
-        Assert.SkipUnless(System.IO.Directory.Exists(Root), $"No sample stores: {Root} does not exist. Set BAYOU_TESTDATA to the shared test data.");
+        TestData.Require(System.IO.Directory.Exists(Root), $"No sample stores: {Root} does not exist. Set BAYOU_TESTDATA to the shared test data.");
         return new SampleStore(name);
     }
 

@@ -19,7 +19,7 @@ public sealed class KillRoundsTests(ITestOutputHelper output)
     public async Task Server_killed_under_load_keeps_what_it_acknowledged_and_serves_the_same_sessions()
     {
         var rounds = Setting("BAYOU_KILL_ROUNDS", 3);
-        var seed = Setting("BAYOU_SEED", Environment.TickCount);
+        var seed = TestSeed.Value;
         var random = new Random(seed);
         output.WriteLine($"{rounds} rounds, BAYOU_SEED={seed}");
 

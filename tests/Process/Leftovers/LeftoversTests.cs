@@ -8,7 +8,6 @@ namespace Bayou.ProcessTests.Leftovers;
 public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
 {
     private const int Warming = 20;
-    private const int Count = 2000;
     private const string Wildcards = "bayou { wildcard_subscriptions: true }";
 
     /// <summary>A process at rest has a few objects more or less from one moment to the next: timers, heartbeats, calls under way.</summary>
@@ -44,15 +43,20 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
     private readonly TemporaryDirectory _directory = new();
     private readonly Tenants _tenants = new();
 
+    /// <summary>So few rounds show a leak of any type but the limited ones, which takes the long form.</summary>
     [Fact]
-    public Task Nothing_is_kept_by_accident() => CheckAsync(Things.All);
+    public Task Nothing_is_kept_by_accident() => CheckAsync(Things.All, rounds: 200);
 
     [Fact]
     [Trait("Stage", "long")]
-    public Task Nothing_is_kept_of_rarer_things() => CheckAsync(Things.Variants);
+    public Task Nothing_is_kept_beyond_its_limit() => CheckAsync(Things.All, rounds: 2000);
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public Task Nothing_is_kept_of_rarer_things() => CheckAsync(Things.Variants, rounds: 2000);
 
     /// <summary>Both at once, since most of the time goes by waiting.</summary>
-    private async Task CheckAsync((string Name, Func<Things, int, Task> MakeAndEnd)[] kinds)
+    private async Task CheckAsync((string Name, Func<Things, int, Task> MakeAndEnd)[] kinds, int rounds)
     {
         var routes = FreePort.Find();
         await using var alone = await StartAsync("alone", Wildcards, "");
@@ -62,7 +66,7 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
             "gateway",
             $"cluster {{ listen: \"127.0.0.1:-1\", routes: [ \"nats-route://127.0.0.1:{routes}\" ] }}\nbayou {{ role: gateway, wildcard_subscriptions: true }}",
             streaming: null);
-        await Task.WhenAll(MakeAndEndAllAsync(kinds, alone), MakeAndEndAllAsync(kinds, gateway, server));
+        await Task.WhenAll(MakeAndEndAllAsync(kinds, rounds, alone), MakeAndEndAllAsync(kinds, rounds, gateway, server));
     }
 
     public void Dispose()
@@ -81,13 +85,13 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
         select $"{growth} {type.Key}";
 
     /// <summary>Clients connect to the first process.</summary>
-    private async Task MakeAndEndAllAsync((string Name, Func<Things, int, Task> MakeAndEnd)[] kinds, params ServerProcess[] processes)
+    private async Task MakeAndEndAllAsync((string Name, Func<Things, int, Task> MakeAndEnd)[] kinds, int rounds, params ServerProcess[] processes)
     {
         await using var things = await Things.PrepareAsync(processes[0].Port, processes.Length, _tenants);
         await MakeAndEndAsync(things, kinds, Warming);
         var objects = processes.Select(static process => new LiveObjects(process.ProcessId)).ToList();
         var before = objects.ConvertAll(static live => live.Count());
-        await MakeAndEndAsync(things, kinds, Count);
+        await MakeAndEndAsync(things, kinds, rounds);
 
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         List<string> left;

@@ -8,7 +8,7 @@ public sealed class LatencyHistogramTests
 {
     [Fact]
     public void AnyPercentile_IsWithinOnePercentOfTheSortedValues() =>
-        Gen.Long[0, 60_000_000_000].Array[1, 200].Select(Gen.Double[0.01, 1.0]).Sample((values, fraction) =>
+        Gen.Long[0, 60_000_000_000].Array[1, 200].Select(Gen.Double[0.01, 1.0]).ForAll((values, fraction) =>
         {
             var histogram = new LatencyHistogram();
             foreach (var value in values)

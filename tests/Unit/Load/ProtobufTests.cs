@@ -18,7 +18,7 @@ public sealed class ProtobufTests
 
     [Fact]
     public void AnyFields_AreReadBack() =>
-        Gen.Long[1, long.MaxValue].Select(Gen.String[Gen.Char.AlphaNumeric, 1, 300]).Sample((number, text) =>
+        Gen.Long[1, long.MaxValue].Select(Gen.String[Gen.Char.AlphaNumeric, 1, 300]).ForAll((number, text) =>
         {
             var reader = new ProtobufReader(new ProtobufWriter().Field(1, number).Field(100, text).ToArray());
 

@@ -13,7 +13,7 @@ public sealed class AccountingTests
 
     [Fact]
     public void SizeOfAnyMessage_IsThatInTheFilesOfTheServersThatItIsFor() =>
-        Gen.Select(Sample.Batches, Gen.ULong[1, 1ul << 40], Gen.Long[0, long.MaxValue]).Sample(static (samples, first, timestamp) =>
+        Gen.Select(Sample.Batches, Gen.ULong[1, 1ul << 40], Gen.Long[0, long.MaxValue]).ForAll(static (samples, first, timestamp) =>
         {
             var bytes = Sample.Build(samples);
             RecordBatchStamp.Apply(bytes, first, timestamp, term: 1, accountedBytes: 0);

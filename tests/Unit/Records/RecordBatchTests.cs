@@ -18,7 +18,7 @@ public sealed class RecordBatchTests
     ];
 
     [Fact]
-    public void AnyBatch_IsReadAsItWasBuilt() => Sample.Batches.Sample(static samples =>
+    public void AnyBatch_IsReadAsItWasBuilt() => Sample.Batches.ForAll(static samples =>
     {
         var bytes = Sample.Build(samples, origin: 11, number: 22);
         RecordBatchStamp.Apply(bytes, baseSequence: 1000, timestamp: 123456789, term: 5, accountedBytes: 77);
@@ -45,7 +45,7 @@ public sealed class RecordBatchTests
     }
 
     [Fact]
-    public void BatchWithoutSomeRecords_HasTheOthersAsTheyWere() => Gen.Select(Sample.Batches, Gen.Int[0, 19].Array[0, 20]).Sample(static (samples, places) =>
+    public void BatchWithoutSomeRecords_HasTheOthersAsTheyWere() => Gen.Select(Sample.Batches, Gen.Int[0, 19].Array[0, 20]).ForAll(static (samples, places) =>
     {
         Assert.Equal(RecordBatchError.None, RecordBatch.TryRead(Sample.Build(samples, origin: 11, number: 22), out var whole));
         var bytes = whole.Without(places.ToHashSet());
@@ -131,7 +131,7 @@ public sealed class RecordBatchTests
     }
 
     [Fact]
-    public void Stamp_ChangesNothingBehindTheHeader() => Sample.Batches.Sample(static samples =>
+    public void Stamp_ChangesNothingBehindTheHeader() => Sample.Batches.ForAll(static samples =>
     {
         var bytes = Sample.Build(samples);
         byte[] stamped = [.. bytes];

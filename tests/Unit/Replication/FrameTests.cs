@@ -60,7 +60,7 @@ public sealed class FrameTests
         });
 
     [Fact]
-    public void AnyMessage_ComesBackAsItWent() => Gen.Select(Messages, Gen.ULong).Sample(static (message, group) =>
+    public void AnyMessage_ComesBackAsItWent() => Gen.Select(Messages, Gen.ULong).ForAll(static (message, group) =>
     {
         var frame = new FrameBuilder();
         frame.Add(new GroupId(group), message);
@@ -73,7 +73,7 @@ public sealed class FrameTests
     });
 
     [Fact]
-    public void MessageCutAnywhere_IsRefused() => Messages.Sample(static message =>
+    public void MessageCutAnywhere_IsRefused() => Messages.ForAll(static message =>
     {
         var bytes = new byte[RaftMessageCodec.Measure(message)];
         RaftMessageCodec.Write(bytes, new GroupId(1), message);
@@ -82,7 +82,7 @@ public sealed class FrameTests
             // The missing part is noticed even if the cut takes only the end of the next entry.
             Assert.Throws<InvalidDataException>(() => RaftMessageCodec.Read(bytes.AsMemory(0, length), out _));
         }
-    }, iter: 300);
+    }, cases: 300);
 
     [Fact]
     public void StorageWork_IsNotTakenFromAPeer()

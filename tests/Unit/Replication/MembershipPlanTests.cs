@@ -92,7 +92,7 @@ public sealed class MembershipPlanTests
     [Fact]
     public void AnyMemberships_LeadToTheWantedOneStepByStep() => Gen.Select(
         Gen.ULong[1, 9].HashSet[1, 5], Gen.ULong[1, 9].HashSet[1, 5], Gen.ULong[1, 9].HashSet[0, 3], Gen.ULong[1, 9].HashSet[0, 9])
-            .Sample(static (now, wanted, learn, lag) =>
+            .ForAll(static (now, wanted, learn, lag) =>
         {
             learn.ExceptWith(wanted);
             var members = ConfState.OfVoters([.. now]);

@@ -238,9 +238,9 @@ public sealed class ConfigLanguageTests
             ["a", "b", "1", "-", ".", "k", "$", "$a", "=", ":", "{", "}", "[", "]", "(", ")", "\"", "'", "\\", ",", ";", "\n", " ", "#", "//", "include ",
                 "\0", "é"];
 
-        Gen.Int[0, pieces.Length - 1].Array[0, 40].Sample(
+        Gen.Int[0, pieces.Length - 1].Array[0, 40].ForAll(
             choices => IsReadOrRefused(string.Concat(choices.Select(choice => pieces[choice]))),
-            iter: 20_000);
+            cases: 20_000);
     }
 
     private static bool IsReadOrRefused(string text)

@@ -45,6 +45,6 @@ public sealed class GoDurationTests
     public void AnythingElse_IsNot(string text) => Assert.False(GoDuration.TryParse(text, out _));
 
     [Fact]
-    public void WhatIsPrinted_IsReadBack() => Gen.Long[-1_000_000_000_000, 1_000_000_000_000].Sample(ticks =>
+    public void WhatIsPrinted_IsReadBack() => Gen.Long[-1_000_000_000_000, 1_000_000_000_000].ForAll(ticks =>
         GoDuration.TryParse(GoDuration.Format(TimeSpan.FromTicks(ticks)), out var duration) && duration.Ticks == ticks);
 }

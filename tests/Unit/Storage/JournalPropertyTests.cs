@@ -19,7 +19,7 @@ public sealed class JournalPropertyTests
         Gen.Select(Gen.Int[0, 9], Gen.Int[1, 3], Gen.Int[0, 300]).Array[1, 9];
 
     [Fact]
-    public void WholeJournal_GivesBackWhatWasWritten() => Histories.Sample(
+    public void WholeJournal_GivesBackWhatWasWritten() => Histories.ForAll(
         steps =>
         {
             using var history = new JournalHistory(steps);
@@ -30,20 +30,20 @@ public sealed class JournalPropertyTests
                 history.Groups[group].AssertIs(recovered.ToRecovered());
             }
         },
-        iter: PropertyCases.Count);
+        cases: PropertyCases.Count);
 
     [Fact]
-    public void FlippedBitOrMissingByte_IsAlwaysDetected() => Gen.Select(Histories, Gen.Double[0, 1], Gen.Int[0, 8]).Sample(
+    public void FlippedBitOrMissingByte_IsAlwaysDetected() => Gen.Select(Histories, Gen.Double[0, 1], Gen.Int[0, 8]).ForAll(
         (steps, where, bit) =>
         {
             using var history = new JournalHistory(steps);
             Change(history, where, bit);
             Assert.Throws<StorageCorruptException>(() => Recover(history, DamagePolicy.Refuse));
         },
-        iter: PropertyCases.Count);
+        cases: PropertyCases.Count);
 
     [Fact]
-    public void WhatIsSaidAboutDamage_IsTrue() => Gen.Select(Histories, Gen.Double[0, 1], Gen.Int[0, 9], Gen.Double[0, 1], Gen.Int[0, 9]).Sample(
+    public void WhatIsSaidAboutDamage_IsTrue() => Gen.Select(Histories, Gen.Double[0, 1], Gen.Int[0, 9], Gen.Double[0, 1], Gen.Int[0, 9]).ForAll(
         (steps, where, bit, secondly, secondBit) =>
         {
             using var history = new JournalHistory(steps);
@@ -68,7 +68,7 @@ public sealed class JournalPropertyTests
                 }
             }
         },
-        iter: PropertyCases.Count);
+        cases: PropertyCases.Count);
 
     private static JournalReplay Recover(JournalHistory history, DamagePolicy policy)
     {

@@ -20,7 +20,7 @@ public sealed class SegmentPropertyTests
     private static readonly Gen<(int Action, int Amount)[]> Histories = Gen.Select(Gen.Int[0, 11], Gen.Int[0, 99]).Array[1, 16];
 
     [Fact]
-    public void Channel_HoldsWhatAListHolds() => Histories.Sample(
+    public void Channel_HoldsWhatAListHolds() => Histories.ForAll(
         steps =>
         {
             var disk = new MemoryDisk();
@@ -64,10 +64,10 @@ public sealed class SegmentPropertyTests
             reader.Seek(1);
             AssertReads(reader, model, first, int.MaxValue);
         },
-        iter: PropertyCases.Count);
+        cases: PropertyCases.Count);
 
     [Fact]
-    public void FlippedBitOrMissingByteOfASegment_IsAlwaysDetected() => Gen.Select(Gen.Int[1, 8], Gen.Int[0, 3], Gen.Double[0, 1], Gen.Int[0, 8]).Sample(
+    public void FlippedBitOrMissingByteOfASegment_IsAlwaysDetected() => Gen.Select(Gen.Int[1, 8], Gen.Int[0, 3], Gen.Double[0, 1], Gen.Int[0, 8]).ForAll(
         (count, kind, where, bit) =>
         {
             using var disk = new MemoryDisk();
@@ -94,7 +94,7 @@ public sealed class SegmentPropertyTests
             var isWhole = walk.Advance(segment.Length) && walk.ToInfo(isSealed: true) == segment.ToInfo();
             Assert.False(isWhole && HasFooter(services, segment));
         },
-        iter: PropertyCases.Count);
+        cases: PropertyCases.Count);
 
     private static ChannelLog Open(MemoryDisk disk, RecoveredChannel channel) =>
         new(Orders, channel, new SegmentServices(disk, Tiny, DamagePolicy.Refuse, _ => { }));

@@ -20,7 +20,7 @@ public sealed class SequenceSetTests
         Gen.Select(Gen.Int[0, 9], Positions, Gen.OneOf(Gen.Int[1, 9], Gen.Int[1, 9000], Gen.Int[1, Numbers]), Gen.Int[1, 9]).Array[1, 12];
 
     [Fact]
-    public void Set_HoldsWhatAnArrayHolds() => Gen.Select(Histories, Positions, Positions).Sample(
+    public void Set_HoldsWhatAnArrayHolds() => Gen.Select(Histories, Positions, Positions).ForAll(
         (steps, one, other) =>
         {
             var set = new SequenceSet();
@@ -51,7 +51,7 @@ public sealed class SequenceSetTests
             Assert.Equal(set.Count, read.Count);
             AssertSame<byte>(bytes, Write(read));
         },
-        iter: Math.Max(1, PropertyCases.Count / 100));
+        cases: Math.Max(1, PropertyCases.Count / 100));
 
     [Fact]
     public void HalfOfTheNumbersAtRandom_TakeABitEach()
@@ -86,7 +86,7 @@ public sealed class SequenceSetTests
     }
 
     [Fact]
-    public void OtherBytes_AreRefusedOrGiveASoundSet() => Gen.Select(Histories, Gen.Int[0, 99], Gen.Byte).Sample(
+    public void OtherBytes_AreRefusedOrGiveASoundSet() => Gen.Select(Histories, Gen.Int[0, 99], Gen.Byte).ForAll(
         (steps, where, value) =>
         {
             var set = new SequenceSet();
@@ -105,7 +105,7 @@ public sealed class SequenceSetTests
             {
             }
         },
-        iter: PropertyCases.Count);
+        cases: PropertyCases.Count);
 
     /// <summary>The writer publishes its position, and readers must see everything that it had added before.</summary>
     [Fact]

@@ -25,7 +25,7 @@ public sealed class SubjectIndexTests
         Gen.Select(Gen.Int[0, 19], Subjects, Gen.Int[0, 300]).Array[1, 120];
 
     [Fact]
-    public void Index_HoldsWhatADictionaryHolds() => Gen.Select(Histories, AnyFilter, AnyFilter, Gen.Int[0, 150]).Sample(
+    public void Index_HoldsWhatADictionaryHolds() => Gen.Select(Histories, AnyFilter, AnyFilter, Gen.Int[0, 150]).ForAll(
         (steps, purged, filter, at) =>
         {
             // Pages of a few subjects, and lists of a few messages.
@@ -64,7 +64,7 @@ public sealed class SubjectIndexTests
             model.AssertIs(index);
             model.AssertAnswers(index, filter, (ulong)at);
         },
-        iter: Math.Max(1, PropertyCases.Count / 5));
+        cases: Math.Max(1, PropertyCases.Count / 5));
 
     [Fact]
     public void LoadedIndex_HoldsTheSame_WhereSubjectsHaveManyMessages()
@@ -84,7 +84,7 @@ public sealed class SubjectIndexTests
     }
 
     [Fact]
-    public void LoadedIndex_HoldsTheSame() => Subjects.Array[0, 200].Sample(
+    public void LoadedIndex_HoldsTheSame() => Subjects.Array[0, 200].ForAll(
         static subjects =>
         {
             var model = new Model();
@@ -99,7 +99,7 @@ public sealed class SubjectIndexTests
             loader.Flush();
             model.AssertIs(loaded);
         },
-        iter: Math.Max(1, PropertyCases.Count / 5));
+        cases: Math.Max(1, PropertyCases.Count / 5));
 
     /// <summary>Pages and blocks have the sizes of a server, with more subjects than one branch has.</summary>
     [Fact]

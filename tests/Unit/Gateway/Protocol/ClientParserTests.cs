@@ -153,7 +153,7 @@ public sealed class ClientParserTests
         var stream = string.Concat(Operations.Select(static row => row.Data.Item1));
         var expected = new List<string>();
         Parse(stream, expected);
-        Gen.Int[1, 40].List[1, 60].Sample(cuts =>
+        Gen.Int[1, 40].List[1, 60].ForAll(cuts =>
         {
             var calls = new List<string>();
             var pending = "";

@@ -118,7 +118,7 @@ public sealed class RouteParserTests
     public void MessageThatWasWritten_IsReadAgain()
     {
         var word = Gen.String[Gen.Char['a', 'e'], 1, 5];
-        Gen.Select(word, word, Gen.Bool, Gen.Bool, Gen.String[Gen.Char['a', 'z'], 0, 8], word.Array[0, 3], Gen.Double[0, 0.99]).Sample(
+        Gen.Select(word, word, Gen.Bool, Gen.Bool, Gen.String[Gen.Char['a', 'z'], 0, 8], word.Array[0, 3], Gen.Double[0, 0.99]).ForAll(
             (subject, reply, hasReply, hasHeaders, payload, groups, cut) =>
         {
             var headers = hasHeaders ? "NATS/1.0\r\n\r\n" : "";

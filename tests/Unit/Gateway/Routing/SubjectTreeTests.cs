@@ -20,7 +20,7 @@ public sealed class SubjectTreeTests
     public void Tree_MatchesAsTheNaiveMatcherThroughInsertsAndRemoves()
     {
         Gen.Select(Gen.Select(Pattern, OneOf("", "g", "h")).Array[1, 25], Gen.Int[0, 1000].Array[0, 20], Subject.Array[1, 10])
-            .Sample((wanted, removals, subjects) =>
+            .ForAll((wanted, removals, subjects) =>
         {
             var router = new SubjectRouter();
             using var client = new FakeClient(router);
@@ -43,13 +43,13 @@ public sealed class SubjectTreeTests
                 Assert.True(router.Tree.Remove(victim));
                 CheckAll(router.Tree, live, subjects);
             }
-        }, iter: 300);
+        }, cases: 300);
     }
 
     [Fact]
     public void PublishersCache_AnswersAsTheTree()
     {
-        Gen.Select(Pattern.Array[1, 4], Subject.Array[10, 60], Gen.Bool).Sample(static (patterns, subjects, hasPredicate) =>
+        Gen.Select(Pattern.Array[1, 4], Subject.Array[10, 60], Gen.Bool).ForAll(static (patterns, subjects, hasPredicate) =>
         {
             var (router, cache) = (new SubjectRouter(), new MatchCache(isOfClient: true));
             using var client = new FakeClient(router);
@@ -69,7 +69,7 @@ public sealed class SubjectTreeTests
                         (expected.FanOut, expected.IsAwaited, expected.HasSubscriber([])), (actual.FanOut, actual.IsAwaited, actual.HasSubscriber([])));
                 }
             }
-        }, iter: 500);
+        }, cases: 500);
     }
 
     [Fact]

@@ -18,7 +18,7 @@ public sealed class ChannelStateMachineTests
 
     [Fact]
     public void StateRestoredInTheMiddle_GoesOnAsTheOneThatWasNeverSaved() =>
-        Gen.Select(Steps, Gen.Int[0, 60]).Sample(static (steps, cut) =>
+        Gen.Select(Steps, Gen.Int[0, 60]).ForAll(static (steps, cut) =>
         {
             var whole = new ChannelStateMachine("channel");
             var parts = new ChannelStateMachine("channel");
@@ -50,7 +50,7 @@ public sealed class ChannelStateMachineTests
     }
 
     [Fact]
-    public void AnyHistory_KeepsItsCountsRight() => Steps.Sample(static steps =>
+    public void AnyHistory_KeepsItsCountsRight() => Steps.ForAll(static steps =>
     {
         var machine = new ChannelStateMachine("channel");
         foreach (var step in steps)

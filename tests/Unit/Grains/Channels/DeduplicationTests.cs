@@ -121,7 +121,7 @@ public sealed class DeduplicationTests : IDisposable
     /// <summary>Property: an id is stored if no message with it was within the window, or is under way still, whichever silo leads.</summary>
     [Fact]
     public void AnyHistory_StoresEachIdOnceInAWindow() =>
-        Gen.Select(Gen.Int[0, 4].Array[1, 4], Gen.Int[0, 3], Gen.Int[0, 5]).Array[1, 60].Sample(steps =>
+        Gen.Select(Gen.Int[0, 4].Array[1, 4], Gen.Int[0, 3], Gen.Int[0, 5]).Array[1, 60].ForAll(steps =>
         {
             using var history = new DeduplicationTests();
             List<(string Id, int At)> applied = [];

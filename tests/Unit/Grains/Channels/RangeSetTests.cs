@@ -13,7 +13,7 @@ public sealed class RangeSetTests
         Gen.Select(Gen.Bool, Gen.ULong[0, Universe], Gen.ULong[0, Universe]).Array[0, 40];
 
     [Fact]
-    public void AnyChanges_GiveTheSameAsAnOrdinarySet() => Changes.Sample(static changes =>
+    public void AnyChanges_GiveTheSameAsAnOrdinarySet() => Changes.ForAll(static changes =>
     {
         var ranges = new RangeSet();
         var model = new SortedSet<ulong>();

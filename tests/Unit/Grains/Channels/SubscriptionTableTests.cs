@@ -12,7 +12,7 @@ public sealed class SubscriptionTableTests
 
     /// <summary>Whatever came and went, clients find the same as by a look at all subscriptions.</summary>
     [Fact]
-    public void Subscription_IsFoundByWhatClientsKnow() => Steps.Sample(
+    public void Subscription_IsFoundByWhatClientsKnow() => Steps.ForAll(
         static steps =>
         {
             var machine = new ChannelStateMachine("foo");
@@ -24,7 +24,7 @@ public sealed class SubscriptionTableTests
 
             Compare(ChannelStateMachine.Restore(machine.Save()));
         },
-        iter: 1000);
+        cases: 1000);
 
     private static ChannelCommand Command(ChannelStateMachine machine, int what, int which, int who)
     {

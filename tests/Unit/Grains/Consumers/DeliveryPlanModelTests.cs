@@ -23,7 +23,7 @@ public sealed class DeliveryPlanModelTests
     [Fact]
     public void QueueGroup_LosesNothingKeepsMaxInFlightAndRedelivers() => Run(isQueueGroup: true);
 
-    private static void Run(bool isQueueGroup) => Steps.Sample(
+    private static void Run(bool isQueueGroup) => Steps.ForAll(
         steps =>
         {
             var model = new DeliveryPlanModel(isQueueGroup);
@@ -34,5 +34,5 @@ public sealed class DeliveryPlanModelTests
 
             model.Finish();
         },
-        iter: 2000);
+        cases: 2000);
 }

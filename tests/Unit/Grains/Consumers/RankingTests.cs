@@ -7,7 +7,7 @@ namespace Bayou.Unit.Grains.Consumers;
 public sealed class RankingTests
 {
     [Fact]
-    public void LowestCurrentNumber_ComesFirst() => Gen.Select(Gen.Int[0, 3], Gen.Int[0, 30], Gen.Long[0, 50]).Array[1, 300].Sample(
+    public void LowestCurrentNumber_ComesFirst() => Gen.Select(Gen.Int[0, 3], Gen.Int[0, 30], Gen.Long[0, 50]).Array[1, 300].ForAll(
         static steps =>
         {
             var numbers = new Dictionary<int, long>();
@@ -39,7 +39,7 @@ public sealed class RankingTests
             Assert.Equal(numbers.Count > 0, ranking.TryPeek(out var lowest, out _));
             Assert.Equal(numbers.Values.DefaultIfEmpty(long.MaxValue).Min(), lowest);
         },
-        iter: 2000);
+        cases: 2000);
 
     /// <summary>Each item is asked about a few times, however many wait, and what is outdated does not pile up.</summary>
     [Theory]

@@ -12,7 +12,7 @@ public sealed class RosterTests
 
     /// <summary>The rules are simple where all members are looked at.</summary>
     [Fact]
-    public void Choice_IsThatOfALookAtAllMembers() => Steps.Sample(
+    public void Choice_IsThatOfALookAtAllMembers() => Steps.ForAll(
         static steps =>
         {
             var roster = new Roster(isSingleActive: false);
@@ -29,7 +29,7 @@ public sealed class RosterTests
                     members.Aggregate(default(MemberTally), static (sum, member) => sum + MemberTally.Of(member, isServed: true)), roster.Tally);
             }
         },
-        iter: 2000);
+        cases: 2000);
 
     /// <summary>Steps grow with the logarithm of the number of members.</summary>
     [Fact]

@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.TestKit;
 using Xunit;
 
 namespace Bayou.Unit.Raft.Scripts;
@@ -33,7 +34,7 @@ internal static class Script
     /// <summary>Runs every command and compares its output, line for line.</summary>
     public static void Run(string folder, string? name, Func<ScriptCommand, string> execute)
     {
-        Assert.SkipWhen(name is null, $"No scripts: {Path.Combine(Root, folder)} does not exist. Set BAYOU_TESTDATA to the shared test data.");
+        TestData.Require(name is not null, $"No scripts: {Path.Combine(Root, folder)} does not exist. Set BAYOU_TESTDATA to the shared test data.");
         var differences = new StringBuilder();
         var commands = Parse(File.ReadAllLines(Path.Combine(Root, folder, name + ".txt")));
         Assert.NotEmpty(commands);
@@ -72,20 +73,7 @@ internal static class Script
         return commands;
     }
 
-    private static string Root =>
-        Path.Combine(Environment.GetEnvironmentVariable("BAYOU_TESTDATA") ?? DefaultTestData(), "raft-testdata");
-
-    /// <summary>The folder <c>shared</c> beside the repository.</summary>
-    private static string DefaultTestData()
-    {
-        var folder = new DirectoryInfo(AppContext.BaseDirectory);
-        while (folder is not null && !File.Exists(Path.Combine(folder.FullName, "Solution.sln")))
-        {
-            folder = folder.Parent;
-        }
-
-        return Path.Combine(folder?.Parent?.FullName ?? "..", "shared");
-    }
+    private static string Root => Path.Combine(TestData.Root, "raft-testdata");
 
     private static List<string> TakeUntil(Predicate<string> isEnd, ref int next, string[] lines, int start)
     {

@@ -41,7 +41,7 @@ public sealed class LeaderBalanceTests
 
     /// <summary>All silos plan at the same time, from figures that are as old as the last round.</summary>
     [Fact]
-    public void FromAnyBeginning_SilosComeToLeadTheSameGiveOrTakeOne_AndThenRest() => Gen.Int[0, 30].Array[2, 7].Sample(counts =>
+    public void FromAnyBeginning_SilosComeToLeadTheSameGiveOrTakeOne_AndThenRest() => Gen.Int[0, 30].Array[2, 7].ForAll(counts =>
     {
         var rounds = 0;
         for (; Round(counts) > 0; rounds++)

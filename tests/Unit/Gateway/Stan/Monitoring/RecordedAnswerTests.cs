@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Bayou.TestKit;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Stan.Monitoring;
@@ -35,7 +36,7 @@ public sealed partial class RecordedAnswerTests
     [MemberData(nameof(Requests))]
     public async Task Request_IsAnsweredAsRecorded(string server, string? target)
     {
-        Assert.SkipWhen(target is null, RecordedServer.MissingData);
+        TestData.Require(target is not null, RecordedServer.MissingData);
         var recorded = new RecordedServer(server);
         var request = RecordedServer.RequestsOf(server).First(request => request.Target == target);
         var (response, body) = await new Browser(recorded.Monitoring, recorded.Options).GetAsync(request.Target);

@@ -3,14 +3,14 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Hosting.Configuration;
+using Bayou.TestKit;
 
 namespace Bayou.Unit.Gateway.Stan.Monitoring;
 
 /// <summary>A recorded NATS Streaming server: its state, and its answer to every request.</summary>
 internal sealed class RecordedServer
 {
-    private static readonly string Root = Path.Combine(
-        Environment.GetEnvironmentVariable("BAYOU_TESTDATA") ?? Path.Combine(RepositoryRoot.Path, "..", "shared"), "reference", "monitoring");
+    private static readonly string Root = Path.Combine(TestData.Root, "reference", "monitoring");
 
     private readonly string _folder;
 
