@@ -61,7 +61,7 @@ public sealed class ReleasedNameTests
 
     private static void Collect(Type type, HashSet<Type> stored)
     {
-        Type[] parts = type.IsArray ? [type.GetElementType()!]
+        var parts = type.IsArray ? [type.GetElementType()!]
             : type.Namespace!.StartsWith("Bayou.", StringComparison.Ordinal) && stored.Add(type)
                 ? Array.ConvertAll(PropertiesOf(type), static property => property.PropertyType)
             : type.GenericTypeArguments;
