@@ -6,26 +6,27 @@ FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 ARG TARGETARCH
 WORKDIR /source
 # Packages first: they change seldom, and this layer is then kept.
-COPY global.json Directory.Build.props Directory.Packages.props Packages.targets ./
-COPY Records/Records.csproj Records/
-COPY Import/Import.csproj Import/
-COPY Client/Client.csproj Client/
-COPY Links/Links.csproj Links/
-COPY Raft/Raft.csproj Raft/
-COPY Storage/Storage.csproj Storage/
-COPY Replication/Replication.csproj Replication/
-COPY Storage.Postgres/Storage.Postgres.csproj Storage.Postgres/
+COPY global.json Directory.Build.props Directory.Packages.props ./
+COPY build/Packages.targets build/
+COPY Engine/Records/Records.csproj Engine/Records/
+COPY Engine/Import/Import.csproj Engine/Import/
+COPY Libraries/Client/Client.csproj Libraries/Client/
+COPY Engine/Links/Links.csproj Engine/Links/
+COPY Engine/Raft/Raft.csproj Engine/Raft/
+COPY Engine/Storage/Storage.csproj Engine/Storage/
+COPY Engine/Replication/Replication.csproj Engine/Replication/
+COPY Engine/Storage.Postgres/Storage.Postgres.csproj Engine/Storage.Postgres/
 COPY Grains.Interfaces/Grains.Interfaces.csproj Grains.Interfaces/
 COPY Grains/Grains.csproj Grains/
-COPY Gateway/Gateway.csproj Gateway/
-COPY Gateway.Channels/Gateway.Channels.csproj Gateway.Channels/
-COPY Gateway.Stan/Gateway.Stan.csproj Gateway.Stan/
-COPY Gateway.JetStream/Gateway.JetStream.csproj Gateway.JetStream/
-COPY Gateway.Pages/Gateway.Pages.csproj Gateway.Pages/
-COPY Hosting/Hosting.csproj Hosting/
-COPY Dashboard/Dashboard.csproj Dashboard/
-COPY Postgres/Postgres.csproj Postgres/
-COPY Telemetry/Telemetry.csproj Telemetry/
+COPY Gateway/Nats/Gateway.csproj Gateway/Nats/
+COPY Gateway/Channels/Gateway.Channels.csproj Gateway/Channels/
+COPY Gateway/Stan/Gateway.Stan.csproj Gateway/Stan/
+COPY Gateway/JetStream/Gateway.JetStream.csproj Gateway/JetStream/
+COPY Gateway/Pages/Gateway.Pages.csproj Gateway/Pages/
+COPY Libraries/Hosting/Hosting.csproj Libraries/Hosting/
+COPY Libraries/Dashboard/Dashboard.csproj Libraries/Dashboard/
+COPY Libraries/Postgres/Postgres.csproj Libraries/Postgres/
+COPY Libraries/Telemetry/Telemetry.csproj Libraries/Telemetry/
 COPY Silo/Silo.csproj Silo/
 RUN dotnet restore Silo/Silo.csproj -a $TARGETARCH -p:PublishReadyToRun=true
 COPY . .

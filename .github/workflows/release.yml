@@ -26,7 +26,7 @@ jobs:
           test "v$(dotnet msbuild Silo/Silo.csproj -getProperty:Version)" = "$GITHUB_REF_NAME"
           grep -m 1 '^## ' CHANGELOG.md | grep -F "## ${GITHUB_REF_NAME#v}"
       - run: ./test.sh
-      - run: ./release.sh
+      - run: build/release.sh
       - name: Push the image
         run: |
           skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"

@@ -12,7 +12,7 @@ namespace Bayou.PackageTests;
 /// </summary>
 public sealed class PackageFolder : IAsyncLifetime
 {
-    private static readonly string[] Projects = ["Aspire", "Client", "Dashboard", "Hosting", "Postgres", "Silo", "Telemetry", "Testing"];
+    public static readonly IReadOnlyList<string> Libraries = ["Aspire", "Client", "Dashboard", "Hosting", "Postgres", "Telemetry", "Testing"];
     private readonly TemporaryDirectory _directory = new();
 
     /// <summary>Collection of the tests that build the sources, one after the other.</summary>
@@ -27,7 +27,7 @@ public sealed class PackageFolder : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         var solution = _directory.File("Packages.slnf");
-        var projects = string.Join(", ", Projects.Select(static name => $"\"{name}\\\\{name}.csproj\""));
+        var projects = string.Join(", ", Libraries.Select(static name => $"\"Libraries/{name}/{name}.csproj\"").Append("\"Silo/Silo.csproj\""));
         await File.WriteAllTextAsync(solution, $$"""
             { "solution": { "path": "{{Repository}}Solution.sln", "projects": [{{projects}}] } }
             """);

@@ -77,8 +77,8 @@ public sealed class PackageTests(PackageFolder packages) : IClassFixture<Package
     [Fact]
     public async Task Samples_compile_as_they_are_written()
     {
-        string[] projects = ["Aspire", "Client", "Dashboard", "Hosting", "Postgres", "Telemetry", "Testing"];
-        string[] files = [.. projects.Select(static name => $"{name}/README.md"), "samples/Aspire/apphost.cs", "samples/Aspire/worker.cs"];
+        string[] files =
+            [.. PackageFolder.Libraries.Select(static name => $"Libraries/{name}/README.md"), "samples/Aspire/apphost.cs", "samples/Aspire/worker.cs"];
         var folder = packages.Create("Samples");
         foreach (var (number, file) in files.Index())
         {

@@ -7,7 +7,7 @@ namespace Bayou.Mutants.Weaver;
 /// <code>
 /// title: An answer leaves before the journal is synced
 /// noticed by: NotDurable | Lost
-/// file: Storage/Journal/JournalWriter.cs
+/// file: Engine/Storage/Journal/JournalWriter.cs
 /// old:
 ///         _file.Sync();
 /// new:

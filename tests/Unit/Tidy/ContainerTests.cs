@@ -26,7 +26,7 @@ public sealed class ContainerTests
     {
         var copied = Instructions.TakeWhile(line => !line.Contains("dotnet restore", StringComparison.Ordinal)).ToList();
         Assert.All(ProjectTests.Program, project =>
-            Assert.Contains(copied, line => line.StartsWith($"COPY {project}/{project}.csproj", StringComparison.Ordinal)));
+            Assert.Contains(copied, line => line.StartsWith($"COPY {ProjectTests.PathOf(project)} ", StringComparison.Ordinal)));
     }
 
     [Fact]

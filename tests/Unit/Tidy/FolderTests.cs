@@ -41,8 +41,9 @@ public sealed partial class FolderTests
     [MemberData(nameof(ProjectTests.ServerProjects), MemberType = typeof(ProjectTests))]
     public void FoldersOfAProject_DoNotUseEachOther(string project)
     {
-        var files = SourceTree.Files(".cs").Select(static path => path.Split('/')).Where(parts => parts.Length > 2 && parts[0] == project)
-            .Select(static parts => (Folder: parts[1], Text: SourceTree.Read(string.Join('/', parts)))).ToList();
+        var root = ProjectTests.PathOf(project)[..^$"{project}.csproj".Length];
+        var files = SourceTree.Files(".cs").Where(path => path.StartsWith(root, StringComparison.Ordinal) && path.IndexOf('/', root.Length) > 0)
+            .Select(path => (Folder: path[root.Length..].Split('/')[0], Text: SourceTree.Read(path))).ToList();
         var namespaces = files.SelectMany(static file => Namespace().Matches(file.Text).Select(match => (file.Folder, Name: match.Groups["name"].Value)))
             .Distinct().ToList();
         var uses = (

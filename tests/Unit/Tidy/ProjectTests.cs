@@ -48,6 +48,8 @@ public sealed partial class ProjectTests
     /// <summary>Projects of the program.</summary>
     public static IEnumerable<string> Program => Allowed["Silo"].Append("Silo");
 
+    public static string PathOf(string project) => SourceTree.Files($"/{project}.csproj").Single();
+
     [Theory]
     [MemberData(nameof(ServerProjects))]
     public void Project_ReferencesOnlyWhatItsPlaceAllows(string project)
@@ -71,8 +73,21 @@ public sealed partial class ProjectTests
         Assert.Equal(SourceTree.Files(".csproj"), solution.Order(StringComparer.Ordinal));
     }
 
+    /// <summary>A ban whose list is not found bans nothing, and the build does not say so.</summary>
+    [Fact]
+    public void EveryListOfBannedSymbols_IsFound()
+    {
+        var lists = (
+            from project in SourceTree.Files(".csproj")
+            from item in XDocument.Parse(SourceTree.Read(project)).Descendants("AdditionalFiles")
+            select Path.Combine(Path.GetDirectoryName(project)!, item.Attribute("Include")!.Value.Replace("*", "", StringComparison.Ordinal))).ToList();
+
+        Assert.NotEmpty(lists);
+        Assert.All(lists, static list => Assert.True(SourceTree.Exists(list), list));
+    }
+
     private static IEnumerable<string> Items(string project, string kind, bool shippedOnly = false) =>
-        XDocument.Parse(SourceTree.Read($"{project}/{project}.csproj")).Descendants(kind)
+        XDocument.Parse(SourceTree.Read(PathOf(project))).Descendants(kind)
             .Where(item => !shippedOnly || item.Attribute("PrivateAssets")?.Value != "all")
             .Select(item => item.Attribute("Include")!.Value);
 

@@ -1,0 +1,66 @@
+#!/usr/bin/env bash
+# Builds what a release page needs into artifacts/release: an archive for each system, the packages, the chart, the image, a list of
+# the libraries in it (SBOM), checksums, and notes from the changelog. Publishes nothing.
+#
+#   build/release.sh                         all of it; needs zip, helm, and Docker with buildx
+#   build/release.sh linux-x64 packages      only these parts: a system, packages, chart, image, sbom
+set -euo pipefail
+cd "$(dirname "$0")/.."
+export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1
+
+readonly OUT="$PWD/artifacts/release"
+readonly PARTS=(linux-x64 linux-arm64 osx-arm64 win-x64 packages chart image sbom)
+readonly SBOM_TOOL=CycloneDX@6.3.1
+VERSION=$(dotnet msbuild Silo/Silo.csproj -getProperty:Version)
+WORK=$(mktemp -d)
+readonly VERSION WORK
+trap 'rm -rf "$WORK"' EXIT
+
+fail() { printf '%s\n' "$*" >&2 && exit 1; }
+
+# check <part>: finds what is missing before the builds, which take minutes each.
+check() {
+  [[ " ${PARTS[*]} " == *" $1 "* ]] || fail "There is no part $1. Allowed: ${PARTS[*]}"
+  case $1 in
+    win-*) command -v zip >/dev/null || fail "$1 needs zip." ;;
+    chart) command -v helm >/dev/null || fail "The chart needs helm." ;;
+    image) docker buildx inspect >/dev/null 2>&1 || fail "The image needs a running Docker with buildx." ;;
+  esac
+}
+
+# archive <system>
+archive() {
+  local name="bayou-$VERSION-$1"
+  dotnet publish Silo -p:PublishProfile="$1" -p:RunAnalyzers=false -o "$WORK/$name" -v quiet
+  cp -r LICENSE README.md CHANGELOG.md docs deploy "$WORK/$name"
+  case $1 in
+    win-*) (cd "$WORK" && zip -qr "$OUT/$name.zip" "$name") ;;
+    *) tar -C "$WORK" -czf "$OUT/$name.tar.gz" "$name" ;;
+  esac
+}
+
+build() {
+  case $1 in
+    packages) dotnet pack -c Release -p:RunAnalyzers=false -o "$OUT" -v quiet ;;
+    chart) helm package deploy/helm/bayou --version "$VERSION" --app-version "$VERSION" --destination "$OUT" ;;
+    image) docker buildx build --platform linux/amd64,linux/arm64 --tag "bayou:$VERSION" --output "type=oci,dest=$OUT/bayou-$VERSION-image.tar" . ;;
+    sbom) dotnet tool exec "$SBOM_TOOL" --yes -- Silo/Silo.csproj --exclude-dev --set-name Bayou --set-version "$VERSION" \
+      --output-format Json --output "$OUT" --filename "bayou-$VERSION.cdx.json" >"$WORK/sbom.log" || fail "$(<"$WORK/sbom.log")" ;;
+    *) archive "$1" ;;
+  esac
+}
+
+(($#)) || set -- "${PARTS[@]}"
+for part; do check "$part"; done
+rm -rf "$OUT"
+mkdir -p "$OUT"
+for part; do
+  printf '== %s\n' "$part"
+  build "$part"
+done
+(cd "$OUT" && sha256sum -- *) >"$WORK/SHA256SUMS"
+mv "$WORK/SHA256SUMS" "$OUT"
+awk '/^## / { sections++; next } sections == 1' CHANGELOG.md >"$OUT/NOTES.md"
+newest=$(grep -m 1 '^## ' CHANGELOG.md)
+[[ $newest == "## $VERSION"* ]] || printf 'The notes are those of "%s" in CHANGELOG.md, and the version is %s.\n' "$newest" "$VERSION" >&2
+ls -lh "$OUT"
