@@ -17,7 +17,7 @@ public interface IMonitoringGrain : IGrainWithIntegerKey
 
     /// <summary>The limits in force, with inherited values filled in.</summary>
     [Alias("GetLimits")]
-    Task<LimitFigures> GetLimitsAsync();
+    Task<LimitStats> GetLimitsAsync();
 
     /// <summary>A page of the channels' names, sorted ordinally.</summary>
     [Alias("GetChannelNames")]
@@ -25,19 +25,19 @@ public interface IMonitoringGrain : IGrainWithIntegerKey
 
     /// <summary>A page of the channels, sorted ordinally by name, with their subscriptions.</summary>
     [Alias("GetChannels")]
-    Task<FigurePage<ChannelFigures>> GetChannelsAsync(int offset, int limit);
+    Task<FigurePage<ChannelStats>> GetChannelsAsync(int offset, int limit);
 
     /// <summary>A page of the channels that match a pattern or name, sorted ordinally by name, with their subscriptions.</summary>
     [Alias("FindChannels")]
-    Task<FigurePage<ChannelFigures>> FindChannelsAsync(string pattern, int offset, int limit);
+    Task<FigurePage<ChannelStats>> FindChannelsAsync(string pattern, int offset, int limit);
 
     /// <summary>One channel, or null; with its subscriptions where asked.</summary>
     [Alias("GetChannel")]
-    Task<ChannelFigures?> GetChannelAsync(ChannelName channel, bool withSubscriptions);
+    Task<ChannelStats?> GetChannelAsync(ChannelName channel, bool withSubscriptions);
 
     /// <summary>A page of the sessions, sorted ordinally by client id; with their subscriptions where asked.</summary>
     [Alias("GetClients")]
-    Task<FigurePage<ClientFigures>> GetClientsAsync(int offset, int limit, bool withSubscriptions);
+    Task<FigurePage<ClientStats>> GetClientsAsync(int offset, int limit, bool withSubscriptions);
 
     /// <summary>The heartbeat inbox of each session, by client id.</summary>
     [Alias("GetHeartbeatInboxes")]
@@ -45,7 +45,7 @@ public interface IMonitoringGrain : IGrainWithIntegerKey
 
     /// <summary>One session, or null; with its subscriptions where asked.</summary>
     [Alias("GetClient")]
-    Task<ClientFigures?> GetClientAsync(ClientId client, bool withSubscriptions);
+    Task<ClientStats?> GetClientAsync(ClientId client, bool withSubscriptions);
 }
 
 /// <summary>
@@ -57,7 +57,7 @@ public interface ISiloGrain : IGrainWithStringKey
 {
     /// <summary>The replicas of this silo.</summary>
     [Alias("DescribeReplicas"), ResponseTimeout("00:00:02")]
-    Task<IReadOnlyList<ReplicaFigures>> DescribeReplicasAsync();
+    Task<IReadOnlyList<ReplicaStats>> DescribeReplicasAsync();
 
     /// <summary>Transfers the leadership of a group from this silo to the silo with the given number. True once this silo no longer leads the group.</summary>
     [Alias("Transfer"), ResponseTimeout("00:00:05")]
@@ -77,7 +77,7 @@ public interface ISiloGrain : IGrainWithStringKey
 
     /// <summary>Figures for the channels of the given groups, as far as this silo has replicas of them, in no particular order.</summary>
     [Alias("ReadChannels"), ResponseTimeout("00:00:02")]
-    Task<IReadOnlyList<ChannelFigures>> ReadChannelsAsync(IReadOnlyList<ulong> groups, bool withSubscriptions);
+    Task<IReadOnlyList<ChannelStats>> ReadChannelsAsync(IReadOnlyList<ulong> groups, bool withSubscriptions);
 
     /// <summary>Reads the subscriptions of clients on channels that this silo has replicas of; includes the views only on request.</summary>
     [Alias("ReadSubscriptions"), ResponseTimeout("00:00:02")]

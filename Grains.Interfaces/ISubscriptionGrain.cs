@@ -20,5 +20,5 @@ public interface ISubscriptionGrain : IGrainWithStringKey
 
     /// <summary>Live figures for the monitoring pages, by member.</summary>
     [Alias("Inspect")]
-    Task<SubscriptionFigures> InspectAsync();
+    Task<SubscriptionStats> InspectAsync();
 }

@@ -91,10 +91,10 @@ public sealed class LeaderMovedException : OrleansException
 internal sealed class LeaderSearch(TimeProvider time)
 {
     /// <summary>Longer than any failover should take, and shorter than any client waits.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The shorter limit for when the majority is known to be unreachable: the client is to be told within two seconds.</summary>
-    private static readonly TimeSpan QuorumPatience = TimeSpan.FromMilliseconds(1200);
+    private static readonly TimeSpan QuorumTimeout = TimeSpan.FromMilliseconds(1200);
 
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(100);
 
@@ -102,7 +102,7 @@ internal sealed class LeaderSearch(TimeProvider time)
     private TimeSpan _pause = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Whether time is up, so that the last failure is final.</summary>
-    public bool IsOver(bool majorityIsAway = false) => time.GetElapsedTime(_start) >= (majorityIsAway ? QuorumPatience : Patience);
+    public bool IsOver(bool majorityIsAway = false) => time.GetElapsedTime(_start) >= (majorityIsAway ? QuorumTimeout : Timeout);
 
     /// <summary>Waits for the answer to a call, unless its channel is found absent. Orleans would wait for a silent server much longer.</summary>
     /// <exception cref="LeaderMovedException">The channel is absent, and the outcome of the call is unknown.</exception>

@@ -46,12 +46,12 @@ public static class GrainServices
         // Made by the container, so that the container disposes of it.
         services.AddSingleton(_ => store);
         services.TryAddSingleton<LimitCounts>();
-        services.AddSingleton(static provider => new StorageRooms(
+        services.AddSingleton(static provider => new QuotaTrackers(
             provider.GetRequiredService<IGrainFactory>,
             provider.GetService<IStorageQuotas>,
             provider.GetRequiredService<LimitCounts>(),
             provider.GetRequiredService<TimeProvider>(),
-            provider.GetRequiredService<ILogger<StorageRooms>>()));
+            provider.GetRequiredService<ILogger<QuotaTrackers>>()));
         services.AddSingleton(provider => new ReplicaHost(
             provider.GetRequiredService<ISiloStore>(),
             options,
@@ -62,7 +62,7 @@ public static class GrainServices
             fail,
             provider.GetService<PayloadCipher>())
         {
-            Rooms = provider.GetRequiredService<StorageRooms>(),
+            Rooms = provider.GetRequiredService<QuotaTrackers>(),
         });
         return services.AddSingleton<IChannelPorts>(provider => provider.GetRequiredService<ReplicaHost>());
     }

@@ -42,7 +42,7 @@ if (WindowsServiceHelpers.IsWindowsService())
     Environment.CurrentDirectory = AppContext.BaseDirectory;
 }
 
-Rehearsal.Begin();
+Warmup.Begin();
 var loaded = ServerConfiguration.Load(args, environment);
 Console.Out.Write(loaded.Output);
 Console.Error.Write(loaded.ErrorOutput);
@@ -53,7 +53,7 @@ if (loaded.Signal is { } signal)
 
 if (loaded.Options is { Gateway.JetStream.IsEnabled: true })
 {
-    Rehearsal.BeginJetStream();
+    Warmup.BeginJetStream();
 }
 
 SocketThreads.Prepare();

@@ -43,7 +43,7 @@ internal static class ServerProcess
         var source = new ConfigSource(options, files, reload);
         options = options with { Gateway = files.Apply(options.Gateway, out var tooFew) };
         ISiloStore? store;
-        using var place = options.Role == ServerRole.Gateway ? null : StorePlace.Of(options, files, PostgresDriver.Instance);
+        using var place = options.Role == ServerRole.Gateway ? null : StoreLocation.Of(options, files, PostgresDriver.Instance);
         try
         {
             if (place is null)
@@ -127,7 +127,7 @@ internal static class ServerProcess
     /// <summary>
     /// Opens the store. A server of a fault tolerance group waits until the others release it; null if the process was told to stop meanwhile.
     /// </summary>
-    private static async Task<ISiloStore?> OpenStoreAsync(StorePlace place, ServerOptions options, LoadResult loaded, ConfigSource source)
+    private static async Task<ISiloStore?> OpenStoreAsync(StoreLocation place, ServerOptions options, LoadResult loaded, ConfigSource source)
     {
         try
         {

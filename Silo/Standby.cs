@@ -27,7 +27,7 @@ internal static class Standby
 
     /// <summary>Returns the store once this server has it; null if the process was told to stop.</summary>
     public static async Task<ISiloStore?> WaitAsync(
-        StorePlace place, Action<Exception> fail, ServerOptions options, IConfiguration configuration, ConfigSource source)
+        StoreLocation place, Action<Exception> fail, ServerOptions options, IConfiguration configuration, ConfigSource source)
     {
         await using var server = Build(options, configuration, source);
         place.Notes.WriteTo(server.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory));
@@ -52,7 +52,7 @@ internal static class Standby
     }
 
     /// <summary>Opens the store if it is free. Clients are served meanwhile, and the process can be stopped.</summary>
-    private static async Task<ISiloStore?> TryOpenAsync(StorePlace place, Action<Exception> fail, CancellationToken stopping)
+    private static async Task<ISiloStore?> TryOpenAsync(StoreLocation place, Action<Exception> fail, CancellationToken stopping)
     {
         var pause = Interval;
         try

@@ -2,11 +2,11 @@ namespace Bayou.Links;
 
 /// <summary>
 /// Requests to other silos that are not answered yet. Answers get lost with links and silos, so each request ends by itself: with <paramref name="lost"/>, once
-/// its silo is gone or <paramref name="patience"/> is over. An answer to an earlier start of this silo, which numbered from another
+/// its silo is gone or <paramref name="timeout"/> is over. An answer to an earlier start of this silo, which numbered from another
 /// <paramref name="firstNumber"/>, matches no request. The continuation of an answer runs on a pool thread, or inline with <paramref name="isFollowedAtOnce"/>.
 /// Any thread.
 /// </summary>
-public sealed class OpenRequests<TAnswer>(TimeProvider time, TimeSpan patience, ulong firstNumber, TAnswer lost, bool isFollowedAtOnce = false)
+public sealed class OpenRequests<TAnswer>(TimeProvider time, TimeSpan timeout, ulong firstNumber, TAnswer lost, bool isFollowedAtOnce = false)
 {
     /// <summary>Time after which a request is repeated, since it or its answer may have been lost with a link.</summary>
     private static readonly TimeSpan RepeatInterval = TimeSpan.FromMilliseconds(500);
@@ -47,7 +47,7 @@ public sealed class OpenRequests<TAnswer>(TimeProvider time, TimeSpan patience, 
         var repeated = new List<(ulong Number, Action<ulong> Repeat)>();
         lock (_gate)
         {
-            foreach (var (number, request) in _open.Where(pair => pair.Value.IsLost() || time.GetElapsedTime(pair.Value.Since) > patience).ToList())
+            foreach (var (number, request) in _open.Where(pair => pair.Value.IsLost() || time.GetElapsedTime(pair.Value.Since) > timeout).ToList())
             {
                 _open.Remove(number);
                 ended.Add(request);

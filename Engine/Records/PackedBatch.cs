@@ -52,7 +52,7 @@ public readonly struct PackedBatch
             && batch.First > 0 && batch.First <= batch.Last;
     }
 
-    /// <summary>Rebuilds record batches, one for each run of consecutive sequences with the same timestamp. Their origin is no longer known.</summary>
+    /// <summary>Rebuilds record batches, one for each run of consecutive sequences with the same timestamp. Their producer is no longer known.</summary>
     public RecordBatch[] Unpack()
     {
         var batches = new List<RecordBatch>(Count);

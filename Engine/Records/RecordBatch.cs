@@ -39,12 +39,12 @@ public readonly struct RecordBatch
     /// <summary>Whether a stream is to store none of the messages after the first that it refuses.</summary>
     public bool IsSeries => Term == SeriesTerm;
 
-    public ulong Origin => BinaryPrimitives.ReadUInt64LittleEndian(Bytes.Span[OriginOffset..]);
+    public ulong ProducerId => BinaryPrimitives.ReadUInt64LittleEndian(Bytes.Span[ProducerIdOffset..]);
 
     public ulong BatchNumber => BinaryPrimitives.ReadUInt64LittleEndian(Bytes.Span[BatchNumberOffset..]);
 
     /// <summary>
-    /// Number of earlier batches from the same origin that were still unanswered when this batch was sent to the channel. Those batches come first, in
+    /// Number of earlier batches from the same producer that were still unanswered when this batch was sent to the channel. Those batches come first, in
     /// whatever order they arrive.
     /// </summary>
     public uint Ahead => BinaryPrimitives.ReadUInt32LittleEndian(Bytes.Span[AheadOffset..]);

@@ -56,10 +56,10 @@ public sealed class RecordBatchBuilder(RecordEncryption encryption, bool isKept 
     }
 
     /// <summary>
-    /// Finishes the batch as number <paramref name="batchNumber"/> of <paramref name="origin"/>, with <paramref name="ahead"/> earlier batches still in
+    /// Finishes the batch as number <paramref name="batchNumber"/> of <paramref name="producerId"/>, with <paramref name="ahead"/> earlier batches still in
     /// flight, and starts a new batch.
     /// </summary>
-    public Memory<byte> Build(ulong origin, ulong batchNumber, uint ahead = 0)
+    public Memory<byte> Build(ulong producerId, ulong batchNumber, uint ahead = 0)
     {
         if (Count == 0)
         {
@@ -67,7 +67,7 @@ public sealed class RecordBatchBuilder(RecordEncryption encryption, bool isKept 
         }
 
         var batch = _buffer.AsMemory(0, _length);
-        WriteHeader(batch.Span, Count, origin, batchNumber, ahead);
+        WriteHeader(batch.Span, Count, producerId, batchNumber, ahead);
         _lastLength = _length;
         _buffer = [];
         _length = 0;
@@ -86,11 +86,11 @@ public sealed class RecordBatchBuilder(RecordEncryption encryption, bool isKept 
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
         var batch = new byte[HeaderBytes];
-        WriteHeader(batch, count, origin: 0, batchNumber: 0, ahead: 0);
+        WriteHeader(batch, count, producerId: 0, batchNumber: 0, ahead: 0);
         return batch;
     }
 
-    private static void WriteHeader(Span<byte> batch, int count, ulong origin, ulong batchNumber, uint ahead)
+    private static void WriteHeader(Span<byte> batch, int count, ulong producerId, ulong batchNumber, uint ahead)
     {
         var header = batch[..HeaderBytes];
         header.Clear();
@@ -98,7 +98,7 @@ public sealed class RecordBatchBuilder(RecordEncryption encryption, bool isKept 
         header[1] = FormatVersion;
         BinaryPrimitives.WriteUInt32LittleEndian(header[LengthOffset..], (uint)batch.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(header[CountOffset..], (uint)count);
-        BinaryPrimitives.WriteUInt64LittleEndian(header[OriginOffset..], origin);
+        BinaryPrimitives.WriteUInt64LittleEndian(header[ProducerIdOffset..], producerId);
         BinaryPrimitives.WriteUInt64LittleEndian(header[BatchNumberOffset..], batchNumber);
         BinaryPrimitives.WriteUInt32LittleEndian(header[AheadOffset..], ahead);
         BinaryPrimitives.WriteUInt32LittleEndian(header[HeaderCrcOffset..], RecordBatch.HeaderCrc(header));

@@ -13,10 +13,10 @@ namespace Bayou.Records;
 ///  16  u64 sequence of the first record      (L)   16  u16 message id length
 ///  24  i64 timestamp, Unix nanoseconds       (L)   18  u16 0, or 1 if the payload is encrypted
 ///  32  u64 term of the leader that stamped   (L)   20  u32 headers length
-///  40  u64 origin: the gateway that built it       24  u32 payload length
-///  48  u64 number of the batch within origin       28  subject, reply, message id, headers, payload
+///  40  u64 producer: the gateway that built it     24  u32 payload length
+///  48  u64 number of the batch within producer     28  subject, reply, message id, headers, payload
 ///  56  u32 accounted bytes, see Accounting   (L)
-///  60  u32 batches of origin that were under way when this one was sent
+///  60  u32 batches of the producer that were under way when this one was sent
 /// </code>
 /// A version 2 batch ends with the leader's verdicts on the records that it left out: the verdict bytes, their CRC-32C as u32, and the length of all three
 /// parts as u32. The gateway writes everything but the fields marked (L), which the channel's leader stamps. The header's CRC is recomputed after stamping;
@@ -37,7 +37,7 @@ internal static class RecordBatchLayout
     public const int BaseSequenceOffset = 16;
     public const int TimestampOffset = 24;
     public const int TermOffset = 32;
-    public const int OriginOffset = 40;
+    public const int ProducerIdOffset = 40;
     public const int BatchNumberOffset = 48;
     public const int AccountedBytesOffset = 56;
     public const int AheadOffset = 60;

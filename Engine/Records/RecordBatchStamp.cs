@@ -7,7 +7,7 @@ namespace Bayou.Records;
 public static class RecordBatchStamp
 {
     /// <summary>
-    /// Updates how many batches of the same origin are in flight ahead of <paramref name="batch"/>, before it is resent. Pass a copy of the bytes sent
+    /// Updates how many batches of the same producer are in flight ahead of <paramref name="batch"/>, before it is resent. Pass a copy of the bytes sent
     /// earlier: a leader may still hold the originals.
     /// </summary>
     public static void SetAhead(Memory<byte> batch, uint ahead)

@@ -10,7 +10,7 @@ namespace Bayou.Replication;
 /// Brings commands for a group to the silo that leads it, and the results back. A command that found no leader is retried until its time is up. If a command's
 /// outcome is unknown, that is reported, and the caller checks the state before it goes on.
 /// </summary>
-internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Replica?> find, Func<GroupId, ReplicaWorker> workerOf, TimeSpan patience)
+internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Replica?> find, Func<GroupId, ReplicaWorker> workerOf, TimeSpan timeout)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
@@ -22,7 +22,7 @@ internal sealed class CommandRouter(ReplicaServices services, Func<GroupId, Repl
     /// <exception cref="ReplicaUnavailableException">No leader was found in time, or the outcome of the command is unknown.</exception>
     public async Task<ReadOnlyMemory<byte>> ProposeAsync(GroupId group, ReadOnlyMemory<byte> command, Func<object?, byte[]> encode)
     {
-        var deadline = services.Now + patience.Ticks;
+        var deadline = services.Now + timeout.Ticks;
         if (find(group)?.KnownLeader is { } known && known != services.Peers.Current.NameOf(services.Peers.Current.Own)
             && await TryAskAsync(known, group, command) is { } answer)
         {

@@ -10,7 +10,7 @@ namespace Bayou.Replication;
 /// frames meant for another silo or another start of this one. Any thread.
 /// </summary>
 internal sealed class FrameDispatcher(
-    PeerDirectory peers, StartMemory starts, PeerLiveness liveness, Func<GroupId, ReplicaWorker> workerOf, ChunkServer chunks, IFrameReceiver receiver,
+    PeerDirectory peers, IncarnationHistory starts, PeerLiveness liveness, Func<GroupId, ReplicaWorker> workerOf, ChunkServer chunks, IFrameReceiver receiver,
     Func<long> now)
 {
     public void Dispatch(string peer, ReadOnlyMemory<byte> frame)

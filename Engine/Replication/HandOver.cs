@@ -8,10 +8,10 @@ namespace Bayou.Replication;
 internal sealed class HandOver(IReadOnlyList<ReplicaWorker> workers, ReplicaServices services)
 {
     /// <summary>Time after which groups that were not handed over are left to elections.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>How long to wait for one transfer. A leader gives up a transfer after an election timeout, and a second try would not help.</summary>
-    private static readonly TimeSpan TransferPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
@@ -20,7 +20,7 @@ internal sealed class HandOver(IReadOnlyList<ReplicaWorker> workers, ReplicaServ
 
     public async Task ExecuteAsync()
     {
-        var deadline = services.Now + Patience.Ticks;
+        var deadline = services.Now + Timeout.Ticks;
         while (await CountAsync() > 0 && services.Now < deadline)
         {
             await Task.Delay(Pause, services.Time);
@@ -40,7 +40,7 @@ internal sealed class HandOver(IReadOnlyList<ReplicaWorker> workers, ReplicaServ
 
             return true;
         });
-        var deadline = services.Now + TransferPatience.Ticks;
+        var deadline = services.Now + TransferTimeout.Ticks;
 
         // A leader whose successor fails has itself elected again.
         while (await worker.RunAsync(() => worker.Find(group) is { IsLeading: true } or { Node.Role: RaftRole.Candidate or RaftRole.Leader }))

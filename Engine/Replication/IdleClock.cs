@@ -3,7 +3,7 @@ using Bayou.Raft;
 namespace Bayou.Replication;
 
 /// <summary>Counts a replica's idle ticks. A leader may sleep after a set number of them; a follower sleeps when its leader says so.</summary>
-internal sealed class IdleClock(int patience)
+internal sealed class IdleClock(int timeout)
 {
     private ulong _lastIndex;
     private int _ticks;
@@ -19,6 +19,6 @@ internal sealed class IdleClock(int patience)
         }
 
         _ticks++;
-        return node.Role != RaftRole.Leader || _ticks >= patience;
+        return node.Role != RaftRole.Leader || _ticks >= timeout;
     }
 }

@@ -12,7 +12,7 @@ namespace Bayou.Replication;
 internal sealed class LeaderDuties(Replica replica, ReplicaServices services, ReplicaPosition position, RaftNode node)
 {
     /// <summary>How long a follower may take to ask for the first, or the next, piece of a snapshot.</summary>
-    private const int SnapshotPatienceTicks = 20;
+    private const int SnapshotTimeoutTicks = 20;
 
     /// <summary>A learner that lags by at most so many entries counts as caught up.</summary>
     private const ulong CaughtUpEntries = 64;
@@ -53,7 +53,7 @@ internal sealed class LeaderDuties(Replica replica, ReplicaServices services, Re
             {
                 _snapshotTicks.Remove(silo);
             }
-            else if ((_snapshotTicks[silo] = _snapshotTicks.GetValueOrDefault(silo) + 1) > SnapshotPatienceTicks)
+            else if ((_snapshotTicks[silo] = _snapshotTicks.GetValueOrDefault(silo) + 1) > SnapshotTimeoutTicks)
             {
                 _snapshotTicks.Remove(silo);
                 node.ReportSnapshot(member.Id, isInstalled: false);

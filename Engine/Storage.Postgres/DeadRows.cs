@@ -128,7 +128,7 @@ internal sealed class DeadRows(NpgsqlDataSource database, GroupId group, ulong f
             return;
         }
 
-        var rest = builder.Build(batch.Origin, batch.BatchNumber);
+        var rest = builder.Build(batch.ProducerId, batch.BatchNumber);
         RecordBatchStamp.Apply(rest, batch.BaseSequence, batch.Timestamp, batch.Term, batch.AccountedBytes, batch.IdSeconds);
         using var write = new NpgsqlBatch(connection);
         write.BatchCommands.Add(new Statement(

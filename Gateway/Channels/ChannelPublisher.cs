@@ -71,7 +71,7 @@ public sealed partial class ChannelPublisher(
 
     /// <summary>Whether the channel makes no progress: its last answer was a refusal, or an answer is overdue. Any thread.</summary>
     public bool IsStuck =>
-        _isRefused || (Volatile.Read(ref _waitingSince) is var since and not 0 && channels.Time.GetElapsedTime(since) > PublishBacklog.Patience);
+        _isRefused || (Volatile.Read(ref _waitingSince) is var since and not 0 && channels.Time.GetElapsedTime(since) > PublishBacklog.Timeout);
 
     /// <summary>
     /// Adds a publish; the caller calls <see cref="Send"/> at the end of the connection's read. False if the publisher <see cref="IsForgotten"/>, or if too

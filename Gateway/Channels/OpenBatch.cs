@@ -55,9 +55,9 @@ internal sealed class OpenBatch(RecordEncryption encryption, bool isKept)
         }
     }
 
-    public Memory<byte> Build(ulong origin, ulong number, int ahead)
+    public Memory<byte> Build(ulong producerId, ulong number, int ahead)
     {
-        var batch = _records.Build(origin, number, (uint)ahead);
+        var batch = _records.Build(producerId, number, (uint)ahead);
         _sent = batch;
         return Mark(batch);
     }

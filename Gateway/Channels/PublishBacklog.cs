@@ -11,7 +11,7 @@ namespace Bayou.Gateway.Channels;
 public sealed partial class PublishBacklog
 {
     /// <summary>A store that answers nothing for this long counts as stuck, and is not waited for.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Reason for refusing a publish without passing it to the store.</summary>
     public const string IsFull = "more waits to be stored than the server keeps";

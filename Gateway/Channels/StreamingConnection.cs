@@ -112,7 +112,7 @@ public sealed class StreamingConnection : IOpenRequests
         if (OpenPublishes is { } open && open.CompleteRead(backlog.ShareBytes, out var caughtUp)
             && (_protocol?.IsDeferring == true || TouchedChannels.Exists(static channel => !channel.IsStuck)))
         {
-            _reader!.Hold(caughtUp, PublishBacklog.Patience);
+            _reader!.Hold(caughtUp, PublishBacklog.Timeout);
         }
 
         TouchedChannels.Clear();
@@ -156,11 +156,11 @@ public sealed class StreamingConnection : IOpenRequests
         Task.WhenAll(_protocol?.WhenAnsweredAsync() ?? Task.CompletedTask, WhenPublishesCompletedAsync(), WhenRequestsEndedAsync());
 
     /// <inheritdoc/>
-    public async Task WhenWaitingAsync(TimeSpan patience, TimeProvider time)
+    public async Task WhenWaitingAsync(TimeSpan timeout, TimeProvider time)
     {
         var isWaiting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var silence = time.CreateTimer(_ => OnSilence(), state: null, Silence, Timeout.InfiniteTimeSpan);
-        await using var end = time.CreateTimer(_ => isWaiting.TrySetResult(), state: null, patience, Timeout.InfiniteTimeSpan);
+        await using var end = time.CreateTimer(_ => isWaiting.TrySetResult(), state: null, timeout, Timeout.InfiniteTimeSpan);
         Volatile.Write(ref _issuing, () => silence.Change(Silence, Timeout.InfiniteTimeSpan));
         await isWaiting.Task;
         Volatile.Write(ref _issuing, null);

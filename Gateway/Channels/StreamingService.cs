@@ -217,9 +217,9 @@ public sealed class RequestLimit : IDisposable
     private readonly CancellationTokenSource _overdue;
     private readonly CancellationTokenSource _either;
 
-    public RequestLimit(TimeSpan patience, TimeProvider time, CancellationToken withdrawn)
+    public RequestLimit(TimeSpan timeLimit, TimeProvider time, CancellationToken withdrawn)
     {
-        _overdue = new CancellationTokenSource(TimerRange.Fit(patience), time);
+        _overdue = new CancellationTokenSource(TimerRange.Fit(timeLimit), time);
         _either = CancellationTokenSource.CreateLinkedTokenSource(_overdue.Token, withdrawn);
         Reached = _either.Token;
     }

@@ -103,7 +103,7 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
     }
 
     /// <summary>Announces that a stream or one of its consumers has a new leader or, if <paramref name="isLost"/>, has lost its quorum.</summary>
-    public void TellLeadership(string stream, string? consumer, GroupFigures group, bool isLost)
+    public void TellLeadership(string stream, string? consumer, GroupStats group, bool isLost)
     {
         var what = isLost ? "quorum_lost" : "leader_elected";
         SendToBoth(what.ToUpperInvariant(), Create($"{(consumer is null ? "stream" : "consumer")}_{what}", stream, consumer) with
@@ -115,7 +115,7 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
     }
 
     /// <summary>Announces a new leader of the metadata.</summary>
-    public void TellLeader(GroupFigures group, string? cluster) => Publish(
+    public void TellLeader(GroupStats group, string? cluster) => Publish(
         "DOMAIN.LEADER_ELECTED",
         Create("domain_leader_elected", stream: null) with { Leader = group.Leader, Replicas = PeerInfo.Of(group), Cluster = cluster });
 

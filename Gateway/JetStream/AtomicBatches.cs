@@ -18,7 +18,7 @@ namespace Bayou.Gateway.JetStream;
 /// <param name="publisher">Stores the messages, and answers.</param>
 /// <param name="room">The limits.</param>
 /// <param name="onAbandoned">Called with the id of a batch that is given up, and the reason.</param>
-internal sealed class AtomicBatches(StreamPublisher publisher, BatchRoom room, Action<string, string> onAbandoned)
+internal sealed class AtomicBatches(StreamPublisher publisher, BatchQuota room, Action<string, string> onAbandoned)
 {
     private readonly Dictionary<string, Batch> _open = new(StringComparer.Ordinal);
     private readonly Lock _gate = new();
@@ -30,7 +30,7 @@ internal sealed class AtomicBatches(StreamPublisher publisher, BatchRoom room, A
         lock (_gate)
         {
             step = !rules.Config.AllowAtomic ? new(AtomicPublishDisabled)
-                : id.Length > BatchRoom.MaxIdLength ? new(AtomicPublishInvalidBatchID)
+                : id.Length > BatchQuota.MaxIdLength ? new(AtomicPublishInvalidBatchID)
                 : NumberOf(message.Headers) is not { } number ? new(AtomicPublishMissingSeq)
                 : Take(id, number, message, headers, rules);
         }

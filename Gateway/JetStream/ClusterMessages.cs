@@ -18,7 +18,7 @@ internal sealed record ClusterInfo
 
     public IReadOnlyList<PeerInfo>? Replicas { get; init; }
 
-    public static ClusterInfo Of(GroupFigures group, string? cluster, DateTimeOffset now) => new()
+    public static ClusterInfo Of(GroupStats group, string? cluster, DateTimeOffset now) => new()
     {
         Name = cluster,
         RaftGroup = group.Number > 0 ? group.Number.ToString(CultureInfo.InvariantCulture) : null,
@@ -48,7 +48,7 @@ internal sealed record PeerInfo
     public string Peer => SubjectNames.Hash(Name);
 
     /// <summary>The followers of a group; null if it has none.</summary>
-    public static IReadOnlyList<PeerInfo>? Of(GroupFigures group) => Optional.Of(Array.ConvertAll(group.Followers, static follower => new PeerInfo
+    public static IReadOnlyList<PeerInfo>? Of(GroupStats group) => Optional.Of(Array.ConvertAll(group.Followers, static follower => new PeerInfo
     {
         Name = follower.Name,
         Current = follower is { IsAlive: true, Lag: 0 },
@@ -81,7 +81,7 @@ internal sealed record StepDownRequest
     /// <param name="group">The group as it is; null if that is not known here.</param>
     /// <param name="cluster">The name of the cluster.</param>
     /// <param name="stepDown">Moves the leadership to the named server, or to any; returns the reason if it cannot.</param>
-    public static async Task<object> HandleAsync(ReadOnlyMemory<byte> body, GroupFigures? group, string? cluster, Func<string?, Task<string?>> stepDown)
+    public static async Task<object> HandleAsync(ReadOnlyMemory<byte> body, GroupStats? group, string? cluster, Func<string?, Task<string?>> stepDown)
     {
         if (RequestBodies.Check<StepDownRequest>(body) is { } error)
         {

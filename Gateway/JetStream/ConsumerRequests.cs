@@ -207,7 +207,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
             : new ConsumerList(count, page.OffsetIn(count), limit, [.. shown.Select(Describe)]);
     }
 
-    private async Task<(int Count, ConsumerFigures[] Shown)> ReadPageAsync(StreamSettings stream, int offset, int limit)
+    private async Task<(int Count, ConsumerStats[] Shown)> ReadPageAsync(StreamSettings stream, int offset, int limit)
     {
         var grain = () => grains.GetStream(stream.Channel);
         var question = new StreamQuestion(ConsumerOffset: offset, ConsumerLimit: limit);
@@ -221,7 +221,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         return (all.Length, [.. all.OrderBy(static consumer => consumer.Settings.Name, StringComparer.Ordinal).Skip(offset).Take(limit)]);
     }
 
-    private ConsumerInfo Describe(ConsumerFigures consumer) => new()
+    private ConsumerInfo Describe(ConsumerStats consumer) => new()
     {
         Stream = ChannelKey.Parse(consumer.Settings.Stream).Name,
         Name = consumer.Settings.Name,
@@ -237,7 +237,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         WaitingCount = consumer.WaitingCount,
         PendingCount = consumer.PendingCount,
         PushBound = consumer.IsBound,
-        Cluster = streams.DescribeCluster(consumer.Group ?? GroupFigures.Of(consumer.Leader, consumer.Followers)),
+        Cluster = streams.DescribeCluster(consumer.Group ?? GroupStats.Of(consumer.Leader, consumer.Followers)),
         Paused = PauseLeftOf(consumer.Settings) > TimeSpan.Zero,
         PauseRemaining = PauseLeftOf(consumer.Settings),
         Time = time.GetUtcNow(),
@@ -261,7 +261,7 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         }
 
         var found = await streams.FindAsync(stream);
-        ConsumerFigures[]? consumers;
+        ConsumerStats[]? consumers;
         try
         {
             var read = () => grains.GetStream(found!.Channel).InspectConsumersAsync(consumer);

@@ -58,7 +58,7 @@ internal sealed class DirectGets(
     }
 
     private static byte[] HeadersOf(StreamSettings stream, MessageGetRequest request, StoredMessage message, string others) =>
-        request.NoHeaders ? [] : PlaceHeaders.Add(message.Headers, stream.Name, message.Subject, message.Sequence, message.Timestamp, others);
+        request.NoHeaders ? [] : PositionHeaders.Add(message.Headers, stream.Name, message.Subject, message.Sequence, message.Timestamp, others);
 
     private static string Progress(ulong pending, ulong previous) =>
         string.Create(CultureInfo.InvariantCulture, $"Nats-Num-Pending: {pending}\r\nNats-Last-Sequence: {previous}");

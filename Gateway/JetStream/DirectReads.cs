@@ -11,7 +11,7 @@ namespace Bayou.Gateway.JetStream;
 internal sealed class DirectReads(AccountStreams account, ChannelClient channels, TimeProvider time)
 {
     /// <summary>A mirror that takes longer than this, as while it is cut off from its followers, does not hold up the origin's answer.</summary>
-    private static readonly TimeSpan MirrorPatience = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan MirrorTimeout = TimeSpan.FromMilliseconds(20);
 
     private uint _turn;
 
@@ -89,7 +89,7 @@ internal sealed class DirectReads(AccountStreams account, ChannelClient channels
         // Whatever is wrong with the mirror shows in its own answers and in the log, and must not fail a read of its origin.
         var read = channels.TryReadHereAsync(ChannelOf(mirror), query).AsTask();
         read.Ignore();
-        await ((Task)read).WaitAsync(MirrorPatience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)read).WaitAsync(MirrorTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return read.IsCompletedSuccessfully && await read is { Sequence: > 0 } message ? message : null;
     }
 }

@@ -14,7 +14,7 @@ namespace Bayou.Gateway.JetStream;
 /// The fast batches that clients of this server have open for one stream. Their messages are stored one by one like any others, but only every so many are
 /// acknowledged, and the client is told of gaps and errors. An ack covers only messages that are on disk on a quorum. Any thread.
 /// </summary>
-internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
+internal sealed class FastBatches(StreamPublisher publisher, BatchQuota room)
 {
     /// <summary>Messages between two acks that all batches of a stream share.</summary>
     private const int SharedFlow = 500;
@@ -36,7 +36,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
         {
             var refusal = !rules.Config.AllowBatched ? BatchPublishDisabled
                 : !isParsed ? BatchPublishInvalidPattern
-                : reply.Id.Length > BatchRoom.MaxIdLength ? BatchPublishInvalidBatchID
+                : reply.Id.Length > BatchQuota.MaxIdLength ? BatchPublishInvalidBatchID
                 : Take(reply, message, headers, rules);
             if (refusal is not null)
             {
@@ -78,7 +78,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchRoom room)
 
     private Batch? Find(ReadOnlySpan<byte> id)
     {
-        Span<char> text = stackalloc char[BatchRoom.MaxIdLength];
+        Span<char> text = stackalloc char[BatchQuota.MaxIdLength];
         return _open.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(text[..Encoding.UTF8.GetChars(id, text)], out var batch) ? batch : null;
     }
 

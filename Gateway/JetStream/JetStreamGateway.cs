@@ -43,7 +43,7 @@ public sealed class JetStreamGateway : IDisposable
     {
         var encryption = new RecordEncryption(cipher, part => _catalog!.WantLevel(FormatLevels.Of(part)));
         var stored = new StoredMessages(encryption);
-        var (counts, batches) = (new ApiCounts(), new BatchRoom(options.JetStream.Limits.Batch, time));
+        var (counts, batches) = (new ApiCounts(), new BatchQuota(options.JetStream.Limits.Batch, time));
         (_accounts, _service, _time, _roomBytes) = (accounts, service, time, streaming.StartBufferBytes);
         _hasStandbys = streaming.FaultToleranceGroup.Length > 0;
         _catalog = new StreamCatalog(accounts, grains, Listen, _hasStandbys ? InterestScope.Cluster : InterestScope.ThisServer, gate, time, logger);

@@ -34,7 +34,7 @@ internal static class JetStreamMetrics
         new("stream_mirror_lag", "Messages that a mirror has still to copy.", static stream => stream.Mirror?.Lag),
     ];
 
-    private static readonly Metric<OriginInfo>[] OfSources =
+    private static readonly Metric<SourceInfo>[] OfSources =
     [
         new("stream_source_lag", "Messages of a source that are still to come.", static source => source.Lag),
     ];

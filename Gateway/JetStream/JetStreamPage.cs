@@ -18,7 +18,7 @@ internal sealed class JetStreamPage(
 {
     private const int DefaultLimit = 1024;
 
-    private static readonly TimeSpan SummaryPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SummaryTimeout = TimeSpan.FromSeconds(1);
 
     private JetStreamOptions Own => settings.Options.JetStream;
 
@@ -40,14 +40,14 @@ internal sealed class JetStreamPage(
     {
         // Probes read this page, so it does not wait long for workers that wait for a disk or a database.
         var (listing, meta) = (ListAsync(), DescribeMetaAsync());
-        await Task.WhenAll(listing, meta).WaitAsync(SummaryPatience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(listing, meta).WaitAsync(SummaryTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var totals = Sum(listing.IsCompleted ? await listing : []);
         return JsonElement.Parse(ApiJson.Write(new JetStreamSummary(RoomOf(totals), totals, meta.IsCompleted ? await meta : null, Limits)));
     }
 
     public async Task<byte[]?> BuildAsync(IQueryCollection query)
     {
-        var (wishes, isForLeader) = (JszWishes.Of(query), query.GetBool("leader-only"));
+        var (wishes, isForLeader) = (JszOptions.Of(query), query.GetBool("leader-only"));
         var (offset, limit) = (Math.Max(0, query.GetInt("offset")), query.GetInt("limit") is > 0 and var given ? given : DefaultLimit);
         var hasAccounts = query.GetBool("accounts") || wishes.HasStreams;
         var meta = await DescribeMetaAsync();
@@ -79,12 +79,12 @@ internal sealed class JetStreamPage(
     }
 
     public async Task<byte[]> BuildAsync(Account account, IQueryCollection query) => ApiJson.Write(await DescribeAsync(
-        account.Name, [.. (await ListAsync()).Where(replica => ChannelKey.Parse(replica.Stream.Name).Account == account.Name)], JszWishes.Of(query)));
+        account.Name, [.. (await ListAsync()).Where(replica => ChannelKey.Parse(replica.Stream.Name).Account == account.Name)], JszOptions.Of(query)));
 
     public async Task<string> BuildMetricsAsync()
     {
         var sums = await grains.GetGrain<IMonitoringGrain>(0).GetTotalsAsync();
-        var everything = new JszWishes(HasStreams: true, HasConsumers: true, HasConfig: true, HasGroups: false, IsLedOnly: false);
+        var everything = new JszOptions(HasStreams: true, HasConsumers: true, HasConfig: true, HasGroups: false, IsLedOnly: false);
         var accounts = (await grains.GetGrain<IStreamsGrain>(0).ListAsync())
             .GroupBy(static stream => ChannelKey.Parse(stream.Name).Account, StringComparer.Ordinal);
         return JetStreamMetrics.Write(
@@ -102,7 +102,7 @@ internal sealed class JetStreamPage(
             identity.Name);
     }
 
-    private static async Task<StreamDetail> AskLeaderAsync(JetStreamApi account, StreamSettings stream, JszWishes wishes) =>
+    private static async Task<StreamDetail> AskLeaderAsync(JetStreamApi account, StreamSettings stream, JszOptions wishes) =>
         StreamDetail.Of(await account.Streams.DescribeAsync(stream), wishes.HasConsumers ? await account.Consumers.DescribeAllAsync(stream) : null, wishes);
 
     private static long BytesOf(IEnumerable<StreamReplica> here, bool isInMemory) =>
@@ -144,7 +144,7 @@ internal sealed class JetStreamPage(
         return size < 2 ? null : new MetaClusterInfo(settings.Options.Cluster?.Name, leader, group!.Reign is null ? null : PeerInfo.Of(group), size);
     }
 
-    private async Task<JetStreamAccount> DescribeAsync(string name, IReadOnlyList<StreamReplica> here, JszWishes wishes)
+    private async Task<JetStreamAccount> DescribeAsync(string name, IReadOnlyList<StreamReplica> here, JszOptions wishes)
     {
         var account = find(name);
         var details = wishes.HasStreams
@@ -165,7 +165,7 @@ internal sealed class JetStreamPage(
         };
     }
 
-    private async Task<StreamDetail> DescribeAsync(JetStreamApi account, StreamReplica replica, JszWishes wishes)
+    private async Task<StreamDetail> DescribeAsync(JetStreamApi account, StreamReplica replica, JszOptions wishes)
     {
         var stream = AccountStreams.Shown(replica.Stream);
         var detail = await TryAsync(() => AskLeaderAsync(account, stream, wishes)) ?? StreamDetail.Of(

@@ -89,7 +89,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
             $"Nats-Last-Sequence: {previous}\r\n{(hasHeadersOnly ? $"Nats-Msg-Size: {payload.Bytes.Length}\r\n" : "")}");
         var original = Encoding.UTF8.GetString(new MessageSubjects(stream.Channel).Of(message));
         using var own = _stored.OpenHeaders(message.Headers);
-        var headers = PlaceHeaders.Add(own.Bytes, stream.Name, original, message.Sequence, message.Timestamp, others);
+        var headers = PositionHeaders.Add(own.Bytes, stream.Name, original, message.Sequence, message.Timestamp, others);
         _replies.SendWithHeaders(subject, headers, hasHeadersOnly ? [] : payload.Bytes);
     }
 

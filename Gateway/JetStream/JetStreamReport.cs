@@ -6,9 +6,9 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.JetStream;
 
 /// <summary>The details that a request for <c>/jsz</c> asks for.</summary>
-internal sealed record JszWishes(bool HasStreams, bool HasConsumers, bool HasConfig, bool HasGroups, bool IsLedOnly)
+internal sealed record JszOptions(bool HasStreams, bool HasConsumers, bool HasConfig, bool HasGroups, bool IsLedOnly)
 {
-    public static JszWishes Of(IQueryCollection query) => new(
+    public static JszOptions Of(IQueryCollection query) => new(
         query.GetBool("streams") | query.GetBool("consumers"), query.GetBool("consumers"), query.GetBool("config"), query.GetBool("raft"),
         query.GetBool("stream-leader-only"));
 }
@@ -111,16 +111,16 @@ internal sealed record StreamDetail
 
     public IReadOnlyList<ConsumerInfo>? ConsumerDetail { get; init; }
 
-    public OriginInfo? Mirror { get; init; }
+    public SourceInfo? Mirror { get; init; }
 
-    public IReadOnlyList<OriginInfo>? Sources { get; init; }
+    public IReadOnlyList<SourceInfo>? Sources { get; init; }
 
     public string? StreamRaftGroup { get; init; }
 
     /// <summary>Consumers are in the group of their stream. Each gets a name of its own for it, since tools tell consumers apart by that.</summary>
     public IReadOnlyList<ConsumerGroup>? ConsumerRaftGroups { get; init; }
 
-    public static StreamDetail Of(StreamInfo info, IReadOnlyList<ConsumerInfo>? consumers, JszWishes wishes) => new()
+    public static StreamDetail Of(StreamInfo info, IReadOnlyList<ConsumerInfo>? consumers, JszOptions wishes) => new()
     {
         Name = info.Config.Name,
         Created = info.Created,

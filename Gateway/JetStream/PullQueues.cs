@@ -9,7 +9,7 @@ namespace Bayou.Gateway.JetStream;
 internal sealed class PullQueues(TimeProvider time)
 {
     /// <summary>A pull waits no longer for its turn. Where the stream does not answer, the pulls then fail side by side, not one after the other.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<(StreamingConnection Client, string Subject), Task> _newest = [];
@@ -41,7 +41,7 @@ internal sealed class PullQueues(TimeProvider time)
         {
             if (previous is not null)
             {
-                await previous.WaitAsync(Patience, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await previous.WaitAsync(Timeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             return await pull();

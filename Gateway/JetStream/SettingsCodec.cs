@@ -69,7 +69,7 @@ internal static class SettingsCodec
         AllowDirect = true,
         DenyDelete = true,
         DenyPurge = true,
-        Metadata = new Dictionary<string, string>(StringComparer.Ordinal) { [ChannelWishes.Channel] = ChannelKey.Parse(stream.Channel).Name },
+        Metadata = new Dictionary<string, string>(StringComparer.Ordinal) { [ChannelMetadataKeys.Channel] = ChannelKey.Parse(stream.Channel).Name },
     };
 
     public static ConsumerSettings ToSettings(ConsumerConfig config, string name, string stream, long created) => new()
@@ -104,7 +104,7 @@ internal static class SettingsCodec
         SampledAcks = config.SampledPercent ?? 0,
         BytesPerSecond = (long)(config.RateLimitBits / 8),
         IsPaced = config.ReplayPolicy == ReplayPolicy.Original,
-        TakesOver = config.Metadata?.GetValueOrDefault(ChannelWishes.TakesOver) ?? string.Empty,
+        TakesOver = config.Metadata?.GetValueOrDefault(ChannelMetadataKeys.TakesOver) ?? string.Empty,
         PausedUntil = config.PauseUntil is { } until ? Math.Max(0, UnixTime.ToNanoseconds(until.Time)) : 0,
         Priority = config.Priority ?? PullPriority.None,
         PinTimeout = config.PriorityTimeout,

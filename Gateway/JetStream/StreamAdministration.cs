@@ -9,7 +9,7 @@ namespace Bayou.Gateway.JetStream;
 /// <summary>Passes the operator's requests and messages to the JetStream of an account, so that they meet the same rules and audit as a client's.</summary>
 internal sealed class StreamAdministration(AccountTable accounts, Func<string, JetStreamApi> find, TimeProvider time) : IStreamAdministration
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     public Task<byte[]> RequestAsync(string account, string subject, byte[] body) => accounts.Find(account) is null
         ? Task.FromResult(ApiAnswer.Refuse(ApiOperation.AccountInfo, ApiErrors.NotEnabledForAccount))
@@ -27,7 +27,7 @@ internal sealed class StreamAdministration(AccountTable accounts, Func<string, J
             publisher.Publish(new PublishedMessage { Subject = target, ReplyTo = inbox, Headers = headers.Span, Payload = payload.Span });
             publisher.Flush();
             replies.Return(publisher);
-            return await ack.Received.Task.WaitAsync(Patience, time);
+            return await ack.Received.Task.WaitAsync(Timeout, time);
         }
         catch (TimeoutException)
         {

@@ -58,13 +58,13 @@ internal sealed record StreamConfig
     public Placement? Placement { get; init; }
 
     /// <summary>The stream that this stream mirrors.</summary>
-    public OriginConfig? Mirror { get; init; }
+    public SourceConfig? Mirror { get; init; }
 
     /// <summary>Other streams whose messages are copied into this stream.</summary>
-    public IReadOnlyList<OriginConfig>? Sources { get; init => field = Optional.ObjectsOf(value); }
+    public IReadOnlyList<SourceConfig>? Sources { get; init => field = Optional.ObjectsOf(value); }
 
     /// <summary>The mirrored stream, or the sources.</summary>
-    internal IReadOnlyList<OriginConfig> Origins => Mirror is { } mirror ? [mirror] : Sources ?? [];
+    internal IReadOnlyList<SourceConfig> Origins => Mirror is { } mirror ? [mirror] : Sources ?? [];
 
     public Compression Compression { get; init; }
 

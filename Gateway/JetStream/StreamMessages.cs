@@ -30,9 +30,9 @@ internal sealed record StreamInfo
 
     public ClusterInfo? Cluster { get; init; }
 
-    public OriginInfo? Mirror { get; init; }
+    public SourceInfo? Mirror { get; init; }
 
-    public IReadOnlyList<OriginInfo>? Sources { get; init; }
+    public IReadOnlyList<SourceInfo>? Sources { get; init; }
 
     /// <summary>The streams that have the same messages, in a cluster.</summary>
     public IReadOnlyList<Alternate>? Alternates { get; init; }

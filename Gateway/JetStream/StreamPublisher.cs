@@ -12,7 +12,7 @@ namespace Bayou.Gateway.JetStream;
 /// <summary>Stores the messages published on one stream's subjects, and sends the pub acks.</summary>
 internal sealed class StreamPublisher(
     StreamSettings stream, string? domain, Func<IPubAckWriter, ChannelPublisher> open, Func<int, bool> isKnownToAll, PublishBacklog backlog,
-    InternalPublishers replies, BatchRoom room, Advisories advisories) : IInternalSubscriber, IPubAckWriter
+    InternalPublishers replies, BatchQuota room, Advisories advisories) : IInternalSubscriber, IPubAckWriter
 {
     private readonly ChannelName _channel = new(stream.Channel);
     private readonly StreamingConnection _server = new();

@@ -13,12 +13,12 @@ internal sealed class StreamRequests(
     TimeProvider time, Advisories advisories, ApiCounts counts, IServerReplicas? replicas)
 {
     /// <summary>How long the answer to a change waits for this gateway's catalog to show the change.</summary>
-    private static readonly TimeSpan CatalogPatience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan CatalogTimeout = TimeSpan.FromMilliseconds(500);
 
     /// <summary>How long a list waits for a stream on another server: clients wait five seconds for the list.</summary>
-    private static readonly TimeSpan ListPatience = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(4);
 
-    private static readonly StreamFigures NoMessages = new() { Messages = 0, Bytes = 0, FirstSequence = 0, LastSequence = 0 };
+    private static readonly StreamStats NoMessages = new() { Messages = 0, Bytes = 0, FirstSequence = 0, LastSequence = 0 };
 
     public AccountStreams Account => account;
 
@@ -107,7 +107,7 @@ internal sealed class StreamRequests(
             return error;
         }
 
-        var settings = SettingsCodec.ToSettings(config, ChannelWishes.ChannelOf(config), UnixTime.ToNanoseconds(Now));
+        var settings = SettingsCodec.ToSettings(config, ChannelMetadataKeys.ChannelOf(config), UnixTime.ToNanoseconds(Now));
         var change = await account.CreateAsync(OwnWindow.Write(settings, isOwn: true));
         if (change is { Outcome: StreamOutcome.Exists, Stream: { } existing })
         {
@@ -125,7 +125,7 @@ internal sealed class StreamRequests(
         advisories.Tell(AdvisoryAction.Create, name);
 
         // A cluster names the leader, and a copy tells about its origin. Any other new stream is just empty, and gets its leader when it is first used.
-        var isEmpty = account.ServerCount == 1 && config is { Mirror: null, Sources: null } && !ChannelWishes.HasChannel(change.Stream!);
+        var isEmpty = account.ServerCount == 1 && config is { Mirror: null, Sources: null } && !ChannelMetadataKeys.HasChannel(change.Stream!);
         return (isEmpty ? Describe(change.Stream!, NoMessages) : await DescribeAsync(change.Stream!)) with { DidCreate = true };
     }
 
@@ -138,7 +138,7 @@ internal sealed class StreamRequests(
         var find = await LookUpAsync(requested);
         var error = StreamRules.Create(name, requested, Limits, out var config, other => (other == name ? former : null) ?? find(other))
             ?? await CheckStorageAsync(config);
-        error ??= ChannelWishes.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null;
+        error ??= ChannelMetadataKeys.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null;
         return (config, error ?? (FeatureRules.NeedsCurrentLevel(config) ? await account.RequireCurrentLevelAsync() : null));
     }
 
@@ -181,9 +181,9 @@ internal sealed class StreamRequests(
     private async Task<object> UpdateAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
     {
         var requested = ApiJson.Read<StreamConfig>(body.Span);
-        if (!stream.IsCapturing && !ChannelWishes.Captures(requested))
+        if (!stream.IsCapturing && !ChannelMetadataKeys.Captures(requested))
         {
-            return ApiErrors.StreamUpdate($"the stream is a channel of NATS Streaming; \"{ChannelWishes.Capture}\": \"on\" in its metadata changes that");
+            return ApiErrors.StreamUpdate($"the stream is a channel of NATS Streaming; \"{ChannelMetadataKeys.Capture}\": \"on\" in its metadata changes that");
         }
 
         var current = ConfigOf(stream, requested);
@@ -227,7 +227,7 @@ internal sealed class StreamRequests(
             return ErrorOf(refused);
         }
 
-        await account.ReachAsync(stream.Name, version: null, CatalogPatience);
+        await account.ReachAsync(stream.Name, version: null, CatalogTimeout);
         advisories.Tell(AdvisoryAction.Delete, stream.Name);
         return new Done();
     }
@@ -256,7 +256,7 @@ internal sealed class StreamRequests(
     {
         if (change is { Outcome: StreamOutcome.Done, Stream: { } stream })
         {
-            await account.ReachAsync(stream.Name, stream.Version, CatalogPatience);
+            await account.ReachAsync(stream.Name, stream.Version, CatalogTimeout);
             return null;
         }
 
@@ -314,7 +314,7 @@ internal sealed class StreamRequests(
         answer.Ignore();
         try
         {
-            return await (account.ServerCount > 1 ? answer.WaitAsync(ListPatience, time) : answer);
+            return await (account.ServerCount > 1 ? answer.WaitAsync(ListTimeout, time) : answer);
         }
         catch (Exception exception) when (exception is OrleansException or TimeoutException)
         {
@@ -344,7 +344,7 @@ internal sealed class StreamRequests(
     public async Task<StreamInfo> DescribeAsync(StreamSettings stream, StreamQuestion? question = null) =>
         Describe(stream, await InspectAsync(stream, question ?? new StreamQuestion()), question);
 
-    public StreamInfo Describe(StreamSettings stream, StreamFigures? figures, StreamQuestion? question = null)
+    public StreamInfo Describe(StreamSettings stream, StreamStats? figures, StreamQuestion? question = null)
     {
         if (figures is { LastSequence: 0 })
         {
@@ -379,8 +379,8 @@ internal sealed class StreamRequests(
             },
             Domain = Options.Domain,
             Cluster = DescribeCluster(GroupOf(figures)) ?? new ClusterInfo { Name = ClusterName, Leader = serverName },
-            Mirror = config.Mirror is { } mirror ? OriginInfo.Of(mirror, figures?.Origins.FirstOrDefault(), Now, isMirror: true) : null,
-            Sources = config.Sources?.Select((source, place) => OriginInfo.Of(source, figures?.Origins.ElementAtOrDefault(place), Now)).ToList(),
+            Mirror = config.Mirror is { } mirror ? SourceInfo.Of(mirror, figures?.Origins.FirstOrDefault(), Now, isMirror: true) : null,
+            Sources = config.Sources?.Select((source, place) => SourceInfo.Of(source, figures?.Origins.ElementAtOrDefault(place), Now)).ToList(),
             Time = Now,
         };
     }
@@ -394,13 +394,13 @@ internal sealed class StreamRequests(
     }
 
     /// <summary>Describes the leader and the followers; null for a server alone.</summary>
-    public ClusterInfo? DescribeCluster(GroupFigures? group) =>
+    public ClusterInfo? DescribeCluster(GroupStats? group) =>
         account.ServerCount == 1 ? null : group is null ? new ClusterInfo { Name = ClusterName } : ClusterInfo.Of(group, ClusterName, Now);
 
-    private static GroupFigures? GroupOf(StreamFigures? figures) =>
-        figures is null ? null : figures.Group ?? GroupFigures.Of(figures.Leader, figures.Followers);
+    private static GroupStats? GroupOf(StreamStats? figures) =>
+        figures is null ? null : figures.Group ?? GroupStats.Of(figures.Leader, figures.Followers);
 
-    private Task<StreamFigures?> InspectAsync(StreamSettings stream, StreamQuestion question) =>
+    private Task<StreamStats?> InspectAsync(StreamSettings stream, StreamQuestion question) =>
         LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectAsync(question));
 
     private async Task<object> PurgeAsync(StreamSettings stream, ReadOnlyMemory<byte> body)

@@ -55,7 +55,7 @@ internal static class StreamRules
             ?? Invalid(FeatureRules.FindForbiddenChange(current, changed))
             ?? (HasNewLimit(current.ConsumerLimits, changed.ConsumerLimits) ? CheckConsumers(changed.ConsumerLimits, consumers) : null)
             ?? CheckPlacement(changed, limits)
-            ?? (OriginRules.FindWrongFilter(changed) is { } mistake ? StreamUpdate(mistake) : null);
+            ?? (SourceRules.FindWrongFilter(changed) is { } mistake ? StreamUpdate(mistake) : null);
     }
 
     /// <summary>The error for an update of a stream that does not exist. A fault of the request comes first.</summary>
@@ -108,7 +108,7 @@ internal static class StreamRules
         return CheckTexts(config)
             ?? CheckNumbers(requested, limits)
             ?? Invalid(FindWrongWindow(config, limits) ?? FeatureRules.FindConflict(requested))
-            ?? OriginRules.Check(requested, find)
+            ?? SourceRules.Check(requested, find)
             ?? StreamSubjectRules.Check(requested, config, find(config.Name))
             ?? (config.Placement?.Preferred is null ? null : StreamInvalidConfig("preferred server not permitted in placement"));
     }
@@ -132,8 +132,8 @@ internal static class StreamRules
     };
 
     /// <summary>nats-server sees that a name is taken before it looks at filters.</summary>
-    private static ApiError? CheckFilters(StreamConfig config, StreamConfig? existing) => OriginRules.FindWrongFilter(config) is not { } problem ? null
-        : existing is not null && OriginRules.FindWrongFilter(existing) is null ? StreamNameExist
+    private static ApiError? CheckFilters(StreamConfig config, StreamConfig? existing) => SourceRules.FindWrongFilter(config) is not { } problem ? null
+        : existing is not null && SourceRules.FindWrongFilter(existing) is null ? StreamNameExist
         : StreamCreate(problem);
 
     private static bool HasShortWindow(JetStreamLimits limits) => limits.DuplicateWindow > TimeSpan.Zero && limits.DuplicateWindow < DefaultDuplicateWindow;

@@ -4,7 +4,7 @@ namespace Bayou.Gateway;
 /// Keeps new clients waiting until the server knows which subjects are stored, because messages published earlier would be lost. The wait is short,
 /// since core NATS needs no cluster.
 /// </summary>
-public sealed class ClientGate(TimeSpan patience, TimeProvider time)
+public sealed class ClientGate(TimeSpan timeout, TimeProvider time)
 {
     private readonly TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -18,7 +18,7 @@ public sealed class ClientGate(TimeSpan patience, TimeProvider time)
             return;
         }
 
-        await _opened.Task.WaitAsync(patience, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _opened.Task.WaitAsync(timeout, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Open();
     }
 }

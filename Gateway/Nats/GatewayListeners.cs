@@ -14,7 +14,7 @@ namespace Bayou.Gateway;
 /// closed while the others stay open.
 /// </summary>
 internal sealed class GatewayListeners(
-    ConfiguredEndpoints configured, SocketTransportFactory sockets, ConnectionRoom room, TimeProvider time, ILogger<PatientListener> logger,
+    ConfiguredEndpoints configured, SocketTransportFactory sockets, ConnectionLimiter room, TimeProvider time, ILogger<ThrottledListener> logger,
     ConnectionRegistry registry, ClientGate? gate = null, IRoutePort? routePort = null)
     : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
@@ -72,7 +72,7 @@ internal sealed class GatewayListeners(
             }
 
             var passed = known == _client || known == _webSocket ? gate : null;
-            listener = new PatientListener(listener, (IPEndPoint)endpoint, KindOf(endpoint), room, time, logger, passed)
+            listener = new ThrottledListener(listener, (IPEndPoint)endpoint, KindOf(endpoint), room, time, logger, passed)
             {
                 Refusals = registry.Refusals,
                 NeverWaits = known == _cluster,

@@ -49,10 +49,10 @@ public static class GatewayServices
         services.TryAddSingleton(CreateConnectionServices);
         services.TryAddSingleton<ClientConnectionHandler>();
         services.TryAddSingleton(static provider => new InProcessClients(provider.GetRequiredService<ClientConnectionHandler>()));
-        services.TryAddSingleton(static provider => new ClientFarewell(
+        services.TryAddSingleton(static provider => new ClientDrain(
             provider.GetRequiredService<GatewayListeners>(), provider.GetRequiredService<InProcessClients>(),
             provider.GetRequiredService<ConnectionRegistry>(), provider.GetService<RouteMesh>()));
-        services.AddHostedService(static provider => provider.GetRequiredService<ClientFarewell>());
+        services.AddHostedService(static provider => provider.GetRequiredService<ClientDrain>());
         services.AddHostedService<MatchSweeper>();
         services.TryAddSingleton(CreateLameDuck);
         services.TryAddSingleton(CreateReload);
@@ -86,7 +86,7 @@ public static class GatewayServices
     private static void AddListeners(IServiceCollection services, GatewayOptions options)
     {
         var endpoints = ConfiguredEndpoints.Of(options);
-        var room = new ConnectionRoom(options.MaxSockets);
+        var room = new ConnectionLimiter(options.MaxSockets);
         services.TryAddSingleton(endpoints);
         services.TryAddSingleton(room);
         services.TryAddSingleton<SocketTransportFactory>();
@@ -119,7 +119,7 @@ public static class GatewayServices
 
     private static void AddUplink(IServiceCollection services, UplinkOptions options)
     {
-        services.TryAddSingleton(static provider => new Uplink(provider.GetService<IForeignTurn>()));
+        services.TryAddSingleton(static provider => new Uplink(provider.GetService<IResponderLease>()));
         services.TryAddSingleton(provider => new UplinkClient(
             options,
             provider.GetRequiredService<Uplink>(),
@@ -156,7 +156,7 @@ public static class GatewayServices
         provider.GetRequiredService<TimeProvider>(),
         provider.GetRequiredService<ILogger<RouteMesh>>(),
         provider.GetService<StreamingOptions>()?.ClusterId,
-        provider.GetService<IForeignTurn>());
+        provider.GetService<IResponderLease>());
 
     private static ServerDescription CreateDescription(IServiceProvider provider) => new(
         provider.GetRequiredService<CurrentSettings>(),
@@ -181,7 +181,7 @@ public static class GatewayServices
         provider.GetRequiredService<GatewayListeners>(),
         provider.GetRequiredService<ConnectionRegistry>(),
         provider.GetRequiredService<ServerDescription>(),
-        provider.GetRequiredService<ClientFarewell>(),
+        provider.GetRequiredService<ClientDrain>(),
         provider.GetService<RouteMesh>(),
         provider.GetRequiredService<IHostApplicationLifetime>(),
         provider.GetRequiredService<TimeProvider>(),
@@ -200,7 +200,7 @@ public static class GatewayServices
     /// <summary>A read loop does not block, so it may run where the bytes arrive; that saves a change of thread per read.</summary>
     private static void ConfigureTransport(SocketTransportOptions transport) => transport.UnsafePreferInlineScheduling = true;
 
-    private static void ConfigureListeners(KestrelServerOptions kestrel, ConfiguredEndpoints endpoints, GatewayOptions options, ConnectionRoom room)
+    private static void ConfigureListeners(KestrelServerOptions kestrel, ConfiguredEndpoints endpoints, GatewayOptions options, ConnectionLimiter room)
     {
         kestrel.Listen(endpoints.Client, client =>
         {

@@ -18,7 +18,7 @@ public sealed partial class LameDuck
     private readonly GatewayListeners _listeners;
     private readonly ConnectionRegistry _registry;
     private readonly ServerDescription _description;
-    private readonly ClientFarewell _farewell;
+    private readonly ClientDrain _farewell;
     private readonly RouteMesh? _mesh;
     private readonly IHostApplicationLifetime _lifetime;
     private readonly TimeProvider _time;
@@ -30,7 +30,7 @@ public sealed partial class LameDuck
         GatewayListeners listeners,
         ConnectionRegistry registry,
         ServerDescription description,
-        ClientFarewell farewell,
+        ClientDrain farewell,
         RouteMesh? mesh,
         IHostApplicationLifetime lifetime,
         TimeProvider time,

@@ -23,7 +23,7 @@ internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, T
     public StanKeys Keys { get; } = keys ?? StanKeys.Global;
 
     /// <summary>How long to wait for an unknown client's session to appear.</summary>
-    public TimeSpan Patience { get; init; }
+    public TimeSpan Timeout { get; init; }
 
     /// <summary>A counter that is incremented before and after sessions are removed, for <see cref="HasKeptAll"/>.</summary>
     public int Removals => Volatile.Read(ref _removeCount);
@@ -100,7 +100,7 @@ internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, T
         while (true)
         {
             var found = connId.IsNone ? await FindAsync(client, givenUp) : await FindAsync(connId, givenUp);
-            if (found is not null || time.GetElapsedTime(start) >= Patience)
+            if (found is not null || time.GetElapsedTime(start) >= Timeout)
             {
                 return found;
             }

@@ -222,7 +222,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         return new StanAccount(
             keys,
             router,
-            new SessionCache(_grains, () => _registration.IsCurrent, _time, keys) { Patience = _partition is null ? TimeSpan.Zero : Partition.Patience },
+            new SessionCache(_grains, () => _registration.IsCurrent, _time, keys) { Timeout = _partition is null ? TimeSpan.Zero : Partition.Timeout },
             replies,
             new StanDeliveries(replies, _traffic, _time, _logger, new StoredPayloads(_cipher)),
             new InboxRequests(Id, replies, router, _time));

@@ -159,7 +159,7 @@ public enum ConsumerIntent
 /// <summary>Result of a change of a consumer.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.ConsumerChange")]
 public sealed record ConsumerChange(
-    [property: Id(0)] ConsumerOutcome Outcome, [property: Id(1)] ConsumerFigures? Consumer = null, [property: Id(2)] string Reason = "");
+    [property: Id(0)] ConsumerOutcome Outcome, [property: Id(1)] ConsumerStats? Consumer = null, [property: Id(2)] string Reason = "");
 
 /// <summary>Whether a consumer was created or changed.</summary>
 public enum ConsumerOutcome
@@ -184,7 +184,7 @@ public enum ConsumerOutcome
 
 /// <summary>A consumer's position and counts. Times in Unix nanoseconds, 0 for never.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.ConsumerFigures")]
-public sealed record ConsumerFigures
+public sealed record ConsumerStats
 {
     [Id(0)] public required ConsumerSettings Settings { get; init; }
 
@@ -224,8 +224,8 @@ public sealed record ConsumerFigures
     /// <summary>The other servers that have a replica, and whether each is reachable.</summary>
     [Id(13)] public Dictionary<string, bool> Followers { get; init; } = [];
 
-    /// <inheritdoc cref="StreamFigures.Group"/>
-    [Id(18)] public GroupFigures? Group { get; init; }
+    /// <inheritdoc cref="StreamStats.Group"/>
+    [Id(18)] public GroupStats? Group { get; init; }
 
     /// <summary>The first message that reached its delivery limit and is still unacknowledged; 0 for none.</summary>
     [Id(15)] public ulong FirstGivenUp { get; init; }

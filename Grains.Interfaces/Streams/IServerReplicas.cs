@@ -30,20 +30,20 @@ public interface IServerReplicas
     /// The figures of many streams, as their grains would give them, but without a call and an activation for each. Null for a stream that is not led here.
     /// Unlike the other members, this needs a majority.
     /// </summary>
-    Task<StreamFigures?[]> InspectAsync(IReadOnlyList<StreamSettings> streams);
+    Task<StreamStats?[]> InspectAsync(IReadOnlyList<StreamSettings> streams);
 
     /// <summary>The streams whose replicas here cannot serve, each with the reason.</summary>
     IReadOnlyList<(StreamSettings Stream, ReplicaTrouble Trouble)> FindTroubles();
 
     /// <summary>The group of a channel or, with null, of the metadata; null if it has no replica here.</summary>
-    Task<GroupFigures?> DescribeAsync(string? channel);
+    Task<GroupStats?> DescribeAsync(string? channel);
 
     /// <summary>The names of a channel's lasting consumers; none if it has no replica here.</summary>
     Task<IReadOnlyList<string>> ListConsumersAsync(string channel);
 }
 
 /// <summary>A stream as one of its replicas has it.</summary>
-public sealed record StreamReplica(StreamSettings Stream, StreamFigures Figures, bool IsLeading);
+public sealed record StreamReplica(StreamSettings Stream, StreamStats Figures, bool IsLeading);
 
 /// <summary>Reasons why a replica cannot serve.</summary>
 public enum ReplicaTrouble
@@ -64,15 +64,15 @@ public enum ReplicaTrouble
 /// <param name="Leader">The server that leads; null if none is known.</param>
 /// <param name="Followers">The other servers that have a replica, or are to get one.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.GroupFigures")]
-public sealed record GroupFigures([property: Id(0)] ulong Number, [property: Id(1)] string? Leader, [property: Id(2)] FollowerFigures[] Followers)
+public sealed record GroupStats([property: Id(0)] ulong Number, [property: Id(1)] string? Leader, [property: Id(2)] FollowerStats[] Followers)
 {
     /// <summary>For how long the leader has led; null from a follower.</summary>
     [Id(3)] public TimeSpan? Reign { get; init; }
 
     /// <summary>The little that an older server tells.</summary>
-    public static GroupFigures Of(string leader, Dictionary<string, bool> followers) =>
+    public static GroupStats Of(string leader, Dictionary<string, bool> followers) =>
         new(0, leader, [.. followers.OrderBy(static follower => follower.Key, StringComparer.Ordinal)
-            .Select(static follower => new FollowerFigures(follower.Key, follower.Value, Lag: 0, Silence: null))]);
+            .Select(static follower => new FollowerStats(follower.Key, follower.Value, Lag: 0, Silence: null))]);
 }
 
 /// <summary>A follower of a group.</summary>
@@ -81,5 +81,5 @@ public sealed record GroupFigures([property: Id(0)] ulong Number, [property: Id(
 /// <param name="Lag">Committed entries that it lacks; at least 1 while it has no vote, since the group could not continue there.</param>
 /// <param name="Silence">Time since its server was last heard; null if it never was.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.FollowerFigures")]
-public sealed record FollowerFigures(
+public sealed record FollowerStats(
     [property: Id(0)] string Name, [property: Id(1)] bool IsAlive, [property: Id(2)] ulong Lag, [property: Id(3)] TimeSpan? Silence);

@@ -17,7 +17,7 @@ namespace Bayou.Grains.Interfaces.Streams;
 public interface IStreamGrain : IGrainWithStringKey
 {
     [AlwaysInterleave, Alias("Inspect")]
-    Task<StreamFigures?> InspectAsync(StreamQuestion question);
+    Task<StreamStats?> InspectAsync(StreamQuestion question);
 
     /// <summary>Reads one message, and sees everything that was acknowledged before the call. <see cref="StoredMessage.None"/> if none matches.</summary>
     [AlwaysInterleave, Alias("Read")]
@@ -48,7 +48,7 @@ public interface IStreamGrain : IGrainWithStringKey
 
     /// <summary>Sets the positions in other streams, after the messages of a backup.</summary>
     [Alias("RestoreSources")]
-    Task<bool?> RestoreSourcesAsync(SourcePlace[] sources);
+    Task<bool?> RestoreSourcesAsync(SourceOffset[] sources);
 
     /// <summary>Ends a restore. New messages follow the given last sequence, which gets the given time if the backup had no message for it.</summary>
     [Alias("EndRestore")]
@@ -81,7 +81,7 @@ public interface IStreamGrain : IGrainWithStringKey
 
     /// <summary>The stream's consumers, or only the named one if a name is given.</summary>
     [AlwaysInterleave, Alias("InspectConsumers")]
-    Task<ConsumerFigures[]?> InspectConsumersAsync(string? name);
+    Task<ConsumerStats[]?> InspectConsumersAsync(string? name);
 
     /// <summary>Passes a pull request to a consumer. Messages and status notices go to the request's inbox. False if there is no such consumer.</summary>
     [AlwaysInterleave, Alias("Pull")]
@@ -117,7 +117,7 @@ public sealed record StreamQuestion(
 
 /// <summary>Figures of a stream. Times in Unix nanoseconds, 0 for none.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamFigures")]
-public sealed record StreamFigures
+public sealed record StreamStats
 {
     [Id(0)] public required long Messages { get; init; }
 
@@ -155,13 +155,13 @@ public sealed record StreamFigures
     [Id(13)] public Dictionary<string, bool> Followers { get; init; } = [];
 
     /// <summary>Progress in copying the mirrored stream, or each of the sources.</summary>
-    [Id(14)] public OriginFigures[] Origins { get; init; } = [];
+    [Id(14)] public SourceStats[] Origins { get; init; } = [];
 
     /// <summary>The leader and its followers in detail; null from an older server.</summary>
-    [Id(17)] public GroupFigures? Group { get; init; }
+    [Id(17)] public GroupStats? Group { get; init; }
 
     /// <summary>The requested consumers; null if none were requested, or if the answer comes from an older server, which does not include them.</summary>
-    [Id(16)] public ConsumerFigures[]? Consumers { get; init; }
+    [Id(16)] public ConsumerStats[]? Consumers { get; init; }
 
     /// <summary>Null unless it was requested, and from an older server. No position in it is ahead of <see cref="LastSequence"/>.</summary>
     [Id(30)] public StreamMemory? Memory { get; init; }

@@ -4,13 +4,13 @@ namespace Bayou.Grains.Interfaces.Streams;
 /// <param name="Sources">How far it has copied other streams.</param>
 /// <param name="Schedules">The next times of the schedules that have fired.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamMemory")]
-public sealed record StreamMemory([property: Id(0)] SourcePlace[] Sources, [property: Id(1)] NextFiring[] Schedules);
+public sealed record StreamMemory([property: Id(0)] SourceOffset[] Sources, [property: Id(1)] NextFiring[] Schedules);
 
 /// <summary>The last sequence that a stream has copied from another one.</summary>
-/// <param name="Source">Key of the <see cref="StreamOrigin"/>.</param>
+/// <param name="Source">Key of the <see cref="StreamSource"/>.</param>
 /// <param name="Sequence">The sequence there.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.SourcePlace")]
-public sealed record SourcePlace([property: Id(0)] string Source, [property: Id(1)] ulong Sequence);
+public sealed record SourceOffset([property: Id(0)] string Source, [property: Id(1)] ulong Sequence);
 
 /// <summary>When the schedule at a sequence fires next, in Unix nanoseconds.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.NextFiring")]

@@ -71,10 +71,10 @@ public sealed record StreamSettings
     [Id(22)] public StreamRepublish? Republish { get; init; }
 
     /// <summary>The stream that this one mirrors, keeping its sequences and times. A mirror accepts no other messages.</summary>
-    [Id(23)] public StreamOrigin? Mirror { get; init; }
+    [Id(23)] public StreamSource? Mirror { get; init; }
 
     /// <summary>Streams whose messages this stream copies in addition to its own.</summary>
-    [Id(24)] public StreamOrigin[] Sources { get; init; } = [];
+    [Id(24)] public StreamSource[] Sources { get; init; } = [];
 
     /// <summary>Whether messages expire by their <see cref="MessageTtl"/>.</summary>
     [Id(25)] public bool AllowsTtl { get; init; }

@@ -95,10 +95,10 @@ internal sealed class BucketStreams(IGrainFactory grains, TimeProvider time, str
     private bool IsBucket(StreamSettings stream) =>
         stream.IsCapturing && ChannelKey.Parse(stream.Name).Name.StartsWith(mark, StringComparison.Ordinal) && isBucket(stream);
 
-    private Task<StreamFigures?> InspectAsync(StreamSettings stream, StreamQuestion question) =>
+    private Task<StreamStats?> InspectAsync(StreamSettings stream, StreamQuestion question) =>
         LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectAsync(question));
 
-    private async Task<StreamFigures?> TryInspectAsync(StreamSettings stream, StreamQuestion question)
+    private async Task<StreamStats?> TryInspectAsync(StreamSettings stream, StreamQuestion question)
     {
         try
         {

@@ -9,7 +9,7 @@ namespace Bayou.Grains.Administration;
 /// <summary>Deletes a channel or stream with nothing but the metadata, so that one without a leader can be deleted too.</summary>
 internal static class ChannelDeletion
 {
-    private static readonly TimeSpan LeaderPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// A leader that answers in time ends the channel in its log first: a leader of an earlier version tells its consumers only then. Returns once this server
@@ -22,7 +22,7 @@ internal static class ChannelDeletion
         {
             var ending = grains.GetChannel(channel.Value).DeleteAsync(group.Value, withReceivers: true, dryRun: false);
             ending.Ignore();
-            await Task.WhenAny(ending).EndsWithinAsync(LeaderPatience, host.Services.Time);
+            await Task.WhenAny(ending).EndsWithinAsync(LeaderTimeout, host.Services.Time);
         }
 
         await host.Metadata.DeleteChannelAsync(group);

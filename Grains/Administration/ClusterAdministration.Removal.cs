@@ -14,7 +14,7 @@ public sealed partial class ClusterAdministration
     private static readonly TimeSpan LostAfter = TimeSpan.FromSeconds(2);
 
     /// <summary>How long the removal of a lost server waits for that of the one before it.</summary>
-    private static readonly TimeSpan TurnPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan TurnTimeout = TimeSpan.FromSeconds(3);
 
     public async Task<AdminResult> RemoveAsync(string node, bool dryRun)
     {
@@ -59,7 +59,7 @@ public sealed partial class ClusterAdministration
             // What only that server has stays until the operator asks for its removal again, and is warned.
             var kept = RemovalCheck.LossesOf(silo, known.Metadata, known, summary).Emptied;
             await GiveUpAsync(silo, new([], [.. known.Metadata.Channels.Keys.Except(kept)], []));
-            var deadline = host.Services.Now + TurnPatience.Ticks;
+            var deadline = host.Services.Now + TurnTimeout.Ticks;
             while (host.Registry.Changed is var changed && !host.Services.Peers.Current.IsGone(silo) && host.Services.Now < deadline)
             {
                 await changed.EndsWithinAsync(new TimeSpan(Math.Max(0, deadline - host.Services.Now)), host.Services.Time);

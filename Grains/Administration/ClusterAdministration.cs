@@ -181,9 +181,9 @@ internal sealed record ClusterKnowledge(
     SiloNumber Own,
     MetadataStateMachine Metadata,
     Func<SiloNumber, SiloState> StateOf,
-    IReadOnlyDictionary<SiloNumber, IReadOnlyList<ReplicaFigures>> Answers)
+    IReadOnlyDictionary<SiloNumber, IReadOnlyList<ReplicaStats>> Answers)
 {
-    private Dictionary<(ulong Group, ulong Replica), ReplicaFigures>? _replicas;
+    private Dictionary<(ulong Group, ulong Replica), ReplicaStats>? _replicas;
 
     /// <summary>The newest format level that a silo knows; null if it has not reported one.</summary>
     public Func<SiloNumber, int?> LevelOf { get; init; } = static _ => null;
@@ -193,7 +193,7 @@ internal sealed record ClusterKnowledge(
     public bool IsAlive(SiloNumber silo) => StateOf(silo) == SiloState.Alive;
 
     /// <summary>A replica as its silo has described it; null if it has not.</summary>
-    public ReplicaFigures? Find(ulong group, ulong replica) =>
+    public ReplicaStats? Find(ulong group, ulong replica) =>
         (_replicas ??= Answers.Values.SelectMany(static all => all).ToDictionary(static one => (one.Group, one.Replica))).GetValueOrDefault((group, replica));
 
     /// <summary>Whether a replica was added to its group, and has got nothing of it yet.</summary>

@@ -10,7 +10,7 @@ namespace Bayou.Grains.Administration;
 internal sealed class ClusterPicture
 {
     private readonly ClusterKnowledge _known;
-    private readonly Dictionary<ulong, ReplicaFigures> _leaders;
+    private readonly Dictionary<ulong, ReplicaStats> _leaders;
 
     private ClusterPicture(ClusterKnowledge known)
     {
@@ -106,7 +106,7 @@ internal sealed class ClusterPicture
     }
 
     private ReplicaSummary DescribeReplica(
-        ulong group, ulong replica, ReplicaFigures? leader, IReadOnlyList<ulong> current, IReadOnlyList<ulong> outgoing,
+        ulong group, ulong replica, ReplicaStats? leader, IReadOnlyList<ulong> current, IReadOnlyList<ulong> outgoing,
         IReadOnlyList<ulong> voters, IReadOnlyList<ulong> learners)
     {
         var silo = new ReplicaId(replica).Silo;
@@ -126,7 +126,7 @@ internal sealed class ClusterPicture
         };
     }
 
-    private ReplicaState StateOf(SiloNumber silo, ReplicaFigures? figures, bool isWanted, bool isLearning) =>
+    private ReplicaState StateOf(SiloNumber silo, ReplicaStats? figures, bool isWanted, bool isLearning) =>
         _known.StateOf(silo) == SiloState.Dead ? ReplicaState.Down
         : !_known.Answers.ContainsKey(silo) ? ReplicaState.Unknown
         : !isWanted ? ReplicaState.Leaving

@@ -24,7 +24,7 @@ public sealed class OperatorPublisher(ReplicaHost host, IPublishPort port, TimeP
         // The batch gets a random origin of its own, so that the channel recognises a retry.
         var builder = new RecordBatchBuilder(host.Registry.Encryption);
         builder.Add(record);
-        var batch = builder.Build(origin: (ulong)host.Services.Random.NextInt64(1, long.MaxValue), batchNumber: 1);
+        var batch = builder.Build(producerId: (ulong)host.Services.Random.NextInt64(1, long.MaxValue), batchNumber: 1);
         return LeaderCalls.RetryAsync(time, async () =>
         {
             var answer = await port.PublishAsync(new ChannelName(channel), new BatchBytes(batch.ToArray()));

@@ -24,7 +24,7 @@ public sealed partial class StreamsGrain(
     /// <summary>How long a watcher waits for news. It then asks again, so that a lost connection is noticed.</summary>
     private static readonly TimeSpan WatchTime = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     public async Task<StreamChange> CreateAsync(StreamSettings stream)
     {
@@ -208,7 +208,7 @@ public sealed partial class StreamsGrain(
                 return new StreamChange(result.StreamOutcome, Find(result.Stream));
             }
 
-            await host.Registry.WaitForAsync(new ChannelName(StreamChannels.ChannelOf(stream)), result.Group, Patience);
+            await host.Registry.WaitForAsync(new ChannelName(StreamChannels.ChannelOf(stream)), result.Group, Timeout);
             await host.Metadata.PassBarrierAsync();
             return new StreamChange(StreamOutcome.Done, Find(stream.Name));
         }

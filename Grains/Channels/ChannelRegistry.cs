@@ -19,7 +19,7 @@ namespace Bayou.Grains.Channels;
 /// </summary>
 internal sealed class ChannelRegistry(
     StreamingOptions streaming, ReplicaServices services, UnclaimedGroups unclaimed, Func<GroupId, ReplicaWorker> workerOf, MetadataReports reports,
-    ChannelNotices notices, Action<ChannelReplica> onLed, Func<string, int, bool, StorageRoom?> findRoom, PayloadCipher? cipher = null)
+    ChannelNotices notices, Action<ChannelReplica> onLed, Func<string, int, bool, QuotaTracker?> findRoom, PayloadCipher? cipher = null)
 {
     private readonly ConcurrentDictionary<GroupId, ChannelReplica> _byGroup = new();
     private readonly ConcurrentDictionary<ChannelName, ChannelReplica> _byName = new();
@@ -151,9 +151,9 @@ internal sealed class ChannelRegistry(
     /// Waits until this silo has heard of a channel, the one of <paramref name="group"/> or a later one of its name, and has opened its replica
     /// if it is to have one.
     /// </summary>
-    public async Task<ChannelPlacement> WaitForAsync(ChannelName name, GroupId group, TimeSpan patience)
+    public async Task<ChannelPlacement> WaitForAsync(ChannelName name, GroupId group, TimeSpan timeout)
     {
-        var deadline = services.Now + patience.Ticks;
+        var deadline = services.Now + timeout.Ticks;
         while (true)
         {
             var changed = Changed;

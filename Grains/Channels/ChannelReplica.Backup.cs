@@ -13,22 +13,22 @@ public sealed partial class ChannelReplica
 
     private const int MaxGoneIdBytes = 512 << 10;
 
-    private static readonly TimeSpan CommitPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CommitTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>The time from which publishers may repeat ids; null if the channel compares none.</summary>
     private long? WindowStart => _stream is { DuplicateWindow.Ticks: > 0 and var ticks } ? NowNanoseconds - (ticks * TimeSpan.NanosecondsPerTick) : null;
 
     /// <summary>The positions in the sources, and their marks. Completes when the messages up to them are committed, so that a backup has them.</summary>
     /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel.</exception>
-    internal async Task<SourcePlace[]> ReadSourcesAsync()
+    internal async Task<SourceOffset[]> ReadSourcesAsync()
     {
         var (places, last, tail) = await QueryStreamAsync(stream => (
-            stream.Sources.Newest.Select(static source => new SourcePlace(source.Key, source.Value.Origin))
-                .Concat(_machine.Sources.Where(static logged => CopyMarks.IsMark(logged.Key)).Select(static mark => new SourcePlace(mark.Key, mark.Value)))
+            stream.Sources.Newest.Select(static source => new SourceOffset(source.Key, source.Value.Origin))
+                .Concat(_machine.Sources.Where(static logged => CopyMarks.IsMark(logged.Key)).Select(static mark => new SourceOffset(mark.Key, mark.Value)))
                 .ToArray(),
             _tail!.NextSequence - 1,
             stream));
-        return places.Length == 0 || (await ReachesAsync(last, CommitPatience) && await QueryStreamAsync(stream => stream == tail))
+        return places.Length == 0 || (await ReachesAsync(last, CommitTimeout) && await QueryStreamAsync(stream => stream == tail))
             ? places
             : throw new ReplicaUnavailableException("The messages of the sources are not committed yet.") { Reason = ReplicaUnavailability.Unknown };
     }

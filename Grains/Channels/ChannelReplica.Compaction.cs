@@ -12,7 +12,7 @@ public sealed partial class ChannelReplica
     private static readonly TimeSpan CompactionPause = TimeSpan.FromSeconds(1);
 
     /// <summary>A proposed compaction that is not applied within this time counts as lost.</summary>
-    private static readonly long CompactionPatience = TimeSpan.FromSeconds(10).Ticks;
+    private static readonly long CompactionTimeout = TimeSpan.FromSeconds(10).Ticks;
 
     /// <summary>Time until which a proposed compaction blocks the next one; 0 if none is under way.</summary>
     private long _compactionNext;
@@ -35,7 +35,7 @@ public sealed partial class ChannelReplica
             : _log.PlanCompaction(_machine.Bytes, (first, last) => _tail!.Stream?.Needs(first, last, now) == true);
         if (range is { } found)
         {
-            _compactionNext = _services.Now + CompactionPatience;
+            _compactionNext = _services.Now + CompactionTimeout;
             _replica.Propose(new ChannelCommand { Compact = new Compact { First = found.First, Last = found.Last, IsErasure = isErasure } }.ToByteArray());
         }
     }

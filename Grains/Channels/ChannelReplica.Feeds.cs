@@ -11,7 +11,7 @@ public sealed partial class ChannelReplica
     private RepublishQueue? _republished;
 
     /// <summary>As the leader of a stream with a mirror or sources: the progress with each origin. Any thread.</summary>
-    internal OriginFigures[] Feeds { get; set; } = [];
+    internal SourceStats[] Feeds { get; set; } = [];
 
     /// <summary>Takes the messages to republish once they are stored.</summary>
     internal RepublishLane? Republishing { get; init; }

@@ -6,14 +6,14 @@ namespace Bayou.Grains.Channels;
 public sealed partial class ChannelReplica
 {
     /// <summary>How long the answer to a change waits for removals: less than clients wait for it. What is left then goes with the next ticks.</summary>
-    private static readonly TimeSpan LimitPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LimitTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Completes when the messages that are over a limit, or past their time, are removed. Any thread.</summary>
     /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel.</exception>
     internal async Task EnforceLimitsAsync()
     {
         var (begun, now) = (_services.Now, NowNanoseconds);
-        while (_stream is not null && _services.Now - begun < LimitPatience.Ticks && await QueryStreamAsync(_ => IsOverLimits(now)))
+        while (_stream is not null && _services.Now - begun < LimitTimeout.Ticks && await QueryStreamAsync(_ => IsOverLimits(now)))
         {
             _replica.Post(new WorkerAction(_ =>
             {

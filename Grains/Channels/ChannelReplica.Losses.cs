@@ -35,7 +35,7 @@ public sealed partial class ChannelReplica
                 builder.AddSkipped();
             }
 
-            var answer = Enqueue(new BatchBytes(builder.Build(origin: 0, batchNumber: 0)));
+            var answer = Enqueue(new BatchBytes(builder.Build(producerId: 0, batchNumber: 0)));
             Run();
             if (await answer is { Error: null } given)
             {

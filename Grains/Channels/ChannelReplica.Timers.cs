@@ -42,7 +42,7 @@ public sealed partial class ChannelReplica
     private bool CannotDelay(in RecordBatch batch)
     {
         var offset = 0;
-        return batch.TryReadAt(ref offset, 0, out var first) && MessageSchedule.IsDelayed(first) && batch.Origin != 0
+        return batch.TryReadAt(ref offset, 0, out var first) && MessageSchedule.IsDelayed(first) && batch.ProducerId != 0
             && (_stream is not { AllowsSchedules: true } || RemovesAcknowledged);
     }
 

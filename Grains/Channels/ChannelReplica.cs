@@ -20,11 +20,11 @@ namespace Bayou.Grains.Channels;
 /// </summary>
 public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPort
 {
-    /// <summary>Gateways that have been silent for <see cref="OriginSilence"/> are forgotten only when more than this many gateways are remembered.</summary>
-    private const int MaxSilentOrigins = 64;
+    /// <summary>Gateways that have been silent for <see cref="ProducerSilence"/> are forgotten only when more than this many gateways are remembered.</summary>
+    private const int MaxSilentProducers = 64;
 
     /// <summary>No gateway repeats a batch after such a time.</summary>
-    private static readonly TimeSpan OriginSilence = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan ProducerSilence = TimeSpan.FromMinutes(10);
 
     /// <summary>Pause between two reports to the metadata that the channel has ended.</summary>
     private static readonly TimeSpan EndedPause = TimeSpan.FromSeconds(1);
@@ -109,10 +109,10 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     internal RecordEncryption Encryption { get; init; } = RecordEncryption.None;
 
     /// <summary>Finds the storage room of the channel's account; null for no limit.</summary>
-    internal Func<StorageRoom?> FindRoom { get; init; } = static () => null;
+    internal Func<QuotaTracker?> FindRoom { get; init; } = static () => null;
 
     /// <summary>The storage room of the channel's account, while this replica leads.</summary>
-    internal StorageRoom? Room { get; private set; }
+    internal QuotaTracker? Room { get; private set; }
 
     /// <summary>Counts the messages that the channel's subscriptions give up.</summary>
     internal GivenUpCount GivenUp { get; init; } = new();
@@ -212,7 +212,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     /// <summary>
     /// Reads the state for monitoring figures. After a start, an idle channel applies its newest entries only when used; this query includes them already.
     /// </summary>
-    public Task<T> QueryFiguresAsync<T>(Func<ChannelStateMachine, T> read) => _replica.QueryAsync(() => read(Foresee()));
+    public Task<T> QueryStatsAsync<T>(Func<ChannelStateMachine, T> read) => _replica.QueryAsync(() => read(Foresee()));
 
     public IBatchReader OpenReader() => _log.OpenReader();
 
@@ -272,14 +272,14 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             return;
         }
 
-        if (batch.Header.Origin == 0)
+        if (batch.Header.ProducerId == 0)
         {
             due.Add(batch);
             return;
         }
 
-        ref var order = ref CollectionsMarshal.GetValueRefOrAddDefault(_orders, batch.Header.Origin, out _);
-        order ??= new PublishOrder(_machine, batch.Header.Origin);
+        ref var order = ref CollectionsMarshal.GetValueRefOrAddDefault(_orders, batch.Header.ProducerId, out _);
+        order ??= new PublishOrder(_machine, batch.Header.ProducerId);
         if (order.Take(batch, due))
         {
             _services.Observer.OnDeduplicated(Group);
@@ -391,7 +391,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             _replica.Propose(EndOfMirror.ToByteArray());
         }
 
-        if (_machine.Origins.Count > MaxSilentOrigins && SilentOrigins() is { } forget)
+        if (_machine.Origins.Count > MaxSilentProducers && SilentProducers() is { } forget)
         {
             _replica.Propose(new ChannelCommand { ForgetOrigins = forget }.ToByteArray());
         }
@@ -483,7 +483,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             _republished?.OnApplied(this, batch);
         }
 
-        if (_orders.TryGetValue(batch.Origin, out var order))
+        if (_orders.TryGetValue(batch.ProducerId, out var order))
         {
             order.OnDecided(batch.BatchNumber);
         }
@@ -604,11 +604,11 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         }
     }
 
-    private PublishOrder? OrderOf(PublishProposal proposal) => _orders.GetValueOrDefault(proposal.Header.Origin);
+    private PublishOrder? OrderOf(PublishProposal proposal) => _orders.GetValueOrDefault(proposal.Header.ProducerId);
 
-    private ForgetOrigins? SilentOrigins()
+    private ForgetOrigins? SilentProducers()
     {
-        var silentSince = NowNanoseconds - (OriginSilence.Ticks * 100);
+        var silentSince = NowNanoseconds - (ProducerSilence.Ticks * 100);
         var silent = _machine.Origins
             .Where(origin => origin.Value.LastTimestamp < silentSince && !_orders.ContainsKey(origin.Key))
             .Select(origin => origin.Key)

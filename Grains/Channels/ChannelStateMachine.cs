@@ -18,7 +18,7 @@ public sealed class ChannelStateMachine
 {
     private readonly SubscriptionTable _subscriptions = new();
     private readonly SubscriptionTable _consumers = new();
-    private readonly SortedDictionary<ulong, OriginState> _origins = [];
+    private readonly SortedDictionary<ulong, ProducerState> _producers = [];
     private readonly SortedDictionary<string, ulong> _sources = new(StringComparer.Ordinal);
     private readonly RecentMessages _recent = new();
 
@@ -92,7 +92,7 @@ public sealed class ChannelStateMachine
     /// <summary>Removed messages whose erasure from the disk was requested, until a compaction has erased them.</summary>
     internal SequenceSet Erasing { get; private set; } = new();
 
-    /// <summary>The position in each source, by the key of the <c>StreamOrigin</c>, recorded when the newest message from that source was trimmed.</summary>
+    /// <summary>The position in each source, by the key of the <c>StreamSource</c>, recorded when the newest message from that source was trimmed.</summary>
     internal IReadOnlyDictionary<string, ulong> Sources => _sources;
 
     /// <summary>The next times of the schedules that have fired.</summary>
@@ -125,13 +125,13 @@ public sealed class ChannelStateMachine
     internal SubscriptionState? FindConsumer(string name) => _consumers.Find(queueGroup: string.Empty, name, new ClientId(string.Empty));
 
     /// <summary>The remembered batches of a gateway; null if there are none.</summary>
-    internal OriginState? FindOrigin(ulong origin) => _origins.GetValueOrDefault(origin);
+    internal ProducerState? FindOrigin(ulong producer) => _producers.GetValueOrDefault(producer);
 
     /// <summary>The publishers' ids of the newest messages, where the policy uses them to recognise repeated publishes.</summary>
     internal RecentMessages Recent => _recent;
 
     /// <summary>The gateways whose batches are remembered.</summary>
-    internal IReadOnlyDictionary<ulong, OriginState> Origins => _origins;
+    internal IReadOnlyDictionary<ulong, ProducerState> Origins => _producers;
 
     /// <summary>Whether a batch begins right after the last message of a channel that has not ended.</summary>
     public bool ComesNext(in RecordBatch batch) => !IsEnded && batch.BaseSequence == LastSequence + 1;
@@ -236,9 +236,9 @@ public sealed class ChannelStateMachine
             case ChannelCommand.CommandOneofCase.StartAt:
                 break;
             case ChannelCommand.CommandOneofCase.ForgetOrigins:
-                foreach (var origin in command.ForgetOrigins.Origins)
+                foreach (var producer in command.ForgetOrigins.Origins)
                 {
-                    _origins.Remove(origin);
+                    _producers.Remove(producer);
                 }
 
                 break;
@@ -282,9 +282,9 @@ public sealed class ChannelStateMachine
             machine._consumers.Add(SubscriptionState.From(consumer));
         }
 
-        foreach (var origin in state.Origins)
+        foreach (var producer in state.Origins)
         {
-            machine._origins.Add(origin.Origin, OriginState.From(origin));
+            machine._producers.Add(producer.Origin, ProducerState.From(producer));
         }
 
         foreach (var range in state.Deleted)
@@ -321,7 +321,7 @@ public sealed class ChannelStateMachine
         };
         state.Subscriptions.AddRange(_subscriptions.All.Select(subscription => subscription.ToRecord()));
         state.Consumers.AddRange(_consumers.All.Select(consumer => consumer.ToRecord()));
-        state.Origins.AddRange(_origins.Select(origin => origin.Value.ToRecord(origin.Key)));
+        state.Origins.AddRange(_producers.Select(producer => producer.Value.ToRecord(producer.Key)));
         state.RecentIds.AddRange(_recent.ToRecords());
         state.Deleted.AddRange(Deleted.Ranges.Select(static range => new Log.Range { First = range.First, Last = range.Last }));
         state.Lost.AddRange(Lost.Ranges.Select(static range => new Log.Range { First = range.First, Last = range.Last }));
@@ -339,26 +339,26 @@ public sealed class ChannelStateMachine
         return UnsafeByteOperations.UnsafeWrap(written.WrittenMemory);
     }
 
-    /// <summary>Remembers a batch in order to recognise a retry. Batches without an origin are never sent again, and so are skipped.</summary>
+    /// <summary>Remembers a batch in order to recognise a retry. Batches without an producer are never sent again, and so are skipped.</summary>
     private void Remember(in RecordBatch batch)
     {
-        if (batch.Origin == 0)
+        if (batch.ProducerId == 0)
         {
             return;
         }
 
-        if (!_origins.TryGetValue(batch.Origin, out var origin))
+        if (!_producers.TryGetValue(batch.ProducerId, out var producer))
         {
-            _origins.Add(batch.Origin, origin = new OriginState());
+            _producers.Add(batch.ProducerId, producer = new ProducerState());
         }
 
-        if (batch.BatchNumber <= origin.LastNumber)
+        if (batch.BatchNumber <= producer.LastNumber)
         {
             throw new InvalidOperationException(
-                $"Batch {batch.BatchNumber} of a gateway would be stored twice in channel {Name}: {origin.LastNumber} is there.");
+                $"Batch {batch.BatchNumber} of a gateway would be stored twice in channel {Name}: {producer.LastNumber} is there.");
         }
 
-        origin.Add(batch.BatchNumber, batch.BaseSequence, batch.Timestamp, batch.Verdicts);
+        producer.Add(batch.BatchNumber, batch.BaseSequence, batch.Timestamp, batch.Verdicts);
     }
 
     private void Create(SubscriptionRecord record)

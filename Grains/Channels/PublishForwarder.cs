@@ -18,9 +18,9 @@ namespace Bayou.Grains.Channels;
 internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
 {
     /// <summary>How long to wait for an answer. After that the batch is sent again, and a leader with a slow disk recognises the repetition.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    private readonly OpenRequests<PublishResult> _underWay = new(time, Patience, peers.Current.FirstRequest, PublishResult.Lost);
+    private readonly OpenRequests<PublishResult> _underWay = new(time, Timeout, peers.Current.FirstRequest, PublishResult.Lost);
 
     /// <summary>Sends a batch to the channel's leader; false if this silo leads, or no leader is known, or the leader is not alive. Any thread.</summary>
     public bool TryForward(ChannelReplica channel, BatchBytes batch, [NotNullWhen(true)] out Task<PublishResult>? answer)

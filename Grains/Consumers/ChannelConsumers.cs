@@ -29,7 +29,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     private const int PinIdLength = 22;
 
     /// <summary>How long the subscription of a consumer's client may take to become known on this silo.</summary>
-    private static readonly TimeSpan InterestPatience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan InterestTimeout = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan InterestPause = TimeSpan.FromMilliseconds(5);
 
@@ -175,9 +175,9 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     }
 
     /// <summary>Describes all consumers, or only the named one.</summary>
-    public async Task<ConsumerFigures[]> InspectAsync(string? name)
+    public async Task<ConsumerStats[]> InspectAsync(string? name)
     {
-        var figures = new List<ConsumerFigures>();
+        var figures = new List<ConsumerStats>();
         foreach (var one in name is null ? (await ListAsync()).Select(static settings => settings.Name) : [name])
         {
             if (await FindAsync(one) is { } delivery)
@@ -197,10 +197,10 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     }
 
     /// <summary>Describes one page of the consumers, ordered by name, and returns the total number of consumers.</summary>
-    public async Task<(int Count, ConsumerFigures[] Page)> InspectAsync(int offset, int limit)
+    public async Task<(int Count, ConsumerStats[] Page)> InspectAsync(int offset, int limit)
     {
         var names = await ListNamesAsync();
-        var figures = new List<ConsumerFigures>();
+        var figures = new List<ConsumerStats>();
         foreach (var name in names.Skip(offset).Take(limit))
         {
             figures.AddRange(await InspectAsync(name));
@@ -306,7 +306,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
 
         while (!(await delivery.InspectAsync()).IsBound)
         {
-            if (delivery.Age >= InterestPatience)
+            if (delivery.Age >= InterestTimeout)
             {
                 return false;
             }
@@ -323,7 +323,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     {
         // Under interest or work-queue retention, messages are kept for their consumers, so the next leader must know every consumer: none is volatile.
         settings = settings with { IsVolatile = settings.IsVolatile && channel.Stream?.Retention is null or StreamRetention.Limits };
-        var origin = await FindOriginAsync(settings);
+        var origin = await FindStartAsync(settings);
         origin = origin with { PassedTo = origin.After };
         ulong? number = null;
         if (!settings.IsVolatile)
@@ -454,18 +454,18 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         var settings = ConsumerCodec.ToSettings(record!, name);
         if (settings.IsVolatile)
         {
-            var origin = await FindOriginAsync(settings with { Start = ConsumerStart.Last });
+            var origin = await FindStartAsync(settings with { Start = ConsumerStart.Last });
             return await BeginAsync(settings, origin with { State = state with { LastSent = origin.After } }, number: null);
         }
 
         var newest = record!.NewestUntil > state.LastSent ? await NewestAsync(settings, record.NewestUntil) : null;
         var matches = await CountMatchesAsync(settings);
-        return await BeginAsync(settings, new ConsumerOrigin(state.LastSent, state, newest, matches) { PassedTo = record.PassedTo }, number);
+        return await BeginAsync(settings, new ConsumerStartState(state.LastSent, state, newest, matches) { PassedTo = record.PassedTo }, number);
     }
 
-    private async Task<ConsumerDelivery> BeginAsync(ConsumerSettings settings, ConsumerOrigin origin, ulong? number)
+    private async Task<ConsumerDelivery> BeginAsync(ConsumerSettings settings, ConsumerStartState origin, ulong? number)
     {
-        var turns = new SerialTurns(services.Scheduler, OnFailed);
+        var turns = new SerialExecutor(services.Scheduler, OnFailed);
         var delivery = await turns.RunAsync(() => Task.FromResult(new ConsumerDelivery(
             channel, settings, origin, number, (consumer, inbox) => port.Open(channel.Name, consumer, inbox),
             () => services.Random.GetHexString(PinIdLength), turns, services.Time, OnFailed)
@@ -513,7 +513,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         }
     }
 
-    private async Task<ConsumerOrigin> FindOriginAsync(ConsumerSettings settings)
+    private async Task<ConsumerStartState> FindStartAsync(ConsumerSettings settings)
     {
         var matches = await CountMatchesAsync(settings);
         var (first, last) = (channel.FirstSequence, channel.LastSequence);
@@ -526,7 +526,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
             ConsumerStart.Time => channel.TryFindByTime(settings.StartTime, out var found) ? found - 1 : last,
             _ => Math.Min(settings.StartAfter, ConsumerPlan.MaxPosition),
         };
-        return new ConsumerOrigin(Math.Max(after, first - 1), State: null, settings.Start == ConsumerStart.LastPerSubject ? newest : null, matches);
+        return new ConsumerStartState(Math.Max(after, first - 1), State: null, settings.Start == ConsumerStart.LastPerSubject ? newest : null, matches);
     }
 
     /// <summary>

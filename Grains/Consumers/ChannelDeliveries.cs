@@ -139,7 +139,7 @@ internal sealed partial class ChannelDeliveries(
 
         state = state with { ReservedTo = Math.Min(state.ReservedTo, await _inherited) };
         var id = new SubscriptionId(channel.Group, number);
-        var turns = new SerialTurns(services.Scheduler, exception => Fail(exception, id));
+        var turns = new SerialExecutor(services.Scheduler, exception => Fail(exception, id));
         var letters = channel.Policy.MaxDeliveries > 0 ? new DeadLetters(id, state, channel, channels, services, logger) : null;
         return await turns.RunAsync(() => Task.FromResult(new SubscriptionDelivery(
             id, channel, state, ways, letters, turns, services.Time, exception => Fail(exception, id))));

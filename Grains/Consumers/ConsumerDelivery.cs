@@ -83,8 +83,8 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <param name="time">The clock.</param>
     /// <param name="onFailed">Called with failures that no caller waits for.</param>
     public ConsumerDelivery(
-        IChannelView channel, ConsumerSettings settings, ConsumerOrigin start, ulong? number, Func<ConsumerSettings, string, IReceiverWriter> open,
-        Func<string> createPinId, ITurns turns, TimeProvider time, Action<Exception> onFailed)
+        IChannelView channel, ConsumerSettings settings, ConsumerStartState start, ulong? number, Func<ConsumerSettings, string, IReceiverWriter> open,
+        Func<string> createPinId, ISerialExecutor turns, TimeProvider time, Action<Exception> onFailed)
         : base(channel, turns, time, onFailed)
     {
         _matches = start.Matches;
@@ -244,7 +244,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     });
 
     /// <summary>The consumer's position and counts.</summary>
-    public Task<ConsumerFigures> InspectAsync() => Turns.RunAsync(() => Task.FromResult(Inspect()));
+    public Task<ConsumerStats> InspectAsync() => Turns.RunAsync(() => Task.FromResult(Inspect()));
 
     /// <summary>Takes the pin away from the pinned client, so that the next request without a pin gets one.</summary>
     public Task<bool> UnpinAsync() => Turns.RunAsync(() =>
@@ -259,7 +259,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// Forgets all deliveries and goes on at a sequence or, with 0, after the ack floor. Waiting requests stay. Returns the figures before the next delivery.
     /// One call at a time; after a failure the delivery must be stopped.
     /// </summary>
-    public Task<ConsumerFigures> ResetAsync(ulong sequence) => Turns.RunAsync(async () =>
+    public Task<ConsumerStats> ResetAsync(ulong sequence) => Turns.RunAsync(async () =>
     {
         RequireRunning();
 
@@ -346,11 +346,11 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
     }
 
-    private ConsumerFigures Inspect()
+    private ConsumerStats Inspect()
     {
         _gone.EndAll();
         _receivers.LookAtAll(Now);
-        return new ConsumerFigures
+        return new ConsumerStats
         {
             Settings = Settings,
             DeliveryCount = _plan.Deliveries,
@@ -684,7 +684,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 /// <param name="State">The consumer's state in the log; null for a new consumer.</param>
 /// <param name="Newest">The newest message of each subject, delivered first; null if the consumer does not start that way.</param>
 /// <param name="Matches">The messages that match the consumer's filter; null for all.</param>
-internal sealed record ConsumerOrigin(ulong After, SubscriptionSnapshot? State, NewestMessages? Newest, MatchCount? Matches)
+internal sealed record ConsumerStartState(ulong After, SubscriptionSnapshot? State, NewestMessages? Newest, MatchCount? Matches)
 {
     /// <inheritdoc cref="ConsumerDelivery.PassedTo"/>
     public ulong PassedTo { get; init; }

@@ -25,7 +25,7 @@ internal abstract class DeliveryPump
     private bool _isAskingForLease;
     private bool _isLeaseDenied;
 
-    protected DeliveryPump(IChannelView channel, ITurns turns, TimeProvider time, Action<Exception> onFailed)
+    protected DeliveryPump(IChannelView channel, ISerialExecutor turns, TimeProvider time, Action<Exception> onFailed)
     {
         (Channel, Turns, Time, OnFailed) = (channel, turns, time, onFailed);
         _origin = time.GetTimestamp();
@@ -37,7 +37,7 @@ internal abstract class DeliveryPump
 
     protected IChannelView Channel { get; }
 
-    protected ITurns Turns { get; }
+    protected ISerialExecutor Turns { get; }
 
     protected TimeProvider Time { get; }
 

@@ -23,7 +23,7 @@ internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func
 
     private readonly DeliverySender _sender = new(reader, isDeleted, writer);
     private readonly List<ulong> _sequences = [];
-    private DeliveryPlan? _plan;
+    private SubscriptionPlan? _plan;
     private long _now;
     private ulong _lastSent;
     private long _staysUntil;
@@ -39,14 +39,14 @@ internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func
     public IReadOnlyList<ulong> Sequences => _sequences;
 
     /// <summary>Sends the member's planned messages from this silo; null if there are none.</summary>
-    public ValueTask<DeliveryOutcome?> SendAsync(DeliveryPlan plan, long now)
+    public ValueTask<DeliveryOutcome?> SendAsync(SubscriptionPlan plan, long now)
     {
         Begin(plan, now);
         return _sender.SendAsync(this);
     }
 
     /// <summary>Moves the member's planned messages into a relay order for its home silo; false if there are none.</summary>
-    public bool TryFill(DeliveryPlan plan, long now, Relay order)
+    public bool TryFill(SubscriptionPlan plan, long now, Relay order)
     {
         Begin(plan, now);
         var outgoing = (IOutgoing)this;
@@ -101,7 +101,7 @@ internal sealed class MemberPush(PlannedMember member, IBatchReader reader, Func
 
     void IOutgoing.Drop() => onPassed(_plan!.Drop(Member));
 
-    private void Begin(DeliveryPlan plan, long now)
+    private void Begin(SubscriptionPlan plan, long now)
     {
         (_plan, _now) = (plan, now);
         _sequences.Clear();

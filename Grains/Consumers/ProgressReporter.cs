@@ -47,7 +47,7 @@ internal sealed class ProgressReporter
     /// unexpected failure.
     /// </summary>
     public ProgressReporter(
-        ulong subscription, IChannelView channel, IDeliveryProgress plan, ulong lastSent, ITurns turns, TimeProvider time, Action onReserved,
+        ulong subscription, IChannelView channel, IDeliveryProgress plan, ulong lastSent, ISerialExecutor turns, TimeProvider time, Action onReserved,
         Action<Exception> onFailed)
     {
         _subscription = subscription;

@@ -9,13 +9,13 @@ using Bayou.Replication.Peers;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>
-/// Delivers one subscription or queue group of NATS Streaming. A <see cref="DeliveryPlan"/> assigns messages to the members, and each member has a push of its
-/// own, so that a slow one holds up no other.
+/// Delivers one subscription or queue group of NATS Streaming. A <see cref="SubscriptionPlan"/> assigns messages to the members, and each member has a push of
+/// its own, so that a slow one holds up no other.
 /// </summary>
 internal sealed class SubscriptionDelivery : DeliveryPump
 {
     /// <summary>Within this time a gateway confirms that a new member's client was told of its subscription, unless the gateway is lost.</summary>
-    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
 
     private readonly SubscriptionId _id;
     private readonly DeliveryWays _ways;
@@ -25,7 +25,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     private readonly Dictionary<ulong, MemberPush> _acknowledging = [];
     private readonly ProgressReporter _progress;
     private readonly DeadLetters? _deadLetters;
-    private readonly DeliveryPlan _plan;
+    private readonly SubscriptionPlan _plan;
     private readonly Lock _acks = new();
 
     /// <summary>Null where messages are delivered at once.</summary>
@@ -50,12 +50,12 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     /// is given up.
     /// </summary>
     public SubscriptionDelivery(
-        SubscriptionId id, IChannelView channel, SubscriptionSnapshot state, DeliveryWays ways, DeadLetters? deadLetters, ITurns turns, TimeProvider time,
-        Action<Exception> onFailed)
+        SubscriptionId id, IChannelView channel, SubscriptionSnapshot state, DeliveryWays ways, DeadLetters? deadLetters, ISerialExecutor turns,
+        TimeProvider time, Action<Exception> onFailed)
         : base(channel, turns, time, onFailed)
     {
         (_id, _ways, _deadLetters) = (id, ways, deadLetters);
-        _plan = new DeliveryPlan(state.IsQueueGroup, channel.Policy, state.Failed);
+        _plan = new SubscriptionPlan(state.IsQueueGroup, channel.Policy, state.Failed);
 
         _delay = channel.Policy.DeliveryDelay > TimeSpan.Zero ? new DeliveryDelay(channel.OpenReader(), channel.Policy.DeliveryDelay, state.LastSent) : null;
 
@@ -159,10 +159,10 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     });
 
     /// <summary>The subscription's position and counts.</summary>
-    public Task<SubscriptionFigures> InspectAsync() => Turns.RunAsync(() => Task.FromResult(new SubscriptionFigures(
+    public Task<SubscriptionStats> InspectAsync() => Turns.RunAsync(() => Task.FromResult(new SubscriptionStats(
         _plan.LastSent,
         _plan.PendingCount,
-        [.. _plan.Members.Select(member => new MemberFigures(member.Id, member.LastSent, member.PendingCount, member.IsStalled))])));
+        [.. _plan.Members.Select(member => new MemberStats(member.Id, member.LastSent, member.PendingCount, member.IsStalled))])));
 
     /// <summary>The same as <see cref="Stop"/>; once it is completed nothing more of this delivery is proposed to the log.</summary>
     public Task StopAsync() => Turns.RunAsync(() =>
@@ -269,7 +269,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         {
             if (!_pushes.ContainsKey(member.Id))
             {
-                var planned = new PlannedMember(member) { StartsBy = Now + StartPatience.Ticks };
+                var planned = new PlannedMember(member) { StartsBy = Now + StartTimeout.Ticks };
                 _plan.AddMember(planned);
                 _ways.Port.ExpectAcks(Channel.Name, member.AckInboxOf(_id.Group, _id.Number));
                 var writer = _ways.Port.Open(Channel.Name, member.Inbox);

@@ -17,17 +17,17 @@ namespace Bayou.Grains.Consumers;
 /// </summary>
 internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry channels, Func<GroupId, ReplicaWorker> workerOf)
 {
-    private static readonly TimeSpan AckPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan AckTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>How long relay orders are remembered. An unanswered order is repeated several times within this period.</summary>
     private static readonly TimeSpan OrderMemory = TimeSpan.FromSeconds(2);
 
     /// <summary>How long to wait for the result of a relay order: longer than a gateway waits for room in a connection.</summary>
-    private static readonly TimeSpan RelayPatience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan RelayTimeout = TimeSpan.FromSeconds(15);
 
-    private readonly OpenRequests<bool> _acks = new(services.Time, AckPatience, services.Peers.Current.FirstRequest, lost: false);
+    private readonly OpenRequests<bool> _acks = new(services.Time, AckTimeout, services.Peers.Current.FirstRequest, lost: false);
     private readonly OpenRequests<Relayed> _relays =
-        new(services.Time, RelayPatience, services.Peers.Current.FirstRequest, lost: new Relayed { IsLost = true });
+        new(services.Time, RelayTimeout, services.Peers.Current.FirstRequest, lost: new Relayed { IsLost = true });
 
     private readonly RecentOrders _orders = new(OrderMemory);
 

@@ -9,8 +9,8 @@ namespace Bayou.Grains.Feeds;
 /// Mirrors another stream: the same messages with the same sequences and timestamps. If that stream is replaced, the mirror may hold the last copy of its
 /// messages, so the new ones follow them, under higher sequences than their own.
 /// </summary>
-internal sealed class MirrorFeed(ChannelReplica channel, StreamSettings stream, OriginReader reader, TimeProvider time)
-    : OriginFeed(channel, stream, reader, time)
+internal sealed class MirrorFeed(ChannelReplica channel, StreamSettings stream, UpstreamReader reader, TimeProvider time)
+    : UpstreamFeed(channel, stream, reader, time)
 {
     private readonly StreamCopy _copy = new(channel);
 

@@ -8,10 +8,10 @@ using Bayou.Replication;
 namespace Bayou.Grains.Feeds;
 
 /// <summary>Appends the messages of a source stream as if they were published here. Their ids count only if it <c>deduplicates</c>.</summary>
-internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, OriginReader reader, TimeProvider time, bool deduplicates)
-    : OriginFeed(channel, stream, reader, time)
+internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, UpstreamReader reader, TimeProvider time, bool deduplicates)
+    : UpstreamFeed(channel, stream, reader, time)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private readonly SubjectTransform? _transform = SubjectTransform.Of(stream.Transform);
 
@@ -22,7 +22,7 @@ internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, 
         var (after, own) = await Channel.QueryStreamAsync(tail => tail.Sources.Find(Reader.Origin));
 
         // The time at which the last message was copied stands in for its time in the origin, which is not stored.
-        return await Channel.ReachesAsync(own, Patience)
+        return await Channel.ReachesAsync(own, Timeout)
             ? (after, own > 0 && marks.Origin != default ? MessageLookup.Read(Channel, own)?.Timestamp ?? 0 : 0)
             : throw new ReplicaUnavailableException("The last message of the other stream is not committed yet.") { Reason = ReplicaUnavailability.Unknown };
     }
@@ -42,7 +42,7 @@ internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, 
             StreamCopy.Add(builder, message, withId: deduplicates);
         }
 
-        var appended = Channel.Enqueue(new BatchBytes(builder.Build(origin: 0, batchNumber: 0)));
+        var appended = Channel.Enqueue(new BatchBytes(builder.Build(producerId: 0, batchNumber: 0)));
         Channel.Run();
         var result = await appended;
         return result.Error is { } error ? throw new InvalidOperationException(error) : result.Verdicts ?? [];

@@ -115,14 +115,14 @@ public sealed partial class StreamFeeds(
         var end = new CancellationTokenSource();
         var listening = channel.ListenForEnd(() => _ = end.CancelAsync());
         var origins = stream.Mirror is { } mirror ? [mirror] : stream.Sources;
-        OriginFigures[] figures = [.. origins.Select(static _ => new OriginFigures())];
+        SourceStats[] figures = [.. origins.Select(static _ => new SourceStats())];
         channel.Feeds = figures;
         var deduplicates = stream.Sources.Length > 0 && _protocols.Any(protocol => protocol.DeduplicatesSources(stream));
         var feeds = new List<Task>();
         foreach (var (place, origin) in origins.Index())
         {
-            var reader = new OriginReader(stream.Name, origin, grains, time, SuitsCopies, news => figures[place] = news);
-            OriginFeed feed = stream.Mirror is null
+            var reader = new UpstreamReader(stream.Name, origin, grains, time, SuitsCopies, news => figures[place] = news);
+            UpstreamFeed feed = stream.Mirror is null
                 ? new SourceFeed(channel, stream, reader, time, deduplicates)
                 : new MirrorFeed(channel, stream, reader, time);
             feeds.Add(RunAsync(stream.Name, origin.KeyBeside(stream.Name), feed, end.Token));
@@ -154,7 +154,7 @@ public sealed partial class StreamFeeds(
     }
 
     /// <summary>Runs a feed until it is cancelled or outdated, and retries after every failure. A repeated failure is logged once.</summary>
-    private async Task RunAsync(string stream, string origin, OriginFeed feed, CancellationToken end)
+    private async Task RunAsync(string stream, string origin, UpstreamFeed feed, CancellationToken end)
     {
         var trouble = "";
         while (!end.IsCancellationRequested && !feed.IsOutdated)

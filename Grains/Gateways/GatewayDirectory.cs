@@ -13,7 +13,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
     /// <summary>
     /// How long the end of a session waits for gateways that do not answer. Short, because a new client with the same id has to wait for that end.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Pause between two attempts to notify a gateway.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
@@ -47,7 +47,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
     {
         // Run outside the calling grain's turns: the grain may be deactivated before the last lease expires.
         var telling = Task.Run(() => TellAllAsync(session));
-        if (await Task.WhenAny(telling, Task.Delay(Patience, time)) == telling)
+        if (await Task.WhenAny(telling, Task.Delay(Timeout, time)) == telling)
         {
             await telling;
         }

@@ -11,7 +11,7 @@ namespace Bayou.Grains.Gateways;
 internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
 {
     /// <summary>How long to wait for an answer. A leader with a slow disk is then asked again, and recognises the batch.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>A silo that is silent for this long after a request gets no new ones: a process that hangs keeps its connection open.</summary>
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(1);
@@ -44,7 +44,7 @@ internal sealed class LinkedSilo : IAnswerReceiver, IAsyncDisposable
     {
         Address = address;
         _time = time;
-        _requests = new(time, Patience, firstNumber: 1, Lost, isFollowedAtOnce: true);
+        _requests = new(time, Timeout, firstNumber: 1, Lost, isFollowedAtOnce: true);
         _isLost = () => _link?.IsConnected != true;
         _link = new RequestLink(name, address, this, options, time, logger);
         _timer = time.CreateTimer(_ => Tick(), state: null, TickInterval, TickInterval);

@@ -18,9 +18,9 @@ public sealed partial class ChannelGrain : IStreamGrain
     private const ulong MaxSkipped = 1UL << 36;
 
     /// <summary>How long a copy request waits for a new message, and a purge for its gap to be committed.</summary>
-    private static readonly TimeSpan StreamPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StreamTimeout = TimeSpan.FromSeconds(2);
 
-    public Task<StreamFigures?> InspectAsync(StreamQuestion question) => ReadStreamAsync(async (channel, hasStopped) =>
+    public Task<StreamStats?> InspectAsync(StreamQuestion question) => ReadStreamAsync(async (channel, hasStopped) =>
     {
         if (hasStopped)
         {
@@ -30,7 +30,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         // A change of settings is answered with these figures. By then no message may still be removed under the former settings.
         await host.Metadata.PassBarrierAsync();
         var figures = await StreamInspection.ReadAsync(host, deliveries, channel, question);
-        return (StreamFigures?)(question.GoneIdsAfter is { } after && await channel.HasIdsBeforeAsync(ulong.MaxValue)
+        return (StreamStats?)(question.GoneIdsAfter is { } after && await channel.HasIdsBeforeAsync(ulong.MaxValue)
             ? figures with { GoneIds = await ReadAsync(() => channel.ReadGoneIds(after)) }
             : figures);
     });
@@ -62,7 +62,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         }
 
         // A consumer is moved on after the answer, which therefore does not wait.
-        await channel.WaitForMessageAsync(after, request is { Consumer: not null, Report.Stored.Length: > 0 } ? TimeSpan.Zero : StreamPatience);
+        await channel.WaitForMessageAsync(after, request is { Consumer: not null, Report.Stored.Length: > 0 } ? TimeSpan.Zero : StreamTimeout);
         return channel.IsEnded ? null : StreamExcerpts.Read(channel, after, request.Filters) with { Origin = origin };
     });
 
@@ -71,7 +71,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         var filter = purge.Subject is { } subject ? new SubjectFilter(Encoding.UTF8.GetBytes(subject)) : SubjectFilter.All;
         var next = purge.Subject is null or ChannelPattern.All && purge.Before <= channel.LastSequence + MaxSkipped ? purge.Before : 0;
         var count = await channel.RemoveAsync(stream => stream.Purge(filter, purge.Before, purge.Keep), next);
-        await channel.ReachesAsync(Math.Max(next, 1) - 1, channel.Mirror == MirrorStage.Copying ? TimeSpan.Zero : StreamPatience);
+        await channel.ReachesAsync(Math.Max(next, 1) - 1, channel.Mirror == MirrorStage.Copying ? TimeSpan.Zero : StreamTimeout);
         return (ulong?)count;
     });
 
@@ -101,7 +101,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         return (bool?)true;
     });
 
-    public Task<bool?> RestoreSourcesAsync(SourcePlace[] sources) => AskStreamAsync(async channel =>
+    public Task<bool?> RestoreSourcesAsync(SourceOffset[] sources) => AskStreamAsync(async channel =>
     {
         await channel.LogSourcesAsync(stream => stream.Sources.Restore(sources));
         return (bool?)true;
@@ -145,13 +145,13 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<bool?> UnpinAsync(string consumer) => AskConsumerAsync(consumer, static delivery => delivery.UnpinAsync());
 
-    public Task<ConsumerFigures[]?> InspectConsumersAsync(string? name) => ReadStreamAsync(async (channel, hasStopped) =>
+    public Task<ConsumerStats[]?> InspectConsumersAsync(string? name) => ReadStreamAsync(async (channel, hasStopped) =>
     {
         var group = await host.DescribeAsync(channel);
         var consumers = await (hasStopped
             ? channel.QueryAsync(machine => StoppedInspection.ConsumersOf(machine, name))
             : deliveries.ConsumersOf(channel.Group)!.InspectAsync(name));
-        return (ConsumerFigures[]?)[.. consumers.Select(consumer => StreamInspection.WithGroup(consumer, group))];
+        return (ConsumerStats[]?)[.. consumers.Select(consumer => StreamInspection.WithGroup(consumer, group))];
     });
 
     public Task<bool?> PullAsync(string consumer, PullOrder order) =>

@@ -19,7 +19,7 @@ namespace Bayou.Grains.Leaders;
 public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublishPort channels, ILogger<SiloDeliveries> logger)
     : ISubscriptionServer, IDisposable
 {
-    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(2);
 
     private readonly MessageRelay _relay = new(host.Services, port, logger);
     private readonly ConcurrentDictionary<GroupId, ChannelDeliveries> _channels = new();
@@ -40,7 +40,7 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
     /// As this silo stops, ends the deliveries that no other silo has taken over. Completes when all accepted acks are in the logs, or after a short timeout if
     /// a log accepts nothing.
     /// </summary>
-    public Task EndAsync() => Task.WhenAll(_channels.Values.Select(static led => led.EndAsync())).EndsWithinAsync(EndPatience, host.Services.Time);
+    public Task EndAsync() => Task.WhenAll(_channels.Values.Select(static led => led.EndAsync())).EndsWithinAsync(EndTimeout, host.Services.Time);
 
     public void Dispose() => host.ChannelLed -= Begin;
 
@@ -115,7 +115,7 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
     }
 
     Task ISubscriptionServer.CloseAsync() =>
-        Task.WhenAll(_channels.Values.Select(static led => led.Consumers.CloseAsync())).EndsWithinAsync(EndPatience, host.Services.Time);
+        Task.WhenAll(_channels.Values.Select(static led => led.Consumers.CloseAsync())).EndsWithinAsync(EndTimeout, host.Services.Time);
 
     SubscriptionDelivery? ISubscriptionServer.Find(SubscriptionId subscription) =>
         _channels.TryGetValue(subscription.Group, out var led) ? led.Find(subscription.Number) : null;

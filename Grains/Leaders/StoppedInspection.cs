@@ -8,7 +8,7 @@ namespace Bayou.Grains.Leaders;
 internal static class StoppedInspection
 {
     /// <summary>Describes all consumers in the order of their names, or only the named one. On the channel's worker.</summary>
-    public static ConsumerFigures[] ConsumersOf(ChannelStateMachine machine, string? name) =>
+    public static ConsumerStats[] ConsumersOf(ChannelStateMachine machine, string? name) =>
     [
         .. machine.Consumers
             .Where(consumer => consumer.Consumer is { IsVolatile: false } && (name is null || consumer.DurableName == name))
@@ -17,11 +17,11 @@ internal static class StoppedInspection
     ];
 
     /// <summary>Without the stream's subjects, the count of waiting messages includes those that a filter would leave out.</summary>
-    private static ConsumerFigures Describe(SubscriptionState consumer, ChannelStateMachine machine)
+    private static ConsumerStats Describe(SubscriptionState consumer, ChannelStateMachine machine)
     {
         var settings = ConsumerCodec.ToSettings(consumer.Consumer!, consumer.DurableName);
         var plan = new ConsumerPlan(settings, SubscriptionSnapshot.Of(consumer), consumer.LastSent, now: 1);
-        return new ConsumerFigures
+        return new ConsumerStats
         {
             Settings = settings,
             DeliveryCount = plan.Deliveries,

@@ -15,7 +15,7 @@ internal static class StreamInspection
     private const int MaxListed = 100_000;
 
     /// <summary>The caller has made sure that this silo leads the channel and knows its newest settings.</summary>
-    public static async Task<StreamFigures> ReadAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, StreamQuestion question)
+    public static async Task<StreamStats> ReadAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, StreamQuestion question)
     {
         await (question.FollowsChange ? channel.EnforceLimitsAsync() : channel.ExpireAsync());
         await channel.WhenRemovedAsync();
@@ -41,7 +41,7 @@ internal static class StreamInspection
     }
 
     /// <summary>The figures of a stream that has stopped. Only a leader knows its subjects.</summary>
-    public static async Task<StreamFigures> ReadStoppedAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, StreamQuestion question) =>
+    public static async Task<StreamStats> ReadStoppedAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, StreamQuestion question) =>
         WithFirstTime(
             await channel.QueryAsync(machine => Read(host, deliveries, channel, machine, question) with
             {
@@ -50,7 +50,7 @@ internal static class StreamInspection
             channel);
 
     /// <summary>For lists: reads streams of one worker in a single turn, and wakes none. Null for each stream that needs <see cref="ReadAsync"/>.</summary>
-    public static async Task<StreamFigures?[]> ReadSettledAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica[] channels)
+    public static async Task<StreamStats?[]> ReadSettledAsync(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica[] channels)
     {
         var question = new StreamQuestion();
         var found = await channels[0].Replica.Worker.ReadAsync(() => Array.ConvertAll(channels, channel =>
@@ -60,10 +60,10 @@ internal static class StreamInspection
     }
 
     /// <summary>On the channel's worker.</summary>
-    private static StreamFigures Read(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, ChannelStateMachine machine, StreamQuestion question)
+    private static StreamStats Read(ReplicaHost host, SiloDeliveries deliveries, ChannelReplica channel, ChannelStateMachine machine, StreamQuestion question)
     {
         var group = host.Describe(channel);
-        return new StreamFigures
+        return new StreamStats
         {
             Messages = machine.MessageCount,
             Bytes = machine.Bytes,
@@ -84,11 +84,11 @@ internal static class StreamInspection
     }
 
     /// <summary>May read from the disk, so not on the worker.</summary>
-    private static StreamFigures WithFirstTime(StreamFigures figures, ChannelReplica channel) =>
+    private static StreamStats WithFirstTime(StreamStats figures, ChannelReplica channel) =>
         figures.LastSequence == 0 ? figures : figures with { FirstTimestamp = MessageLookup.Read(channel, figures.FirstSequence)?.Timestamp ?? 0 };
 
     /// <summary>All messages of a channel of NATS Streaming have the same subject.</summary>
-    private static StreamFigures WithSubject(StreamFigures figures, ReadOnlySpan<byte> subject, StreamQuestion question)
+    private static StreamStats WithSubject(StreamStats figures, ReadOnlySpan<byte> subject, StreamQuestion question)
     {
         var isFound = figures.Messages > 0 && question.SubjectFilter is { } filter && new SubjectFilter(Encoding.UTF8.GetBytes(filter)).Matches(subject);
         return !isFound ? figures : figures with
@@ -98,7 +98,7 @@ internal static class StreamInspection
         };
     }
 
-    private static StreamFigures WithSubjects(StreamFigures figures, StreamTail stream, StreamQuestion question)
+    private static StreamStats WithSubjects(StreamStats figures, StreamTail stream, StreamQuestion question)
     {
         var (found, counts) = (0L, new Dictionary<string, long>(StringComparer.Ordinal));
         if (question.SubjectFilter is { } filter)
@@ -118,9 +118,9 @@ internal static class StreamInspection
     }
 
     /// <summary>Adds the channel's replicas to a consumer's figures, also in the form that older gateways read.</summary>
-    public static ConsumerFigures WithGroup(ConsumerFigures consumer, GroupFigures group) =>
+    public static ConsumerStats WithGroup(ConsumerStats consumer, GroupStats group) =>
         consumer with { Group = group, Leader = group.Leader ?? string.Empty, Followers = FollowersOf(group) };
 
-    private static Dictionary<string, bool> FollowersOf(GroupFigures group) =>
+    private static Dictionary<string, bool> FollowersOf(GroupStats group) =>
         group.Followers.ToDictionary(static follower => follower.Name, static follower => follower.IsAlive, StringComparer.Ordinal);
 }

@@ -32,8 +32,8 @@ public sealed class SubscriptionGrain(SiloDeliveries deliveries, SiloDirectory s
 
     public async Task AckAsync(AckBatch acks) => (await FindAsync())?.Acknowledge(acks);
 
-    public async Task<SubscriptionFigures> InspectAsync() =>
-        await FindAsync() is { } delivery ? await delivery.InspectAsync() : new SubscriptionFigures(0, 0, []);
+    public async Task<SubscriptionStats> InspectAsync() =>
+        await FindAsync() is { } delivery ? await delivery.InspectAsync() : new SubscriptionStats(0, 0, []);
 
     /// <exception cref="LeaderMovedException">Another silo leads the channel; this activation goes there.</exception>
     private async Task<SubscriptionDelivery?> FindAsync()

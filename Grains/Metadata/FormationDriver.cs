@@ -16,10 +16,10 @@ namespace Bayou.Grains.Metadata;
 /// worker.
 /// </summary>
 internal sealed class FormationDriver(
-    IFormation formation, ClusterSettings cluster, ReplicaServices services, StartMemory starts, IPeerNetwork network, IFormationOwner owner)
+    IFormation formation, ClusterSettings cluster, ReplicaServices services, IncarnationHistory starts, IPeerNetwork network, IFormationOwner owner)
 {
     /// <summary>Ticks until the first report that the silo is still waiting, and between later reports.</summary>
-    private const int PatienceTicks = 50;
+    private const int TimeoutTicks = 50;
     private const int ReminderTicks = 300;
 
     private const int GreetingTicks = 10;
@@ -65,7 +65,7 @@ internal sealed class FormationDriver(
     /// <summary>Sends this silo's formation state to its peers, for as long as that can change anything.</summary>
     public void Tick()
     {
-        if (++_ticks % ReminderTicks == PatienceTicks && FindOutlook() is { } outlook)
+        if (++_ticks % ReminderTicks == TimeoutTicks && FindOutlook() is { } outlook)
         {
             owner.OnWaiting(outlook);
         }

@@ -78,7 +78,7 @@ internal static class StreamCodec
         Tags = record.Tags.Count > 0 ? [.. record.Tags] : null,
     };
 
-    private static OriginRecord ToRecord(StreamOrigin origin) => new()
+    private static OriginRecord ToRecord(StreamSource origin) => new()
     {
         Name = origin.Name,
         Mappings = { origin.Mappings.Select(ToRecord) },
@@ -87,7 +87,7 @@ internal static class StreamCodec
         Consumer = origin.Consumer,
     };
 
-    private static StreamOrigin ToOrigin(OriginRecord record) => new()
+    private static StreamSource ToOrigin(OriginRecord record) => new()
     {
         Name = record.Name,
         Mappings = [.. record.Mappings.Select(static mapping => ToMapping(mapping)!)],

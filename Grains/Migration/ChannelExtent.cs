@@ -37,7 +37,7 @@ public sealed record ChannelExtent
     {
         var window = new Window(limits);
         var nameBytes = Encoding.UTF8.GetByteCount(channel.Name);
-        foreach (var place in ChannelPlace.AllOf(channel, report))
+        foreach (var place in ChannelSlot.AllOf(channel, report))
         {
             window.Add(place, nameBytes);
         }
@@ -61,7 +61,7 @@ public sealed record ChannelExtent
 
         public ulong Last { get; private set; }
 
-        public void Add(in ChannelPlace place, int nameBytes)
+        public void Add(in ChannelSlot place, int nameBytes)
         {
             var message = place.Message;
             var bytes = Accounting.SizeOf(

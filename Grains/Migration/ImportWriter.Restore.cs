@@ -131,7 +131,7 @@ public sealed partial class ImportWriter
             var first = log.LastSequence + 1;
             foreach (var filler in _metadata.Level >= FormatLevels.Streams
                 ? ImportedBatches.EncodeGap(first, next, timestamp, Term)
-                : ImportedBatches.Encode(ChannelPlace.Missing(first, next, timestamp), Encoding.UTF8.GetByteCount(name), Term, cipher: null))
+                : ImportedBatches.Encode(ChannelSlot.Missing(first, next, timestamp), Encoding.UTF8.GetByteCount(name), Term, cipher: null))
             {
                 _store.Import(group, filler, ++index);
             }

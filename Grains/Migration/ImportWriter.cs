@@ -136,7 +136,7 @@ public sealed partial class ImportWriter
     private ulong Append(SourceChannel channel, ChannelExtent extent, Action<Damage> report, ChannelStateMachine machine, GroupId group)
     {
         _store.OpenLog(group).SkipTo(extent.FirstSequence);
-        var places = ChannelPlace.AllOf(channel, report).SkipWhile(place => place.Message.Sequence < extent.FirstSequence);
+        var places = ChannelSlot.AllOf(channel, report).SkipWhile(place => place.Message.Sequence < extent.FirstSequence);
         var index = FoundingIndex;
         foreach (var batch in ImportedBatches.Encode(places, Encoding.UTF8.GetByteCount(channel.Name), Term, _cipher))
         {

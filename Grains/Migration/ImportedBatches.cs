@@ -12,10 +12,10 @@ internal static class ImportedBatches
     /// <summary>About what gateways send at a time.</summary>
     private const int TargetBytes = 64 * 1024;
 
-    public static IEnumerable<RecordBatch> Encode(IEnumerable<ChannelPlace> places, int nameBytes, ulong term, PayloadCipher? cipher)
+    public static IEnumerable<RecordBatch> Encode(IEnumerable<ChannelSlot> places, int nameBytes, ulong term, PayloadCipher? cipher)
     {
         var builder = new RecordBatchBuilder(RecordEncryption.OfPayloads(cipher));
-        var first = default(ChannelPlace);
+        var first = default(ChannelSlot);
         foreach (var place in places)
         {
             if (builder.Count > 0 && (place.Message.Timestamp != first.Message.Timestamp || builder.Length >= TargetBytes))
@@ -58,10 +58,10 @@ internal static class ImportedBatches
         }
     }
 
-    private static RecordBatch Complete(RecordBatchBuilder builder, in ChannelPlace first, int nameBytes, ulong term)
+    private static RecordBatch Complete(RecordBatchBuilder builder, in ChannelSlot first, int nameBytes, ulong term)
     {
         var (sequence, timestamp) = (first.Message.Sequence, first.Message.Timestamp);
-        var bytes = builder.Build(origin: 0, batchNumber: 0);
+        var bytes = builder.Build(producerId: 0, batchNumber: 0);
         RecordBatchStamp.Apply(bytes, sequence, timestamp, term, accountedBytes: 0);
         RecordBatchStamp.Apply(bytes, sequence, timestamp, term, Accounting.SizeOf(ChannelReplica.Read(bytes), nameBytes));
         return ChannelReplica.Read(bytes);

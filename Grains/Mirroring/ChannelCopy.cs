@@ -44,7 +44,7 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
         var isWhole = true;
         while (isWhole && await feed.Messages.WaitToReadAsync(stopping))
         {
-            var places = new List<ChannelPlace>();
+            var places = new List<ChannelSlot>();
             var taken = new List<ulong>();
             while (isWhole && feed.Messages.TryRead(out var next))
             {
@@ -59,7 +59,7 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
     }
 
     /// <summary>Takes the next message of the feed; false if an earlier message has not arrived.</summary>
-    private async ValueTask<bool> TryTakeAsync(FeedMessage next, CopyCursor cursor, List<ChannelPlace> places)
+    private async ValueTask<bool> TryTakeAsync(FeedMessage next, CopyCursor cursor, List<ChannelSlot> places)
     {
         var (message, expected) = (next.Message, cursor.Next);
         var step = cursor.Take(message.Sequence, message.Timestamp);
@@ -71,7 +71,7 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
 
         if (step is CopyStep.Append or CopyStep.AppendBehindGap)
         {
-            places.Add(new ChannelPlace(message, IsMissing: false));
+            places.Add(new ChannelSlot(message, IsMissing: false));
         }
 
         return step != CopyStep.AskAgain;
@@ -81,7 +81,7 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
     /// A gap of a few sequences means damage on the other server. A long gap is what that server removed by its limits while copying was interrupted: then it
     /// no longer has any of the messages that are here, either.
     /// </summary>
-    private async Task SkipAsync(ulong first, SourceMessage next, List<ChannelPlace> places)
+    private async Task SkipAsync(ulong first, SourceMessage next, List<ChannelSlot> places)
     {
         if (channel.MessageCount == 0 || next.Sequence - first > MaxSkipped)
         {
@@ -91,7 +91,7 @@ internal sealed class ChannelCopy(ChannelReplica channel, SourceSession source, 
 
         for (var sequence = first; sequence < next.Sequence; sequence++)
         {
-            places.Add(new ChannelPlace(new SourceMessage(sequence, next.Timestamp, default, default), IsMissing: true));
+            places.Add(new ChannelSlot(new SourceMessage(sequence, next.Timestamp, default, default), IsMissing: true));
         }
     }
 }

@@ -11,7 +11,7 @@ namespace Bayou.Grains.Mirroring;
 /// </summary>
 internal sealed class DurableHandover(StreamingOptions streaming, TimeProvider time)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The durables of a channel; a queue group is one, however many members the monitoring shows.</summary>
     public static IEnumerable<MirroredDurable> DurablesOf(MonitoredChannel channel) => channel.Subscriptions
@@ -60,8 +60,8 @@ internal sealed class DurableHandover(StreamingOptions streaming, TimeProvider t
             MaxInFlight = durable.PendingCount,
         });
         var pending = new SortedSet<ulong>();
-        using var patience = new CancellationTokenSource(Patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, session.Ended);
+        using var timeout = new CancellationTokenSource(Timeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, session.Ended);
         try
         {
             for (var count = 0; count < durable.PendingCount; count++)

@@ -12,7 +12,7 @@ internal static class FinishCheck
     /// <param name="copies">The channels that are to be finished.</param>
     /// <param name="missing">Channels of the other server that should be copied, and are not.</param>
     /// <param name="source">The other server.</param>
-    public static IEnumerable<string> FindObstacles(IReadOnlyList<ChannelFigures> copies, IReadOnlyList<string> missing, SourceState source)
+    public static IEnumerable<string> FindObstacles(IReadOnlyList<ChannelStats> copies, IReadOnlyList<string> missing, SourceState source)
     {
         if (source.Problem is { } problem)
         {

@@ -70,7 +70,7 @@ public sealed partial class MirrorAdministration(
         }
     }
 
-    private static MirroredChannel Describe(ChannelFigures channel, SourceState source)
+    private static MirroredChannel Describe(ChannelStats channel, SourceState source)
     {
         var last = source.Find(channel.Name)?.LastSeq;
         return new MirroredChannel
@@ -86,10 +86,10 @@ public sealed partial class MirrorAdministration(
     private static AdminResult Unavailable(string reason) =>
         new() { Outcome = AdminOutcome.Unavailable, Message = $"{reason} Ask again; channels that are finished stay so." };
 
-    private async Task<IReadOnlyList<ChannelFigures>> ListAsync() =>
+    private async Task<IReadOnlyList<ChannelStats>> ListAsync() =>
         (await grains.GetGrain<IMonitoringGrain>(0).FindChannelsAsync(ChannelPattern.All, offset: 0, limit: int.MaxValue)).Items;
 
-    private async Task<AdminResult> FinishAsync(List<ChannelFigures> copies, SourceState source, List<string> warnings, bool force, bool dryRun)
+    private async Task<AdminResult> FinishAsync(List<ChannelStats> copies, SourceState source, List<string> warnings, bool force, bool dryRun)
     {
         var count = 0;
         foreach (var copy in copies)

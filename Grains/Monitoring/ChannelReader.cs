@@ -13,7 +13,7 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
 {
     public async Task<ChannelSums> SumAsync(IEnumerable<ulong> groups)
     {
-        var channels = await Task.WhenAll(Find(groups).Select(channel => channel.QueryFiguresAsync(machine =>
+        var channels = await Task.WhenAll(Find(groups).Select(channel => channel.QueryStatsAsync(machine =>
         (
             machine.SubscriptionCount,
             machine.MessageCount,
@@ -30,7 +30,7 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
         };
     }
 
-    public async Task<IReadOnlyList<ChannelFigures>> ReadAsync(IEnumerable<ulong> groups, bool withSubscriptions) =>
+    public async Task<IReadOnlyList<ChannelStats>> ReadAsync(IEnumerable<ulong> groups, bool withSubscriptions) =>
         await Task.WhenAll(Find(groups).Select(channel => ReadAsync(channel, withSubscriptions)));
 
     public async Task<IReadOnlyList<SubscribedChannel>> ReadSubscriptionsAsync(IEnumerable<ulong> groups, IEnumerable<string> clients, bool withViews)
@@ -44,10 +44,10 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
         groups.Select(group => host.FindChannel(new GroupId(group))).OfType<ChannelReplica>();
 
     /// <summary>Reads the channel after its subscriptions, so that no subscription appears to be ahead of the channel.</summary>
-    private async Task<ChannelFigures> ReadAsync(ChannelReplica channel, bool withSubscriptions)
+    private async Task<ChannelStats> ReadAsync(ChannelReplica channel, bool withSubscriptions)
     {
-        var views = withSubscriptions ? await ViewAsync(await channel.QueryFiguresAsync(machine => Summarise(channel, machine, static _ => true))) : [];
-        return await channel.QueryFiguresAsync(machine => new ChannelFigures(
+        var views = withSubscriptions ? await ViewAsync(await channel.QueryStatsAsync(machine => Summarise(channel, machine, static _ => true))) : [];
+        return await channel.QueryStatsAsync(machine => new ChannelStats(
             machine.Name,
             machine.MessageCount,
             (long)machine.Bytes,
@@ -62,7 +62,7 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
 
     private async Task<SubscribedChannel> ReadSubscriptionsAsync(ChannelReplica channel, HashSet<string> clients, bool withViews)
     {
-        var summaries = await channel.QueryFiguresAsync(machine => Summarise(
+        var summaries = await channel.QueryStatsAsync(machine => Summarise(
             channel, machine, subscription => subscription.Members.Any(member => clients.Contains(member.Client.Value))));
         var counts = summaries.SelectMany(summary => summary.Members).CountBy(member => member.Client.Value)
             .Where(count => clients.Contains(count.Key)).ToDictionary();
@@ -91,7 +91,7 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
     }
 
     /// <summary>A subscription's live figures; null while the channel's leadership moves, so that one channel does not fail a whole page.</summary>
-    private async Task<SubscriptionFigures?> InspectAsync(SubscriptionId id)
+    private async Task<SubscriptionStats?> InspectAsync(SubscriptionId id)
     {
         try
         {

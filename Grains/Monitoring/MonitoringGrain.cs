@@ -25,8 +25,8 @@ public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions,
         .GroupBy(static channel => (channel.Placement.Replicas.Count, channel.Placement.Stream?.IsInMemory() == true))
         .Select(DescribeAsync));
 
-    public Task<LimitFigures> GetLimitsAsync() => Task.FromResult(
-        new LimitFigures(options.MaxChannels, options.Limits, ChannelLimitsResolver.ResolveEntries(options)));
+    public Task<LimitStats> GetLimitsAsync() => Task.FromResult(
+        new LimitStats(options.MaxChannels, options.Limits, ChannelLimitsResolver.ResolveEntries(options)));
 
     public async Task<FigurePage<string>> GetChannelNamesAsync(int offset, int limit)
     {
@@ -34,34 +34,34 @@ public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions,
         return new FigurePage<string>(channels.Count, [.. channels.Skip(offset).Take(limit).Select(channel => channel.Name)]);
     }
 
-    public Task<FigurePage<ChannelFigures>> GetChannelsAsync(int offset, int limit) => FindChannelsAsync(ChannelPattern.All, offset, limit);
+    public Task<FigurePage<ChannelStats>> GetChannelsAsync(int offset, int limit) => FindChannelsAsync(ChannelPattern.All, offset, limit);
 
-    public async Task<FigurePage<ChannelFigures>> FindChannelsAsync(string pattern, int offset, int limit)
+    public async Task<FigurePage<ChannelStats>> FindChannelsAsync(string pattern, int offset, int limit)
     {
         var channels = (await ListAsync()).Where(channel => ChannelPattern.Matches(pattern, channel.Name)).ToList();
         var unanswered = new List<string>();
         var page = await ReadAsync(channels.Skip(offset).Take(limit), unanswered, withSubscriptions: true);
-        return new FigurePage<ChannelFigures>(channels.Count, page) { Unanswered = unanswered };
+        return new FigurePage<ChannelStats>(channels.Count, page) { Unanswered = unanswered };
     }
 
-    public async Task<ChannelFigures?> GetChannelAsync(ChannelName channel, bool withSubscriptions)
+    public async Task<ChannelStats?> GetChannelAsync(ChannelName channel, bool withSubscriptions)
     {
         var known = (await ListAsync()).Where(listed => listed.Name == channel.Value);
         return await ReadAsync(known, [], withSubscriptions) is [var figures] ? figures : null;
     }
 
-    public async Task<FigurePage<ClientFigures>> GetClientsAsync(int offset, int limit, bool withSubscriptions)
+    public async Task<FigurePage<ClientStats>> GetClientsAsync(int offset, int limit, bool withSubscriptions)
     {
         var all = await sessions.ListAsync();
         var unanswered = new List<string>();
         var page = await ReadSessionsAsync([.. all.Skip(offset).Take(limit)], unanswered, withSubscriptions);
-        return new FigurePage<ClientFigures>(all.Count, page) { Unanswered = unanswered };
+        return new FigurePage<ClientStats>(all.Count, page) { Unanswered = unanswered };
     }
 
     public async Task<Dictionary<string, string>> GetHeartbeatInboxesAsync() =>
         (await sessions.ListAsync()).ToDictionary(static session => session.Key, static session => session.Value.HeartbeatInbox, StringComparer.Ordinal);
 
-    public async Task<ClientFigures?> GetClientAsync(ClientId client, bool withSubscriptions)
+    public async Task<ClientStats?> GetClientAsync(ClientId client, bool withSubscriptions)
     {
         var all = await sessions.ListAsync();
         return all.TryGetValue(client.Value, out var session)
@@ -109,7 +109,7 @@ public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions,
     private Task<List<Listed>> ListAsync() => host.Metadata.QueryAsync(machine =>
         machine.Channels.Select(channel => new Listed(channel.Key, channel.Value)).ToList());
 
-    private async Task<IReadOnlyList<ChannelFigures>> ReadAsync(IEnumerable<Listed> channels, List<string> unanswered, bool withSubscriptions)
+    private async Task<IReadOnlyList<ChannelStats>> ReadAsync(IEnumerable<Listed> channels, List<string> unanswered, bool withSubscriptions)
     {
         var answers = await AskAsync(
             channels,
@@ -119,7 +119,7 @@ public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions,
         return [.. answers.SelectMany(answer => answer).OrderBy(channel => channel.Name, StringComparer.Ordinal)];
     }
 
-    private async Task<IReadOnlyList<ClientFigures>> ReadSessionsAsync(
+    private async Task<IReadOnlyList<ClientStats>> ReadSessionsAsync(
         IReadOnlyList<KeyValuePair<string, SessionState>> page, List<string> unanswered, bool withSubscriptions)
     {
         var clients = page.Select(session => session.Key).ToList();
@@ -129,7 +129,7 @@ public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions,
             groups => reader.ReadSubscriptionsAsync(groups, clients, withSubscriptions),
             (silo, groups) => silo.ReadSubscriptionsAsync(groups, [.. clients.Select(client => new ClientId(client))], withSubscriptions));
         var channels = answers.SelectMany(answer => answer).OrderBy(channel => channel.Channel, StringComparer.Ordinal).ToList();
-        return [.. page.Select(session => new ClientFigures(
+        return [.. page.Select(session => new ClientStats(
             session.Key,
             session.Value.HeartbeatInbox,
             channels.Sum(channel => channel.Counts.GetValueOrDefault(session.Key)),

@@ -8,13 +8,13 @@ namespace Bayou.Grains.Monitoring;
 /// <summary>Describes the replicas of this silo.</summary>
 public sealed class ReplicaReader(ReplicaHost host)
 {
-    public async Task<IReadOnlyList<ReplicaFigures>> ReadAsync()
+    public async Task<IReadOnlyList<ReplicaStats>> ReadAsync()
     {
         var perWorker = await Task.WhenAll(host.Workers.Select(worker => worker.ReadAsync(() => worker.Replicas.Select(Describe).ToList())));
         return [.. perWorker.SelectMany(replicas => replicas).OrderBy(replica => replica.Group)];
     }
 
-    private static ReplicaFigures Describe(Replica replica) => new()
+    private static ReplicaStats Describe(Replica replica) => new()
     {
         Group = replica.Group.Value,
         Replica = replica.Id.Value,

@@ -48,11 +48,11 @@ internal sealed class ServerReplicas : IServerReplicas
     public async Task<IReadOnlyList<StreamReplica>> ListAsync() =>
         [.. (await Task.WhenAll(_host.Channels.Select(ReadAsync))).OrderBy(static replica => replica.Stream.Name, StringComparer.Ordinal)];
 
-    public async Task<StreamFigures?[]> InspectAsync(IReadOnlyList<StreamSettings> streams)
+    public async Task<StreamStats?[]> InspectAsync(IReadOnlyList<StreamSettings> streams)
     {
         var barrier = _host.Metadata.PassBarrierAsync();
         await barrier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var figures = new StreamFigures?[streams.Count];
+        var figures = new StreamStats?[streams.Count];
         if (barrier.IsCompletedSuccessfully)
         {
             // A server alone leads every stream as soon as it is asked.
@@ -80,22 +80,22 @@ internal sealed class ServerReplicas : IServerReplicas
            select (StreamOf(channel.Key, channel.Value), trouble.Value),
     ];
 
-    public async Task<GroupFigures?> DescribeAsync(string? channel) =>
+    public async Task<GroupStats?> DescribeAsync(string? channel) =>
         channel is null ? _host.IsFormed ? await _host.DescribeMetadataAsync() : null
         : _host.FindChannel(new ChannelName(channel)) is { } found ? await _host.DescribeAsync(found)
         : null;
 
     public async Task<IReadOnlyList<string>> ListConsumersAsync(string channel) => _host.FindChannel(new ChannelName(channel)) is { } found
-        ? await found.QueryFiguresAsync(static machine => machine.Consumers.Select(static consumer => consumer.DurableName).ToList())
+        ? await found.QueryStatsAsync(static machine => machine.Consumers.Select(static consumer => consumer.DurableName).ToList())
         : [];
 
-    private async Task<StreamFigures?[]> InspectOnOneWorkerAsync(ChannelReplica[] channels)
+    private async Task<StreamStats?[]> InspectOnOneWorkerAsync(ChannelReplica[] channels)
     {
         var settled = await StreamInspection.ReadSettledAsync(_host, _deliveries(), channels);
         return await Task.WhenAll(settled.Zip(channels, async (figures, channel) => figures ?? await WakeAndInspectAsync(channel)));
     }
 
-    private async Task<StreamFigures?> WakeAndInspectAsync(ChannelReplica channel)
+    private async Task<StreamStats?> WakeAndInspectAsync(ChannelReplica channel)
     {
         try
         {
@@ -109,9 +109,9 @@ internal sealed class ServerReplicas : IServerReplicas
         }
     }
 
-    private Task<StreamReplica> ReadAsync(ChannelReplica channel) => channel.QueryFiguresAsync(machine => new StreamReplica(
+    private Task<StreamReplica> ReadAsync(ChannelReplica channel) => channel.QueryStatsAsync(machine => new StreamReplica(
         StreamOf(channel),
-        new StreamFigures
+        new StreamStats
         {
             Messages = machine.MessageCount,
             Bytes = machine.Bytes,

@@ -8,7 +8,7 @@ namespace Bayou.Grains.Monitoring;
 public sealed partial class SiloCalls(ReplicaHost host, IGrainFactory grains, TimeProvider time, ILogger<SiloCalls> logger)
 {
     /// <summary>Longer than a silo under load needs, and short enough for an operator who waits for the answer.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>This silo's name among its peers.</summary>
     public string Own => host.Services.Peers.Current.OwnName;
@@ -33,7 +33,7 @@ public sealed partial class SiloCalls(ReplicaHost host, IGrainFactory grains, Ti
         try
         {
             // A grain call may wait for Orleans to find out that a silo is gone.
-            return (silo, true, await ask(silo, grains.GetGrain<ISiloGrain>(silo)).WaitAsync(Patience, time));
+            return (silo, true, await ask(silo, grains.GetGrain<ISiloGrain>(silo)).WaitAsync(Timeout, time));
         }
         catch (Exception exception)
         {

@@ -16,7 +16,7 @@ namespace Bayou.Grains.Monitoring;
 [GrainType("silo")]
 public sealed class SiloGrain(ReplicaHost host, ReplicaReader replicas, ChannelReader channels, ChannelCensus census) : Grain, ISiloGrain
 {
-    public Task<IReadOnlyList<ReplicaFigures>> DescribeReplicasAsync() => replicas.ReadAsync();
+    public Task<IReadOnlyList<ReplicaStats>> DescribeReplicasAsync() => replicas.ReadAsync();
 
     public Task<ChannelCount[]> CountChannelsAsync() => census.ReadAsync();
 
@@ -37,7 +37,7 @@ public sealed class SiloGrain(ReplicaHost host, ReplicaReader replicas, ChannelR
 
     public Task<ChannelSums> SumChannelsAsync(IReadOnlyList<ulong> groups) => channels.SumAsync(groups);
 
-    public Task<IReadOnlyList<ChannelFigures>> ReadChannelsAsync(IReadOnlyList<ulong> groups, bool withSubscriptions) =>
+    public Task<IReadOnlyList<ChannelStats>> ReadChannelsAsync(IReadOnlyList<ulong> groups, bool withSubscriptions) =>
         channels.ReadAsync(groups, withSubscriptions);
 
     public Task<IReadOnlyList<SubscribedChannel>> ReadSubscriptionsAsync(

@@ -14,7 +14,7 @@ internal sealed record SubscriptionSummary
     public required IReadOnlyList<MemberState> Members { get; init; }
 
     /// <summary>Figures from the log, used when no running delivery supplies newer ones.</summary>
-    public SubscriptionFigures Logged => new(LastSent, PendingCount, []);
+    public SubscriptionStats Logged => new(LastSent, PendingCount, []);
 
     private MemberState? LastMember { get; init; }
 
@@ -49,7 +49,7 @@ internal sealed record SubscriptionSummary
         : null;
 
     /// <summary>The view of a member, with its subscription's current figures.</summary>
-    public MemberView View(MemberState member, SubscriptionFigures figures)
+    public MemberView View(MemberState member, SubscriptionStats figures)
     {
         var live = figures.Members.FirstOrDefault(candidate => candidate.Member == member.Id);
         var lastSent = QueueGroup.Length > 0 ? live?.LastSent ?? 0 : figures.LastSent;

@@ -39,7 +39,7 @@ public sealed partial class ReplicaHost
             return obstacle;
         }
 
-        var deadline = _services.Now + Patience.Ticks;
+        var deadline = _services.Now + TimeLimit.Ticks;
         for (var changed = _channels.Changed; Level < level; changed = _channels.Changed)
         {
             if (_services.Level.Required < level)

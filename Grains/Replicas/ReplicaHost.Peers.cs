@@ -83,15 +83,15 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
         : $"{absent.Count} of {_services.Peers.Current.Silos.Count} servers {(absent.Count == 1 ? "is" : "are")} down: {string.Join(", ", absent)}";
 
     /// <summary>Describes the group of a channel, with the replicas that it is to have.</summary>
-    internal Task<GroupFigures> DescribeAsync(ChannelReplica channel) => channel.Replica.QueryAsync(() => Describe(channel));
+    internal Task<GroupStats> DescribeAsync(ChannelReplica channel) => channel.Replica.QueryAsync(() => Describe(channel));
 
     /// <summary>On the channel's worker.</summary>
-    internal GroupFigures Describe(ChannelReplica channel) => Describe(channel.Replica, _channels.PlacementOf(channel.Group)?.Replicas ?? [], learners: []);
+    internal GroupStats Describe(ChannelReplica channel) => Describe(channel.Replica, _channels.PlacementOf(channel.Group)?.Replicas ?? [], learners: []);
 
-    internal Task<GroupFigures> DescribeMetadataAsync() => Metadata.QueryAsync(machine => Describe(Metadata.Replica, machine.Voters, [.. machine.Learners]));
+    internal Task<GroupStats> DescribeMetadataAsync() => Metadata.QueryAsync(machine => Describe(Metadata.Replica, machine.Voters, [.. machine.Learners]));
 
     /// <summary>On the group's worker.</summary>
-    private GroupFigures Describe(Replica replica, IReadOnlyList<ulong> voters, IReadOnlyList<ulong> learners)
+    private GroupStats Describe(Replica replica, IReadOnlyList<ulong> voters, IReadOnlyList<ulong> learners)
     {
         var (peers, positions, members) = (_services.Peers.Current, replica.Positions(), replica.Membership);
         var followers =
@@ -101,8 +101,8 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
             let lag = positions.Count == 0 ? 0 : replica.CommitIndex - Math.Min(replica.CommitIndex, positions.GetValueOrDefault(member))
             let isJoining = voters.Contains(member) && (members.VotersOutgoing.Count > 0 || !members.Voters.Contains(member))
             let silence = silo == peers.Own ? TimeSpan.Zero : _services.Liveness.SilenceOf(silo, _services.Now)
-            select new FollowerFigures(peers.NameOf(silo)!, silo == peers.Own || _services.Liveness.IsAlive(silo), Math.Max(lag, isJoining ? 1UL : 0), silence);
-        return new GroupFigures(replica.Group.Value, replica.LeaderName, [.. followers.OrderBy(static follower => follower.Name, StringComparer.Ordinal)])
+            select new FollowerStats(peers.NameOf(silo)!, silo == peers.Own || _services.Liveness.IsAlive(silo), Math.Max(lag, isJoining ? 1UL : 0), silence);
+        return new GroupStats(replica.Group.Value, replica.LeaderName, [.. followers.OrderBy(static follower => follower.Name, StringComparer.Ordinal)])
         {
             Reign = replica.IsLeading ? new TimeSpan(_services.Now - replica.LeadingSince) : null,
         };

@@ -30,7 +30,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     private static readonly TimeSpan SealDelay = TimeSpan.FromMilliseconds(50);
 
     /// <summary>How long a request that needs the metadata goes on looking for a leader.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(5);
 
     private static readonly Task<PublishResult?> Existing = Task.FromResult<PublishResult?>(null);
 
@@ -41,7 +41,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     private readonly ReplicaWorker[] _workers;
     private readonly ILogger<ReplicaHost> _logger;
     private readonly Action<Exception> _fail;
-    private readonly StartMemory _starts;
+    private readonly IncarnationHistory _starts;
     private readonly UnclaimedGroups _unclaimed;
     private readonly ChannelRegistry _channels;
     private readonly CommandRouter _router;
@@ -73,7 +73,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         _cluster = cluster;
         _logger = logger;
         _fail = fail;
-        _starts = new StartMemory(store.Starts);
+        _starts = new IncarnationHistory(store.Starts);
         var peers = new PeerDirectory(new(cluster.Name, store.Identity.Silo, _starts.Present) { Cluster = store.Identity.Cluster });
         var liveness = new PeerLiveness(options.SuspectAfter);
         _services = new ReplicaServices(
@@ -91,7 +91,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
                 IsolatesFaults = environment.IsolatesFaults,
             };
         Subscriptions = new SubscriptionLink(_services, _channels, WorkerOf);
-        _router = new CommandRouter(_services, ReplicaOf, WorkerOf, Patience);
+        _router = new CommandRouter(_services, ReplicaOf, WorkerOf, TimeLimit);
         _balance = new LeaderBalancer(_services, _workers, OnSpace);
         _monitor = new SiloMonitor(_services, _workers, _balance, OnLate);
         _frames = new FrameDispatcher(peers, _starts, liveness, WorkerOf, new ChunkServer(environment.Scheduler), this, () => _services.Now);
@@ -162,7 +162,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     public event Action<OutdatedDataException>? Outdated;
 
     /// <summary>Tracks the storage that accounts have left; null if no account has limits.</summary>
-    internal StorageRooms? Rooms { get; init; }
+    internal QuotaTrackers? Rooms { get; init; }
 
     /// <summary>Services for the replicas of this silo.</summary>
     internal ReplicaServices Services => _services;
@@ -310,7 +310,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
             return new OpenedChannel(Channel: null, error);
         }
 
-        var placement = await _channels.WaitForAsync(name, created.Group, Patience);
+        var placement = await _channels.WaitForAsync(name, created.Group, TimeLimit);
         return FindChannel(placement.Group) is { } opened
             ? new OpenedChannel(opened, Error: null)
             : throw NotHere(name, placement);
@@ -326,7 +326,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
                 return new PublishResult(0, error);
             }
 
-            await _channels.WaitForAsync(name, created.Group, Patience);
+            await _channels.WaitForAsync(name, created.Group, TimeLimit);
             return null;
         }
         catch (ReplicaUnavailableException)

@@ -31,7 +31,7 @@ public sealed partial class ClientGrain(
     private const int MaxGatewaysAsked = 3;
 
     /// <summary>Time that a gateway may take in addition to the client's time.</summary>
-    private static readonly TimeSpan GatewayPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan GatewayTimeout = TimeSpan.FromSeconds(10);
 
     private readonly SemaphoreSlim _changing = new(1, 1);
 
@@ -351,7 +351,7 @@ public sealed partial class ClientGrain(
         {
             try
             {
-                return await gateway.RequestAsync(inbox, timeout).WaitAsync(TimerRange.Fit(timeout + GatewayPatience), time);
+                return await gateway.RequestAsync(inbox, timeout).WaitAsync(TimerRange.Fit(timeout + GatewayTimeout), time);
             }
             catch (Exception exception) when (exception is OrleansException or TimeoutException)
             {

@@ -9,10 +9,10 @@ public sealed class SessionDirectory(ISessionRows rows, IGrainStorageSerializer 
     /// <summary>
     /// Warms up Orleans' serializer with a dummy session. Its first use takes more than a tenth of a second, for which the first client would wait.
     /// </summary>
-    public void Rehearse() => Rehearse(serializer);
+    public void WarmUp() => WarmUp(serializer);
 
     /// <summary>Warms up the given serializer, before there is a silo.</summary>
-    public static void Rehearse(IGrainStorageSerializer serializer) =>
+    public static void WarmUp(IGrainStorageSerializer serializer) =>
         serializer.Deserialize<SessionState>(serializer.Serialize(new SessionState { Channels = ["rehearsal"] }));
 
     /// <summary>Every open session by client id, sorted ordinally.</summary>

@@ -94,7 +94,7 @@ internal sealed class Counters(StreamTail stream)
         _totals[KeyOf(subject)] = new Total(sequence, value, sources);
         Builder.Add(record);
         var offset = 0;
-        Channels.ChannelReplica.Read(Builder.Build(origin: 0, batchNumber: 0)).TryReadAt(ref offset, sequence, out stored);
+        Channels.ChannelReplica.Read(Builder.Build(producerId: 0, batchNumber: 0)).TryReadAt(ref offset, sequence, out stored);
         return text;
     }
 

@@ -10,7 +10,7 @@ namespace Bayou.Grains.Streams;
 internal static class MessageLookup
 {
     /// <summary>How long to wait for the newest message to be committed: it may still be on its way to the other replicas.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Finds the message that a query asks for; <see cref="StoredMessage.None"/> if there is none.</summary>
     /// <exception cref="ReplicaUnavailableException">This replica cannot answer now, for example because the message is not committed yet.</exception>
@@ -18,7 +18,7 @@ internal static class MessageLookup
     {
         while (await SequenceOfAsync(channel, query) is > 0 and var sequence)
         {
-            if (!await channel.ReachesAsync(sequence, Patience))
+            if (!await channel.ReachesAsync(sequence, Timeout))
             {
                 throw new ReplicaUnavailableException("The message is not committed yet.") { Reason = ReplicaUnavailability.Unknown };
             }

@@ -12,7 +12,7 @@ internal static class SourceHeader
     private static ReadOnlySpan<byte> Name => "Nats-Stream-Source"u8;
 
     /// <summary>
-    /// Reads the source header from a message's headers. <paramref name="key"/> is the key of the <see cref="StreamOrigin"/> or, in the short form of
+    /// Reads the source header from a message's headers. <paramref name="key"/> is the key of the <see cref="StreamSource"/> or, in the short form of
     /// nats-server 2.9, its name.
     /// </summary>
     public static bool TryRead(ReadOnlySpan<byte> headers, out string key, out ulong sequence)
@@ -35,7 +35,7 @@ internal static class SourceHeader
     /// <summary>
     /// Copies headers and adds the source header. Drops an earlier source header, and the expectations and batch headers that were meant for the other stream.
     /// </summary>
-    public static byte[] Write(ReadOnlySpan<byte> headers, StreamOrigin origin, ulong sequence, string subject)
+    public static byte[] Write(ReadOnlySpan<byte> headers, StreamSource origin, ulong sequence, string subject)
     {
         var line = string.Create(
             CultureInfo.InvariantCulture,

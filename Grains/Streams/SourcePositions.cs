@@ -4,7 +4,7 @@ using Bayou.Grains.Interfaces.Streams;
 namespace Bayou.Grains.Streams;
 
 /// <summary>
-/// As the leader of a stream: how far it is with each source, by the key of the <see cref="StreamOrigin"/>. The newest message from a source shows that in
+/// As the leader of a stream: how far it is with each source, by the key of the <see cref="StreamSource"/>. The newest message from a source shows that in
 /// its header; the log has it once that message is gone, or where no message shows it. On the channel's worker.
 /// </summary>
 internal sealed class SourcePositions
@@ -21,7 +21,7 @@ internal sealed class SourcePositions
     public bool IsEmpty => _newest.Count == 0 && !HaveNews;
 
     /// <summary>The position in a source. Streams that nats-server 2.9 wrote know a source by its name alone.</summary>
-    public (ulong Origin, ulong Own) Find(StreamOrigin origin) =>
+    public (ulong Origin, ulong Own) Find(StreamSource origin) =>
         _newest.TryGetValue(origin.Key, out var position) ? position : _newest.GetValueOrDefault(origin.Name);
 
     /// <summary>Notes the position that a stored message shows.</summary>
@@ -39,7 +39,7 @@ internal sealed class SourcePositions
     }
 
     /// <summary>Has the positions and marks of a backup written into the log.</summary>
-    public void Restore(SourcePlace[] places)
+    public void Restore(SourceOffset[] places)
     {
         var positions = places.DistinctBy(static place => place.Source).ToDictionary(static place => place.Source, static place => place.Sequence);
         _news.AddRange(positions.Select(static place => new SourcePosition { Source = place.Key, Sequence = place.Value }));

@@ -85,7 +85,7 @@ internal sealed class StreamCopy(ChannelReplica channel)
         {
             if (builder.Count > 0 && (next < message.Sequence || time != message.Timestamp || builder.Length >= TargetBytes))
             {
-                yield return Complete(builder.Build(origin: 0, batchNumber: 0), first, time);
+                yield return Complete(builder.Build(producerId: 0, batchNumber: 0), first, time);
             }
 
             foreach (var gap in Skip(next, message.Sequence, message.Timestamp))
@@ -104,7 +104,7 @@ internal sealed class StreamCopy(ChannelReplica channel)
 
         if (builder.Count > 0)
         {
-            yield return Complete(builder.Build(origin: 0, batchNumber: 0), first, time);
+            yield return Complete(builder.Build(producerId: 0, batchNumber: 0), first, time);
         }
     }
 

@@ -303,7 +303,7 @@ internal sealed partial class StreamTail
     /// Whether a batch comes from other streams. A gateway's batch always has an origin, so a client's message never counts as sourced, whatever its headers
     /// say.
     /// </summary>
-    private static bool IsOfStreams(in RecordBatch batch) => batch.Origin == 0;
+    private static bool IsOfStreams(in RecordBatch batch) => batch.ProducerId == 0;
 
     /// <summary>The id that a publisher may expect of the last message. Messages from other streams have their id only in their headers.</summary>
     private static ReadOnlySpan<byte> IdOf(in Record record, in PublishHeaders headers) => record.MessageId.IsEmpty ? headers.MessageId : record.MessageId;
@@ -337,7 +337,7 @@ internal sealed partial class StreamTail
         var verdicts = VerdictCodec.Encode(_verdicts, _scheduleTimes);
         _scheduleTimes.Clear();
         return counted is { Count: > 0 }
-            ? ChannelReplica.Read(counted.Build(batch.Origin, batch.BatchNumber, batch.Ahead)).Without(FrozenSet<int>.Empty, verdicts)
+            ? ChannelReplica.Read(counted.Build(batch.ProducerId, batch.BatchNumber, batch.Ahead)).Without(FrozenSet<int>.Empty, verdicts)
             : batch.Without(_verdicts.Select(static verdict => verdict.Place).ToHashSet(), verdicts);
     }
 

@@ -105,7 +105,7 @@ internal sealed class StreamTimers(StreamTail stream)
             _notBefore = UnixTime.Add(now, RetryPause);
         }
 
-        return batch.Count > 0 ? batch.Build(origin: 0, batchNumber: 0) : default;
+        return batch.Count > 0 ? batch.Build(producerId: 0, batchNumber: 0) : default;
     }
 
     private static bool IsMarker(ReadOnlySpan<byte> headers) =>

@@ -26,7 +26,7 @@ public class BayouServer : IHostedService, IAsyncDisposable
     private readonly LoadResult _loaded;
     private readonly ILoggerFactory _logging;
     private readonly IReadOnlyList<ServerFeature> _features;
-    private StorePlace? _place;
+    private StoreLocation? _place;
     private WebApplication? _server;
 
     /// <param name="options">The options of the server.</param>
@@ -64,7 +64,7 @@ public class BayouServer : IHostedService, IAsyncDisposable
     {
         ProcessImage.AwaitPredecessor();
         var files = FileBudget.Of(FileDescriptors.Measure()?.MaxCount ?? 0);
-        _place = StorePlace.Of(_options, files, DriverIn(_features));
+        _place = StoreLocation.Of(_options, files, DriverIn(_features));
         var store = await _place.OpenAsync(Stop);
         var options = _options with { Gateway = files.Apply(_options.Gateway, out var tooFew) };
         var source = new ConfigSource(options, files, () => _loaded);

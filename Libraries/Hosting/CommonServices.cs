@@ -24,7 +24,7 @@ namespace Bayou.Hosting;
 internal static class CommonServices
 {
     /// <summary>How long new clients wait for the streams when other servers could take them.</summary>
-    public static readonly TimeSpan PatienceInCluster = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan ClusterTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Creates a host builder with the server's log.</summary>
     public static WebApplicationBuilder CreateBuilder(ServerOptions options, IConfiguration configuration)
@@ -63,10 +63,10 @@ internal static class CommonServices
         return options.Streaming.CreateCipher() is { } cipher ? services.AddSingleton(cipher) : services;
     }
 
-    /// <summary>Adds the services for JetStream clients, if enabled. New clients wait up to <paramref name="patience"/> for the streams to be known.</summary>
-    public static IServiceCollection AddJetStream(this IServiceCollection services, ServerOptions options, TimeSpan patience) =>
+    /// <summary>Adds the services for JetStream clients, if enabled. New clients wait up to <paramref name="timeout"/> for the streams to be known.</summary>
+    public static IServiceCollection AddJetStream(this IServiceCollection services, ServerOptions options, TimeSpan timeout) =>
         options.Gateway.JetStream.IsEnabled
-            ? services.AddSingleton(provider => new ClientGate(patience, provider.GetRequiredService<TimeProvider>())).AddJetStreamGateway()
+            ? services.AddSingleton(provider => new ClientGate(timeout, provider.GetRequiredService<TimeProvider>())).AddJetStreamGateway()
             : services;
 
     /// <summary>Adds health probes, metrics, and the log lines that announce readiness.</summary>

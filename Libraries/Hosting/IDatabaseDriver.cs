@@ -16,5 +16,5 @@ internal interface IDatabaseDriver
     string Describe(string source);
 
     /// <summary>The place of the store that these options name.</summary>
-    StorePlace PlaceOf(ServerOptions options);
+    StoreLocation PlaceOf(ServerOptions options);
 }

@@ -11,7 +11,7 @@ internal static partial class ProcessImage
 {
     private const string PredecessorVariable = "BAYOU_PREDECESSOR";
 
-    private static readonly TimeSpan LongestFarewell = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// Replaces the running program with a fresh start of it, with the same arguments and <paramref name="more"/>. The process keeps its id, so a supervisor
@@ -45,7 +45,7 @@ internal static partial class ProcessImage
         try
         {
             using var predecessor = Process.GetProcessById(id);
-            predecessor.WaitForExit(LongestFarewell);
+            predecessor.WaitForExit(DrainTimeout);
         }
         catch (ArgumentException)
         {

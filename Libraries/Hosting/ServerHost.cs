@@ -42,7 +42,7 @@ internal static class ServerHost
             .AddNeighbours(options, store)
             .AddChannels(options, store)
             .AddStan(options)
-            .AddJetStream(options, PatienceOfClients(options, store))
+            .AddJetStream(options, ClientTimeout(options, store))
             .AddSilo(options, features);
         var app = builder.Build(options, features);
         if (!options.Gateway.Uplink.IsUsed)
@@ -129,10 +129,10 @@ internal static class ServerHost
     /// How long new clients wait for the streams. With a server alone they have nowhere else to go. A server without channels may wait long for its cluster to
     /// form, and core NATS must not wait with it.
     /// </summary>
-    private static TimeSpan PatienceOfClients(ServerOptions options, ISiloStore store) => options.Peers switch
+    private static TimeSpan ClientTimeout(ServerOptions options, ISiloStore store) => options.Peers switch
     {
         null => TimeSpan.FromMinutes(1),
         { ByRoutes: true } when store.Groups.All(static group => group.Group == GroupId.Metadata) => TimeSpan.FromSeconds(1),
-        _ => CommonServices.PatienceInCluster,
+        _ => CommonServices.ClusterTimeout,
     };
 }

@@ -26,7 +26,7 @@ internal sealed class StreamingServer(
     Action<string> leave,
     ILoggerFactory loggers,
     PartitionGuard? partition = null,
-    IForeignTurn? turn = null,
+    IResponderLease? turn = null,
     JetStreamGateway? jetStream = null) : IHostedLifecycleService, IDisposable
 {
     /// <summary>Category of log lines of the streaming server as a whole; its lines begin with <c>STREAM:</c>.</summary>

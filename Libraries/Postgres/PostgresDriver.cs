@@ -53,7 +53,7 @@ internal sealed class PostgresDriver : IDatabaseDriver
 
     public string Describe(string source) => SqlSource.Describe(source);
 
-    public StorePlace PlaceOf(ServerOptions options) => new DatabasePlace(options);
+    public StoreLocation PlaceOf(ServerOptions options) => new DatabaseLocation(options);
 
     private static void AddStoreCheck(WebApplicationBuilder builder, ServerOptions options)
     {

@@ -10,7 +10,7 @@ namespace Bayou.Silo.Administration;
 /// <summary>Client of a server's monitoring port. Throws <see cref="HttpRequestException"/> if no server answers, or one that is not Bayou.</summary>
 internal sealed class AdminClient : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(15);
 
     private readonly HttpClient _http;
 
@@ -18,7 +18,7 @@ internal sealed class AdminClient : IDisposable
     /// <param name="timeout">How long to wait for an answer; null for the usual time.</param>
     public AdminClient(Uri server, TimeSpan? timeout = null)
     {
-        _http = new HttpClient { BaseAddress = new UriBuilder(server) { UserName = "", Password = "" }.Uri, Timeout = timeout ?? Patience };
+        _http = new HttpClient { BaseAddress = new UriBuilder(server) { UserName = "", Password = "" }.Uri, Timeout = timeout ?? TimeLimit };
         if (server.UserInfo.Length > 0)
         {
             var login = Uri.UnescapeDataString(server.UserInfo);

@@ -25,7 +25,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
     private static readonly TimeSpan RefusalWait = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Connect timeout; long, since a busy server may be slow to greet.</summary>
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Option<string?> _server = new("--server", "-s")
     {
@@ -226,7 +226,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors)
                 Mode = context.TlsFirst ? TlsMode.Implicit : TlsMode.Auto,
             },
             InboxPrefix = NatsContext.Given(context.InboxPrefix) ?? NatsOpts.Default.InboxPrefix,
-            ConnectTimeout = parse.GetValue(Timeout) ?? ConnectPatience,
+            ConnectTimeout = parse.GetValue(Timeout) ?? ConnectTimeout,
             RequestTimeout = parse.GetValue(Timeout) ?? NatsOpts.Default.RequestTimeout,
             ReconnectWaitMin = ReconnectWait,
         };

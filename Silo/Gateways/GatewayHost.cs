@@ -34,7 +34,7 @@ internal static class GatewayHost
     public static WebApplication Build(ServerOptions options, IConfiguration configuration, ConfigSource source)
     {
         var builder = CommonServices.CreateBuilder(options, configuration);
-        builder.Services.AddNatsServer(options, source).AddPages(options).AddStan(options).AddJetStream(options, CommonServices.PatienceInCluster);
+        builder.Services.AddNatsServer(options, source).AddPages(options).AddStan(options).AddJetStream(options, CommonServices.ClusterTimeout);
         var silos = new SiloAddresses();
         builder.Services.AddSingleton(silos);
         builder.Services.AddSingleton(options.Streaming);
@@ -83,11 +83,11 @@ internal static class GatewayHost
     }
 
     /// <summary>Creates the watch that gives clients "no responders" while the silos do not answer, as on a server that has lost its majority.</summary>
-    private static MajorityWatch CreateWatch(IServiceProvider provider)
+    private static QuorumMonitor CreateWatch(IServiceProvider provider)
     {
         var gateway = provider.GetRequiredService<StanGateway>();
         var logger = provider.GetRequiredService<ILoggerFactory>().CreateLogger(StreamingServer.LogCategory);
-        return new MajorityWatch(
+        return new QuorumMonitor(
             provider.GetRequiredService<StreamingOptions>().MajorityTimeout,
             () => !gateway.HasServed || gateway.IsRegistered,
             () =>

@@ -7,9 +7,9 @@ namespace Bayou.Silo.Migration;
 /// <summary>The tables that an import fills. Their content counts only after the last transaction, which a failed import never commits.</summary>
 internal sealed class DatabaseTarget : IImportTarget
 {
-    private readonly DatabasePlace _place;
+    private readonly DatabaseLocation _place;
 
-    private DatabaseTarget(DatabasePlace place, ISiloStore store) => (_place, Store) = (place, store);
+    private DatabaseTarget(DatabaseLocation place, ISiloStore store) => (_place, Store) = (place, store);
 
     public ISiloStore Store { get; }
 
@@ -17,7 +17,7 @@ internal sealed class DatabaseTarget : IImportTarget
     public static async Task<DatabaseTarget> CreateAsync(ServerOptions options)
     {
         // An import has no standby server.
-        var place = new DatabasePlace(options with { Streaming = options.Streaming with { FaultToleranceGroup = "" } });
+        var place = new DatabaseLocation(options with { Streaming = options.Streaming with { FaultToleranceGroup = "" } });
         place.Notes.WriteTo(Console.Error.WriteLine);
         var target = new DatabaseTarget(place, await place.OpenAnyAsync(static failure => Environment.FailFast(failure.Message, failure)));
         if (target.Store.Groups.Count == 0)

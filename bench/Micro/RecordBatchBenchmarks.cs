@@ -38,7 +38,7 @@ public class RecordBatchBenchmarks
             _builder.Add(NewRecord.Of([], [], MessageId, [], _payload));
         }
 
-        return _builder.Build(origin: 1, batchNumber: 1);
+        return _builder.Build(producerId: 1, batchNumber: 1);
     }
 
     [Benchmark]

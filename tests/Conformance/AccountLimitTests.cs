@@ -52,7 +52,7 @@ public sealed class AccountLimitTests
         await fast.RoundTripAsync(flood);
         Assert.False(answer.IsCompleted);
         await answer;
-        Assert.InRange(held.Elapsed, TimeSpan.FromSeconds(0.5), Patience.Long);
+        Assert.InRange(held.Elapsed, TimeSpan.FromSeconds(0.5), Timeouts.Long);
     }
 
     private static async Task<List<string>> PlayAsync(ServerKind kind)

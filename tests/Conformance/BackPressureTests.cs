@@ -46,7 +46,7 @@ public sealed class BackPressureTests
         await SkipGreetingAsync(subscriber);
         var receiving = ReceiveAsync(subscriber, expected);
         await Task.WhenAll(Enumerable.Range(0, Publishers).Select(_ => PublishAsync(server.Port)));
-        await receiving.WaitAsync(Patience.Long);
+        await receiving.WaitAsync(Timeouts.Long);
     }
 
     private static async Task PublishAsync(int port)

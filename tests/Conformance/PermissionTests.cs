@@ -163,10 +163,10 @@ public sealed class PermissionTests(PermissionTests.Servers servers) : IClassFix
         await using var oracle = (OracleServer)await TestServer.StartAsync(ServerKind.Oracle, Options);
         using var theirs = await oracle.ConnectAsync();
         await theirs.RoundTripAsync(Connect("lists") + Operations);
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (!oracle.Log.Any(static line => line.EndsWith(Last, StringComparison.Ordinal)))
         {
-            await Task.Delay(10, patience.Token);
+            await Task.Delay(10, timeout.Token);
         }
 
         var log = new RecordingLog();

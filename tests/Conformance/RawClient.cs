@@ -10,7 +10,7 @@ public sealed partial class RawClient : IDisposable
 {
     public const string Quiet = "CONNECT {\"verbose\":false,\"pedantic\":false,\"headers\":true,\"no_responders\":true}\r\n";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private readonly Socket _socket;
     private readonly StringBuilder _received = new();
     private readonly byte[] _buffer = new byte[64 * 1024];
@@ -123,11 +123,11 @@ public sealed partial class RawClient : IDisposable
 
     private async Task<bool> ReceiveAsync()
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Timeout);
         int count;
         try
         {
-            count = await _socket.ReceiveAsync(_buffer, SocketFlags.None, patience.Token);
+            count = await _socket.ReceiveAsync(_buffer, SocketFlags.None, timeout.Token);
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionReset)
         {

@@ -30,7 +30,7 @@ public sealed class RecordingLog : ILoggerProvider, ILogger
                 return;
             }
 
-            await isLonger.WaitAsync(Patience.Long);
+            await isLonger.WaitAsync(Timeouts.Long);
         }
     }
 

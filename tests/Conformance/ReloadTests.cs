@@ -237,11 +237,11 @@ public sealed class ReloadTests(ReloadTests.Servers servers) : IClassFixture<Rel
     /// <summary>Waits for a text in a file, by reading it again and again.</summary>
     private static async Task WaitForAsync(string file, string text)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
         while (!File.Exists(file) || !(await ReadAsync(file)).Contains(text, StringComparison.Ordinal))
         {
-            await timer.WaitForNextTickAsync(patience.Token);
+            await timer.WaitForNextTickAsync(timeout.Token);
         }
     }
 

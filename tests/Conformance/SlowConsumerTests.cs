@@ -58,10 +58,10 @@ public sealed class SlowConsumerTests
             await publisher.RoundTripAsync(Batch);
         }
 
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(10));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(10));
         while (await CountSlowConsumersAsync(server) == 0)
         {
-            await Task.Delay(50, patience.Token);
+            await Task.Delay(50, timeout.Token);
         }
 
         Assert.Contains("Slow Consumer (Write Deadline)", await GetClosedAsync(server), StringComparison.Ordinal);
@@ -119,7 +119,7 @@ public sealed class SlowConsumerTests
     /// <summary>Page of closed connections, once it shows a slow consumer: it is written a moment after the counter.</summary>
     private static async Task<string> GetClosedAsync(TestServer server)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(10));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(10));
         while (true)
         {
             var page = await GetAsync(server, "connz?state=closed&sort=stop");
@@ -128,7 +128,7 @@ public sealed class SlowConsumerTests
                 return page;
             }
 
-            await Task.Delay(20, patience.Token);
+            await Task.Delay(20, timeout.Token);
         }
     }
 

@@ -11,7 +11,7 @@ namespace Bayou.Conformance;
 /// <summary>A socket that reads INFO, and speaks bytes over TLS behind it.</summary>
 public sealed class TlsClient : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private readonly Socket _socket;
     private readonly SslStream _stream;
 
@@ -67,7 +67,7 @@ public sealed class TlsClient : IDisposable
                 CustomTrustStore = { certificates.Authority },
                 RevocationMode = X509RevocationMode.NoCheck,
             },
-        }).WaitAsync(Patience);
+        }).WaitAsync(Timeout);
         return stream;
     }
 
@@ -93,7 +93,7 @@ public sealed class TlsClient : IDisposable
         var read = new byte[expected.Length];
         for (var i = 0; i < count; i++)
         {
-            await _stream.ReadExactlyAsync(read).AsTask().WaitAsync(Patience);
+            await _stream.ReadExactlyAsync(read).AsTask().WaitAsync(Timeout);
             if (!read.AsSpan().SequenceEqual(expected))
             {
                 return $"{i}: {Encoding.Latin1.GetString(read)}";
@@ -107,7 +107,7 @@ public sealed class TlsClient : IDisposable
     public async Task<string> ReadToEndAsync()
     {
         using var reader = new StreamReader(_stream, Encoding.Latin1, leaveOpen: true);
-        return await reader.ReadToEndAsync().WaitAsync(Patience);
+        return await reader.ReadToEndAsync().WaitAsync(Timeout);
     }
 
     public void Dispose()
@@ -122,8 +122,8 @@ public sealed class TlsClient : IDisposable
         var one = new byte[1];
         while (line.Count == 0 || line[^1] != '\n')
         {
-            using var patience = new CancellationTokenSource(Patience);
-            await stream.ReadExactlyAsync(one, patience.Token);
+            using var timeout = new CancellationTokenSource(Timeout);
+            await stream.ReadExactlyAsync(one, timeout.Token);
             line.Add(one[0]);
         }
 

@@ -134,7 +134,7 @@ public sealed class TlsTests(TestCertificates certificates) : IClassFixture<Test
     public async Task ClientThatGivesUp_IsNotSaidToHaveRefusedTheCertificate()
     {
         var log = new RecordingLog();
-        await using var server = await GatewayServer.StartAsync(new GatewayOptions { Tls = Tls with { Timeout = Patience.Long } }, log);
+        await using var server = await GatewayServer.StartAsync(new GatewayOptions { Tls = Tls with { Timeout = Timeouts.Long } }, log);
         using var hello = new MemoryStream();
         await using var tls = new SslStream(hello);
         await Assert.ThrowsAsync<IOException>(() => tls.AuthenticateAsClientAsync("localhost"));
@@ -254,14 +254,14 @@ public sealed class TlsTests(TestCertificates certificates) : IClassFixture<Test
     /// <summary>Tries again until the second is over in which too many came. The first ones of the next are let in.</summary>
     private async Task<TlsClient> ConnectLaterAsync(int port)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
             try
             {
                 return await TlsClient.ConnectAsync(port, certificates);
             }
-            catch (Exception exception) when (exception is AuthenticationException or IOException && !patience.IsCancellationRequested)
+            catch (Exception exception) when (exception is AuthenticationException or IOException && !timeout.IsCancellationRequested)
             {
                 // The answer to a client that is refused is no TLS.
             }

@@ -126,10 +126,10 @@ public sealed partial class TraceTests
         await using (server)
         {
             await talkAsync(server);
-            using var patience = new CancellationTokenSource(Patience.Long);
+            using var timeout = new CancellationTokenSource(Timeouts.Long);
             while (!server.Log.Any(line => line.Contains(last, StringComparison.Ordinal)))
             {
-                await Task.Delay(10, patience.Token);
+                await Task.Delay(10, timeout.Token);
             }
 
             return Normalise(server.Log.Where(static line => line.Contains("[TRC]", StringComparison.Ordinal)));

@@ -48,7 +48,7 @@ public sealed class WebSocketTests(TestCertificates certificates, NodePrograms p
         var connections = await http.GetStringAsync($"http://127.0.0.1:{server.MonitoringPort}/connz");
         Assert.Contains("\"type\": \"websocket\"", connections, StringComparison.Ordinal);
         Assert.Contains("\"no_tls\": true", await http.GetStringAsync($"http://127.0.0.1:{server.MonitoringPort}/varz"), StringComparison.Ordinal);
-        await client.CloseAsync(WebSocketCloseStatus.NormalClosure, null, CancellationToken.None).WaitAsync(Patience.Long);
+        await client.CloseAsync(WebSocketCloseStatus.NormalClosure, null, CancellationToken.None).WaitAsync(Timeouts.Long);
         Assert.Equal(WebSocketCloseStatus.NormalClosure, client.CloseStatus);
     }
 

@@ -38,7 +38,7 @@ internal static class WebSockets
     {
         var client = new ClientWebSocket();
         configure?.Invoke(client.Options);
-        await client.ConnectAsync(url, CancellationToken.None).WaitAsync(Patience.Long);
+        await client.ConnectAsync(url, CancellationToken.None).WaitAsync(Timeouts.Long);
         return client;
     }
 
@@ -52,7 +52,7 @@ internal static class WebSockets
         var buffer = new byte[4096];
         while (!text.ToString().EndsWith(end, StringComparison.Ordinal))
         {
-            var received = await client.ReceiveAsync(buffer, CancellationToken.None).WaitAsync(Patience.Long);
+            var received = await client.ReceiveAsync(buffer, CancellationToken.None).WaitAsync(Timeouts.Long);
             if (received.MessageType == WebSocketMessageType.Close)
             {
                 break;

@@ -34,9 +34,9 @@ internal static class FuzzCommand
         var round = new Option<int>("--round") { Description = "First round of the first seed", DefaultValueFactory = static _ => 1 };
         var rounds = new Option<int>("--rounds") { Description = "Most rounds in all", DefaultValueFactory = static _ => int.MaxValue };
         var pause = new Option<int>("--pause") { Description = "Milliseconds before each step, which leave the processors to other work" };
-        var patience = new Option<int>("--patience") { Description = "Seconds to wait for what must come", DefaultValueFactory = static _ => 30 };
+        var timeout = new Option<int>("--timeout") { Description = "Seconds to wait for what must come", DefaultValueFactory = static _ => 30 };
         var logs = new Option<string?>("--logs") { Description = "Folder for each finding's report and the logs of its servers" };
-        var command = new Command(name, description) { seed, minutes, servers, round, rounds, pause, patience, logs };
+        var command = new Command(name, description) { seed, minutes, servers, round, rounds, pause, timeout, logs };
         servers.AcceptOnlyFromAmong("1", "3");
         command.SetAction(async (parse, cancellation) =>
         {
@@ -45,7 +45,7 @@ internal static class FuzzCommand
                 FirstRound = parse.GetValue(round),
                 Rounds = parse.GetValue(rounds),
                 Pause = TimeSpan.FromMilliseconds(parse.GetValue(pause)),
-                Patience = TimeSpan.FromSeconds(parse.GetValue(patience)),
+                Timeout = TimeSpan.FromSeconds(parse.GetValue(timeout)),
                 Logs = parse.GetValue(logs),
             };
             return (await new Run(trial, plan, Console.WriteLine).RunAsync(cancellation)).Count == 0 ? 0 : 1;

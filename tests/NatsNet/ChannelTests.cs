@@ -118,7 +118,7 @@ public sealed class ChannelTests(RunningServer server) : IClassFixture<RunningSe
         using var directory = new TemporaryDirectory();
         await using var killed = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path });
         await using var nats = Connect(killed.Port);
-        var patient = new ChannelConnectionOptions { PublishTimeout = 3 * Patience.Long, RequestTimeout = Patience.Long };
+        var patient = new ChannelConnectionOptions { PublishTimeout = 3 * Timeouts.Long, RequestTimeout = Timeouts.Long };
         await using var channels = await ChannelConnection.OpenAsync(nats, patient, Token);
         await using var plain = await channels.SubscribeAsync<string>("orders", cancellationToken: Token);
         await using var durable = await channels.SubscribeAsync<string>("orders", new SubscriptionOptions { DurableName = "bills" }, cancellationToken: Token);
@@ -142,7 +142,7 @@ public sealed class ChannelTests(RunningServer server) : IClassFixture<RunningSe
     {
         Url = $"nats://127.0.0.1:{port}",
         ReconnectWaitMin = TimeSpan.FromMilliseconds(100),
-        ConnectTimeout = Patience.Long,
+        ConnectTimeout = Timeouts.Long,
     });
 
     /// <summary>Reads and acknowledges all of them.</summary>
@@ -165,7 +165,7 @@ public sealed class ChannelTests(RunningServer server) : IClassFixture<RunningSe
     /// <summary>Reads up to a text. An interrupted publish may be stored twice, so other messages may come first.</summary>
     private static async Task ReadUntilAsync(ChannelSubscription<string> subscription, string text)
     {
-        while ((await ReadAsync(subscription, 1).WaitAsync(Patience.Long, Token))[0].Data != text)
+        while ((await ReadAsync(subscription, 1).WaitAsync(Timeouts.Long, Token))[0].Data != text)
         {
             // That one was seen before.
         }

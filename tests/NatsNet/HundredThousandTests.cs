@@ -63,7 +63,7 @@ public sealed class HundredThousandTests
         await happening;
     }
 
-    private static NatsConnection Connect(int port) => new(new NatsOpts { Url = $"nats://127.0.0.1:{port}", RequestTimeout = Patience.Long });
+    private static NatsConnection Connect(int port) => new(new NatsOpts { Url = $"nats://127.0.0.1:{port}", RequestTimeout = Timeouts.Long });
 
     private sealed class JetStreamServer : RunningServer
     {

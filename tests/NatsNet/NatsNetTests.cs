@@ -7,7 +7,7 @@ namespace Bayou.NatsNet;
 /// <summary>NATS.Net, as its users use it.</summary>
 public sealed class NatsNetTests(RunningServer server) : IClassFixture<RunningServer>
 {
-    private static readonly TimeSpan Deadline = Patience.Long;
+    private static readonly TimeSpan Deadline = Timeouts.Long;
 
     [Fact]
     public async Task Ten_thousand_messages_arrive_in_order()

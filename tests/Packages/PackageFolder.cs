@@ -70,7 +70,7 @@ public sealed class PackageFolder : IAsyncLifetime
         return Path.Combine(folder, "out", name);
     }
 
-    public static Task<string> RunAsync(string folder, params string[] arguments) => Programs.RunAsync(["dotnet", .. arguments], folder, 2 * Patience.Long);
+    public static Task<string> RunAsync(string folder, params string[] arguments) => Programs.RunAsync(["dotnet", .. arguments], folder, 2 * Timeouts.Long);
 
     public async ValueTask DisposeAsync()
     {

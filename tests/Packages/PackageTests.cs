@@ -97,7 +97,7 @@ public sealed class PackageTests(PackageFolder packages) : IClassFixture<Package
                 TestContext.Current.CancellationToken);
         }
 
-        Assert.True(File.Exists(await packages.CreateProjectAsync("Samples", "return;", [.. projects.Select(static name => $"Bayou.{name}")])));
+        Assert.True(File.Exists(await packages.CreateProjectAsync("Samples", "return;", [.. PackageFolder.Libraries.Select(static name => $"Bayou.{name}")])));
     }
 
     /// <summary>Starts the program, waits until it prints the first stored message, and kills it.</summary>
@@ -112,8 +112,8 @@ public sealed class PackageTests(PackageFolder packages) : IClassFixture<Package
         })!;
         try
         {
-            using var patience = new CancellationTokenSource(Patience.Long);
-            while (await process.StandardOutput.ReadLineAsync(patience.Token) is { } line)
+            using var timeout = new CancellationTokenSource(Timeouts.Long);
+            while (await process.StandardOutput.ReadLineAsync(timeout.Token) is { } line)
             {
                 if (line.StartsWith("1: ", StringComparison.Ordinal))
                 {

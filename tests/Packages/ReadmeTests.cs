@@ -31,7 +31,7 @@ public sealed class ReadmeTests
             Wrapper = ["sh", "-c", "cd $0 && exec \"$@\"", clone, .. run, .. isCloned ? [] : (string[])["--no-build"]],
             Program = "--",
         });
-        await server.ReadyAsync(2 * Patience.Long);
+        await server.ReadyAsync(2 * Timeouts.Long);
 
         var bayou = Path.Combine(clone, "Silo/bin/Release/net10.0/bayou");
         var steps = blocks.Single(static block => block.StartsWith("\n" + Prompt, StringComparison.Ordinal)).Split(Prompt)[1..];

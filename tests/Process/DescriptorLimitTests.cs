@@ -83,10 +83,10 @@ public sealed class DescriptorLimitTests
     /// <summary>Connects again and again, since the server may not have noticed yet that the others are gone.</summary>
     private static async Task ConnectAsync(ServerProcess server)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
-            patience.Token.ThrowIfCancellationRequested();
+            timeout.Token.ThrowIfCancellationRequested();
             try
             {
                 await using var late = await NatsConnection.ConnectAsync(server.Port);

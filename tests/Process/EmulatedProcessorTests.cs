@@ -12,7 +12,7 @@ public sealed class EmulatedProcessorTests
     private const string Emulator = "qemu-aarch64-static";
 
     /// <summary>An emulated start takes a minute, and one on a busy machine several.</summary>
-    private static readonly TimeSpan StartPatience = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
 
     [Fact]
     public async Task Server_for_arm64_stores_messages_and_has_them_after_a_kill()
@@ -33,7 +33,7 @@ public sealed class EmulatedProcessorTests
         };
         await using (var server = ServerProcess.Begin(launch))
         {
-            await server.ReadyAsync(StartPatience);
+            await server.ReadyAsync(StartTimeout);
             await using var connection = await NatsConnection.ConnectAsync(server.Port);
             var client = await StanClient.ConnectAsync(connection);
             await client.PublishAsync("emulated", 1, 10);
@@ -41,7 +41,7 @@ public sealed class EmulatedProcessorTests
         }
 
         await using var again = ServerProcess.Begin(launch);
-        await again.ReadyAsync(StartPatience);
+        await again.ReadyAsync(StartTimeout);
         await using var second = await NatsConnection.ConnectAsync(again.Port);
         var reader = await StanClient.ConnectAsync(second);
         var messages = await (await reader.SubscribeAsync("emulated")).TakeAsync(10);

@@ -157,10 +157,10 @@ public sealed class LifecycleTests
     /// <summary>Waits until a file is there and has a text in it.</summary>
     private static async Task WaitForTextAsync(string path, string text)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
-        while (!File.Exists(path) || !(await File.ReadAllTextAsync(path, patience.Token)).Contains(text, StringComparison.Ordinal))
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
+        while (!File.Exists(path) || !(await File.ReadAllTextAsync(path, timeout.Token)).Contains(text, StringComparison.Ordinal))
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(50), patience.Token);
+            await Task.Delay(TimeSpan.FromMilliseconds(50), timeout.Token);
         }
     }
 }

@@ -85,23 +85,23 @@ public sealed class LongDurationTests
             nats.Publish("much", new byte[1000]);
         }
 
-        await all.Task.WaitAsync(Patience.Long);
+        await all.Task.WaitAsync(Timeouts.Long);
     }
 
     /// <summary>The first ping comes after two seconds, and the next one is then due in a year.</summary>
     private static async Task WaitForPongAsync(ServerProcess server)
     {
         using var http = new HttpClient { BaseAddress = server.Monitoring };
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeLimit = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
-            using var page = JsonDocument.Parse(await http.GetStringAsync(new Uri("connz", UriKind.Relative), patience.Token));
+            using var page = JsonDocument.Parse(await http.GetStringAsync(new Uri("connz", UriKind.Relative), timeLimit.Token));
             if (page.RootElement.GetProperty("connections")[0].GetProperty("rtt").GetString() != "0s")
             {
                 return;
             }
 
-            await Task.Delay(TimeSpan.FromMilliseconds(50), patience.Token);
+            await Task.Delay(TimeSpan.FromMilliseconds(50), timeLimit.Token);
         }
     }
 }

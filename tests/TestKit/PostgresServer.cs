@@ -69,10 +69,10 @@ public sealed class PostgresServer : IAsyncDisposable
         await ExecuteAsync("SELECT pg_reload_conf()");
 
         // New sessions have the setting as soon as the others are told.
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while ((await ExecuteAsync($"SHOW {setting}")).Trim() is var shown && shown != value)
         {
-            if (patience.IsCancellationRequested)
+            if (timeout.IsCancellationRequested)
             {
                 throw new TimeoutException($"{setting} is still \"{shown}\".");
             }

@@ -16,14 +16,14 @@ public static class Programs
         .FirstOrDefault(File.Exists);
 
     /// <summary>Runs a command that must succeed; returns its output.</summary>
-    public static async Task<string> RunAsync(IReadOnlyList<string> command, string? folder = null, TimeSpan? patience = null)
+    public static async Task<string> RunAsync(IReadOnlyList<string> command, string? folder = null, TimeSpan? timeout = null)
     {
-        (var exitCode, var output) = await TryAsync(command, folder, patience);
+        (var exitCode, var output) = await TryAsync(command, folder, timeout);
         return exitCode == 0 ? output : throw new InvalidOperationException($"{string.Join(' ', command)}: exit code {exitCode}\n{output}");
     }
 
     /// <summary>Runs a command; returns both of its outputs as one text.</summary>
-    public static async Task<(int ExitCode, string Output)> TryAsync(IReadOnlyList<string> command, string? folder = null, TimeSpan? patience = null)
+    public static async Task<(int ExitCode, string Output)> TryAsync(IReadOnlyList<string> command, string? folder = null, TimeSpan? timeout = null)
     {
         using var process = Process.Start(new ProcessStartInfo(command[0], command.Skip(1))
         {
@@ -36,7 +36,7 @@ public static class Programs
         var output = process.StandardOutput.ReadToEndAsync();
         try
         {
-            await process.WaitForExitAsync().WaitAsync(patience ?? 2 * Patience.Long);
+            await process.WaitForExitAsync().WaitAsync(timeout ?? 2 * Timeouts.Long);
         }
         catch (TimeoutException exception)
         {

@@ -31,7 +31,7 @@ public sealed partial class ServerProcess
     /// <summary>Waits for a page with the expected content, by reading it again and again.</summary>
     public async Task<JsonElement> WaitForPageAsync(string page, Predicate<JsonElement> isRight)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
             var shown = await TryGetPageAsync(page);
@@ -40,7 +40,7 @@ public sealed partial class ServerProcess
                 return content;
             }
 
-            if (patience.IsCancellationRequested)
+            if (timeout.IsCancellationRequested)
             {
                 throw new TimeoutException($"{page} did not come to be as expected: {shown}");
             }

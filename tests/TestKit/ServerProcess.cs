@@ -89,7 +89,7 @@ public sealed partial class ServerProcess : IAsyncDisposable
     public static ServerProcess Begin(ServerLaunch launch) => new(launch);
 
     /// <summary>Waits until the server logs that it is ready.</summary>
-    public Task ReadyAsync(TimeSpan? patience = null) => _ready.Task.WaitAsync(patience ?? Patience.Long);
+    public Task ReadyAsync(TimeSpan? timeout = null) => _ready.Task.WaitAsync(timeout ?? Timeouts.Long);
 
     /// <summary>Starts the same server again after it has stopped.</summary>
     public Task<ServerProcess> StartAgainAsync() => StartAsync(Launch with { Wrapper = [] });
@@ -134,8 +134,8 @@ public sealed partial class ServerProcess : IAsyncDisposable
     /// <summary>Waits for the end of the process; returns its exit code, 128 + n where signal n ended it.</summary>
     public async Task<int> ExitAsync()
     {
-        await _process.WaitForExitAsync().WaitAsync(Patience.Long);
-        await _outputs.WaitAsync(Patience.Long);
+        await _process.WaitForExitAsync().WaitAsync(Timeouts.Long);
+        await _outputs.WaitAsync(Timeouts.Long);
         return _process.ExitCode;
     }
 
@@ -154,7 +154,7 @@ public sealed partial class ServerProcess : IAsyncDisposable
         Send(SigStop);
 
         // Each thread runs until it notices the signal.
-        if (!SpinWait.SpinUntil(IsFrozen, Patience.Long))
+        if (!SpinWait.SpinUntil(IsFrozen, Timeouts.Long))
         {
             throw new TimeoutException($"Process {ProcessId} does not stop.");
         }
@@ -185,7 +185,7 @@ public sealed partial class ServerProcess : IAsyncDisposable
     {
         var awaited = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         _awaitedLines.Add((text, awaited));
-        return awaited.Task.WaitAsync(Patience.Long);
+        return awaited.Task.WaitAsync(Timeouts.Long);
     }
 
     private Task<int> SignalAsync(int signal)

@@ -15,7 +15,7 @@ public static class ServerProgram
         [
             "dotnet", "publish", Metadata("ServerProject"), "-c", "Release", "-r", runtime, "--self-contained", "--artifacts-path", build.Path, "-o", folder,
         ];
-        await Programs.RunAsync(command, patience: TimeSpan.FromMinutes(10));
+        await Programs.RunAsync(command, timeout: TimeSpan.FromMinutes(10));
         return System.IO.Path.Combine(folder, "bayou");
     }
 

@@ -11,7 +11,7 @@ namespace Bayou.Import.Live;
 /// </summary>
 internal sealed class NatsLink : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private readonly NatsConnection _connection;
     private readonly CancellationTokenSource _ended = new();
@@ -28,9 +28,9 @@ internal sealed class NatsLink : IAsyncDisposable
                 _ => NatsAuthOpts.Default,
             },
             TlsOpts = new NatsTlsOpts { Mode = tls },
-            ConnectTimeout = Patience,
-            RequestTimeout = Patience,
-            CommandTimeout = Patience,
+            ConnectTimeout = Timeout,
+            RequestTimeout = Timeout,
+            CommandTimeout = Timeout,
             SubPendingChannelFullMode = BoundedChannelFullMode.Wait,
         });
         _connection.ConnectionDisconnected += async (_, _) => await _ended.CancelAsync();
@@ -59,7 +59,7 @@ internal sealed class NatsLink : IAsyncDisposable
             var connecting = link._connection.ConnectAsync().AsTask();
             try
             {
-                await connecting.WaitAsync(Patience, cancellation);
+                await connecting.WaitAsync(Timeout, cancellation);
                 return link;
             }
             catch (Exception exception) when (exception is NatsException or TimeoutException or OperationCanceledException)
@@ -111,7 +111,7 @@ internal sealed class NatsLink : IAsyncDisposable
         }
         catch (NatsNoReplyException exception) when (!Ended.IsCancellationRequested)
         {
-            throw new SourceException($"No answer on {subject} within {Patience.TotalSeconds} seconds.", exception);
+            throw new SourceException($"No answer on {subject} within {Timeout.TotalSeconds} seconds.", exception);
         }
     });
 
@@ -125,11 +125,11 @@ internal sealed class NatsLink : IAsyncDisposable
     private static async Task<string> ExplainAsync(Uri server, Exception failure, CancellationToken cancellation)
     {
         using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(TimeSpan.FromSeconds(1));
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(TimeSpan.FromSeconds(1));
         try
         {
-            await socket.ConnectAsync(server.Host, server.Port, patience.Token);
+            await socket.ConnectAsync(server.Host, server.Port, timeout.Token);
             return failure.GetBaseException().Message;
         }
         catch (Exception exception) when (exception is SocketException or OperationCanceledException)

@@ -102,8 +102,8 @@ internal sealed class RouteFormation(PeerIdentity own, Func<Neighbours> neighbou
         ChooseCluster(hasHeardAll);
         var isReady = hasHeardAll && known.Peers.Count + 1 >= known.Needed && _heard.Values.All(IsForThisFounder) && Founder == own;
         _readyTicks = isReady ? _readyTicks + 1 : 0;
-        var patience = known.Peers.Count + 1 < known.Expected ? StragglerTicks : known.Peers.Count == 0 ? SeedTicks : SettleTicks;
-        return _readyTicks > patience ? new FormationStep.Found(ClusterFormation.ClusterOf([own]), [own]) : FormationStep.Wait;
+        var timeout = known.Peers.Count + 1 < known.Expected ? StragglerTicks : known.Peers.Count == 0 ? SeedTicks : SettleTicks;
+        return _readyTicks > timeout ? new FormationStep.Found(ClusterFormation.ClusterOf([own]), [own]) : FormationStep.Wait;
     }
 
     private bool IsForThisFounder(Heard heard) =>

@@ -19,8 +19,8 @@ namespace Bayou.Replication.Peers;
 ///  80       items: u8 kind, u32 length, content
 /// </code>
 /// A frame meant for a lost silo never reaches the silo that took its place, and a frame sent before its sender's last start is recognised by its start.
-/// <see cref="StartMemory"/> says why silos tell each other the starts that they know. The receiver checks that start before anything else, since a leader
-/// relies on entries that an outdated receiver acknowledged and no longer has.
+/// <see cref="IncarnationHistory"/> says why silos tell each other the starts that they know. The receiver checks that start before anything else, since a
+/// leader relies on entries that an outdated receiver acknowledged and no longer has.
 /// </summary>
 internal readonly record struct FrameHeader(Guid Cluster, Guid Silo, SiloNumber From, SiloStart Start, SiloNumber To, SiloStart ToStart, SiloStart Follows)
 {

@@ -7,7 +7,7 @@ internal sealed record ArchivedMemory
 {
     public const string File = "memory.json";
 
-    public SourcePlace[] Sources { get; init => field = value ?? []; } = [];
+    public SourceOffset[] Sources { get; init => field = value ?? []; } = [];
 
     public NextFiring[] Schedules { get; init => field = value ?? []; } = [];
 

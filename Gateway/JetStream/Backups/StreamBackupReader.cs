@@ -27,7 +27,7 @@ internal sealed class StreamBackupReader
     /// <param name="backup">The backup as it was sent, which must stay open.</param>
     /// <param name="room">Bytes that its messages may take.</param>
     /// <exception cref="InvalidDataException">The data is not a valid backup.</exception>
-    /// <exception cref="NoRoomException">It expands to far more than <paramref name="room"/>.</exception>
+    /// <exception cref="QuotaExceededException">It expands to far more than <paramref name="room"/>.</exception>
     public StreamBackupReader(Stream backup, long room = long.MaxValue)
     {
         (_backup, _maxBytes) = (backup, long.CreateSaturating((2 * (Int128)room) + OverheadBytes));
@@ -73,7 +73,7 @@ internal sealed class StreamBackupReader
         }
 
         LastSequence = Math.Max(LastSequence, _erased.Append(0ul).Max());
-        if (Channel is null && Stream?.Metadata?.GetValueOrDefault(ChannelWishes.Channel) is { } known)
+        if (Channel is null && Stream?.Metadata?.GetValueOrDefault(ChannelMetadataKeys.Channel) is { } known)
         {
             // The backup comes from a version that did not save durables, or from a nats-server that the channel was moved to.
             Channel = new ArchivedChannel { Name = known };

@@ -26,7 +26,7 @@ internal sealed partial class StreamRestores(
     private const int TargetBytes = 512 * 1024;
 
     /// <summary>An upload is abandoned after this long without a chunk.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(30);
 
     /// <summary>The restores by the subjects of their chunks, from the request to the last answer.</summary>
     private readonly ConcurrentDictionary<string, Restore> _restores = new(StringComparer.Ordinal);
@@ -49,7 +49,7 @@ internal sealed partial class StreamRestores(
         var room = await FindRoomAsync(config);
         var restore = new Restore(request.State, config, room, TemporaryFile.Create()) { TellEnd = advisories.TellTransfer(name, call, state: null) };
         _restores[subject] = restore;
-        restore.Deadline = time.CreateTimer(_ => Abandon(subject, restore), state: null, Patience, Timeout.InfiniteTimeSpan);
+        restore.Deadline = time.CreateTimer(_ => Abandon(subject, restore), state: null, TimeLimit, Timeout.InfiniteTimeSpan);
         return ApiAnswer.Write(ApiOperation.StreamRestore, new RestoreResult(subject));
     }
 
@@ -105,7 +105,7 @@ internal sealed partial class StreamRestores(
         }
 
         restore.Refusal ??= Append(restore, chunk.Payload);
-        restore.Deadline?.Change(Patience, Timeout.InfiniteTimeSpan);
+        restore.Deadline?.Change(TimeLimit, Timeout.InfiniteTimeSpan);
         replies.Send(chunk.ReplyTo, replyTo: [], restore.Refusal is { } error ? ApiAnswer.Refuse(ApiOperation.StreamCreate, error) : []);
     }
 
@@ -154,12 +154,12 @@ internal sealed partial class StreamRestores(
     }
 
     /// <summary>The room for a stream. In a cluster its servers are not known yet, so their limit counts whole.</summary>
-    private async Task<RestoreRoom> FindRoomAsync(StreamConfig config)
+    private async Task<RestoreQuota> FindRoomAsync(StreamConfig config)
     {
         var (account, serverLimit) = (streams.Account, streams.ServerLimitOf(config.Storage));
         var serverBytes = serverLimit is null || account.ServerCount > 1 || config.Storage == StorageType.Memory ? 0 : await account.SumAllAsync();
         var limits = account.FindLimits(config.Replicas);
-        return RestoreRoom.Of(config, serverLimit, serverBytes, limits, limits is null ? [] : await account.SumAsync());
+        return RestoreQuota.Of(config, serverLimit, serverBytes, limits, limits is null ? [] : await account.SumAsync());
     }
 
     private async Task<(RestoreRequest Request, StreamConfig Config, ApiError? Error)> CheckAsync(string name, ReadOnlyMemory<byte> body)
@@ -197,7 +197,7 @@ internal sealed partial class StreamRestores(
                     (await streams.FindAsync(restore.Config.Name))!, new StreamQuestion(FollowsChange: true)));
             restore.TellEnd(bytes);
         }
-        catch (NoRoomException)
+        catch (QuotaExceededException)
         {
             answer = ApiAnswer.Refuse(ApiOperation.StreamCreate, room.ErrorOf(restore.Config));
         }
@@ -216,7 +216,7 @@ internal sealed partial class StreamRestores(
     }
 
     /// <summary>Checks a backup, and takes the room for its messages before the first of them is stored.</summary>
-    private StreamBackupReader Read(Restore restore, RestoreRoom room)
+    private StreamBackupReader Read(Restore restore, RestoreQuota room)
     {
         var backup = new StreamBackupReader(restore.File, room.ForMessages);
         if (room.ForMessages < long.MaxValue)
@@ -224,7 +224,7 @@ internal sealed partial class StreamRestores(
             var bytes = backup.Measure(restore.State.FirstSequence);
             lock (_gate)
             {
-                restore.Bytes = bytes <= room.Without(TakenBeside(restore)).ForMessages ? bytes : throw new NoRoomException();
+                restore.Bytes = bytes <= room.Without(TakenBeside(restore)).ForMessages ? bytes : throw new QuotaExceededException();
             }
         }
 
@@ -244,7 +244,7 @@ internal sealed partial class StreamRestores(
             return obstacle;
         }
 
-        var channel = backup.Channel?.Name ?? ChannelWishes.ChannelOf(config);
+        var channel = backup.Channel?.Name ?? ChannelMetadataKeys.ChannelOf(config);
         var wanted = SettingsCodec.ToSettings(config, channel, UnixTime.ToNanoseconds(backup.Created ?? time.GetUtcNow())) with
         {
             FirstSequence = 0,
@@ -386,7 +386,7 @@ internal sealed partial class StreamRestores(
     private partial void LogWithoutPositions(string stream);
 
     /// <summary>A backup that is being received or restored.</summary>
-    private sealed record Restore(StreamState State, StreamConfig Config, RestoreRoom Room, FileStream File)
+    private sealed record Restore(StreamState State, StreamConfig Config, RestoreQuota Room, FileStream File)
     {
         /// <summary>Announces the end of the restore, with the bytes of the backup.</summary>
         public required Action<long?> TellEnd { get; init; }

@@ -27,7 +27,7 @@ internal sealed class StreamSnapshots(
     private const long LargestWindowBytes = 32 * 1024 * 1024;
 
     /// <summary>The backup is aborted if the window is full and the receiver acks no chunk for this long.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<string, Flow> _flows = new(StringComparer.Ordinal);
 
@@ -172,10 +172,10 @@ internal sealed class StreamSnapshots(
         }
     }
 
-    private Task<StreamFigures?> InspectAsync(StreamSettings stream, StreamQuestion question) =>
+    private Task<StreamStats?> InspectAsync(StreamSettings stream, StreamQuestion question) =>
         LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectAsync(question));
 
-    private async Task<ArchivedChannel?> FindChannelAsync(StreamSettings stream) => !ChannelWishes.HasChannel(stream) ? null : new ArchivedChannel
+    private async Task<ArchivedChannel?> FindChannelAsync(StreamSettings stream) => !ChannelMetadataKeys.HasChannel(stream) ? null : new ArchivedChannel
     {
         Name = ChannelKey.Parse(stream.Channel).Name,
         IsCapturing = stream.IsCapturing,
@@ -205,7 +205,7 @@ internal sealed class StreamSnapshots(
         {
             while (!TryAdd(bytes, out var answered))
             {
-                await answered.WaitAsync(Patience, time);
+                await answered.WaitAsync(Timeout, time);
             }
         }
 
@@ -233,7 +233,7 @@ internal sealed class StreamSnapshots(
         private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
         /// <summary>How long to wait for the receiver to subscribe; the same as in nats-server.</summary>
-        private static readonly TimeSpan SubscriptionPatience = TimeSpan.FromSeconds(2);
+        private static readonly TimeSpan SubscriptionTimeout = TimeSpan.FromSeconds(2);
 
         private int _count;
 
@@ -243,7 +243,7 @@ internal sealed class StreamSnapshots(
         /// </summary>
         public async Task WaitForReceiverAsync()
         {
-            for (var begun = time.GetTimestamp(); !replies.HasSubscriber(receiver) && time.GetElapsedTime(begun) < SubscriptionPatience;)
+            for (var begun = time.GetTimestamp(); !replies.HasSubscriber(receiver) && time.GetElapsedTime(begun) < SubscriptionTimeout;)
             {
                 await Task.Delay(Pause, time);
             }

@@ -16,7 +16,7 @@ internal sealed class UnpackedBackup : Stream
     private long _nextFrame;
 
     /// <param name="packed">The backup, which stays open.</param>
-    /// <param name="maxBytes">Reading more than this throws <see cref="NoRoomException"/>.</param>
+    /// <param name="maxBytes">Reading more than this throws <see cref="QuotaExceededException"/>.</param>
     public UnpackedBackup(Stream packed, long maxBytes)
     {
         (_packed, _blocks, _maxBytes) = (packed, S2Format.Read(packed).GetEnumerator(), maxBytes);
@@ -33,7 +33,7 @@ internal sealed class UnpackedBackup : Stream
     public override long Position { get => _position; set => throw new NotSupportedException(); }
 
     /// <summary>Refuses a part before memory is taken for it, if it would go beyond the limit.</summary>
-    public long Allow(long length) => length <= _maxBytes - _position ? length : throw new NoRoomException();
+    public long Allow(long length) => length <= _maxBytes - _position ? length : throw new QuotaExceededException();
 
     public override int Read(Span<byte> buffer)
     {
@@ -79,19 +79,19 @@ internal sealed class UnpackedBackup : Stream
 }
 
 /// <summary>A backup holds more than the limits of its account, or of the server, have room for.</summary>
-public sealed class NoRoomException : IOException
+public sealed class QuotaExceededException : IOException
 {
-    public NoRoomException()
+    public QuotaExceededException()
         : base("the backup is larger than the limits allow")
     {
     }
 
-    public NoRoomException(string message)
+    public QuotaExceededException(string message)
         : base(message)
     {
     }
 
-    public NoRoomException(string message, Exception innerException)
+    public QuotaExceededException(string message, Exception innerException)
         : base(message, innerException)
     {
     }

@@ -10,7 +10,7 @@ namespace Bayou.Gateway.Accounts;
 internal sealed class ServiceMeasurement
 {
     /// <summary>How long to wait for the responder's server to report the responder.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(1);
 
     private readonly LatencyOptions _options;
     private readonly Account _exporter;
@@ -85,7 +85,7 @@ internal sealed class ServiceMeasurement
             _elapsed = elapsed;
             if (_remote is null && _isTold == 0)
             {
-                _timer.Change(Patience, Timeout.InfiniteTimeSpan);
+                _timer.Change(TimeLimit, Timeout.InfiniteTimeSpan);
                 return;
             }
         }

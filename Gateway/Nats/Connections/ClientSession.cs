@@ -8,10 +8,10 @@ namespace Bayou.Gateway.Connections;
 internal sealed partial class ClientSession : IDisposable
 {
     /// <summary>Time a client gets to reconnect and resubscribe at another server. Clients usually pause two seconds before they reconnect.</summary>
-    public static readonly TimeSpan MovePatience = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan MoveTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>How long a closing connection waits for outstanding answers, and for the client to close its side.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConnectionServices _services;
@@ -93,7 +93,7 @@ internal sealed partial class ClientSession : IDisposable
         else if (Connection.StreamingState is IOpenRequests requests)
         {
             // Most clients wait for an answer before they send more, so close right after the answer.
-            await GiveTimeAsync(requests.WhenAnsweredAsync(), Patience);
+            await GiveTimeAsync(requests.WhenAnsweredAsync(), Timeout);
         }
 
         Connection.CloseAfterFlush(ClosedReason.ServerShutdown);
@@ -240,7 +240,7 @@ internal sealed partial class ClientSession : IDisposable
         LogClosed(_services.Logger, Connection, ClosedReasons.Text(reason));
         if (reason == ClosedReason.ServerShutdown && Connection.StreamingState is IOpenRequests requests)
         {
-            await GiveTimeAsync(requests.WhenAnsweredAsync(), Reader.Departure is null ? Patience : Patience + MovePatience);
+            await GiveTimeAsync(requests.WhenAnsweredAsync(), Reader.Departure is null ? Timeout : Timeout + MoveTimeout);
         }
 
         string[] subjects = [.. Connection.Subscriptions.Snapshot().Select(static one => Encoding.UTF8.GetString(one.Subject))];
@@ -257,19 +257,19 @@ internal sealed partial class ClientSession : IDisposable
     private async Task SendElsewhereAsync()
     {
         var departure = Reader.BeginDeparture();
-        var isActive = Moment.ReadMonotonic(_services.Time) - Connection.Statistics.LastUse < Patience;
+        var isActive = Moment.ReadMonotonic(_services.Time) - Connection.Statistics.LastUse < Timeout;
         if (isActive && Connection.StreamingState is IOpenRequests requests)
         {
-            await requests.WhenWaitingAsync(Patience / 2, _services.Time);
+            await requests.WhenWaitingAsync(Timeout / 2, _services.Time);
         }
 
         Connection.Subscriptions.Close();
-        await Connection.EndOutputAsync(ClosedReason.ServerShutdown, Patience, _services.Time);
+        await Connection.EndOutputAsync(ClosedReason.ServerShutdown, Timeout, _services.Time);
         departure.TrySetResult();
-        await GiveTimeAsync(Connection.Closing, Patience);
+        await GiveTimeAsync(Connection.Closing, Timeout);
     }
 
-    private Task<Task> GiveTimeAsync(Task task, TimeSpan patience) => Task.WhenAny(task, Task.Delay(patience, _services.Time));
+    private Task<Task> GiveTimeAsync(Task task, TimeSpan timeout) => Task.WhenAny(task, Task.Delay(timeout, _services.Time));
 }
 
 /// <summary>Requests of one connection that are answered by another part of this server.</summary>
@@ -279,5 +279,5 @@ public interface IOpenRequests
     Task WhenAnsweredAsync();
 
     /// <summary>Completes when the client is idle waiting for an answer, or seems to make no requests; at the latest when the time is up.</summary>
-    Task WhenWaitingAsync(TimeSpan patience, TimeProvider time);
+    Task WhenWaitingAsync(TimeSpan timeout, TimeProvider time);
 }

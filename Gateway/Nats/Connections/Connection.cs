@@ -191,8 +191,8 @@ public abstract class Connection
     /// <summary>Writes the pending bytes, then shuts down the sending side. Input can still be read until the peer closes too.</summary>
     internal async Task EndOutputAsync(ClosedReason reason, TimeSpan budget, TimeProvider time)
     {
-        using var patience = new CancellationTokenSource(TimerRange.Fit(budget), time);
-        if (!await Outbound.FinishAsync(patience.Token))
+        using var timeout = new CancellationTokenSource(TimerRange.Fit(budget), time);
+        if (!await Outbound.FinishAsync(timeout.Token))
         {
             return;
         }

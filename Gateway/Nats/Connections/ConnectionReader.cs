@@ -7,7 +7,7 @@ namespace Bayou.Gateway.Connections;
 public sealed partial class ConnectionReader
 {
     /// <summary>Longest time that a receiver which reads nothing is protected from its pending limit; a shorter write deadline ends it sooner.</summary>
-    private static readonly TimeSpan LongestPatience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan LongestTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// Shortest time that a publisher is held back: long enough to be worth the thread switch, short enough that its signs of life are still read in
@@ -27,7 +27,7 @@ public sealed partial class ConnectionReader
     private readonly IConnectionTransport _transport;
     private readonly ConnectionServices _services;
     private readonly OperationReader _operations;
-    private readonly TimeSpan _patience;
+    private readonly TimeSpan _timeout;
     private readonly long _stallBytes;
     private readonly long _lastQuarter;
     private long _readMessageCount;
@@ -45,7 +45,7 @@ public sealed partial class ConnectionReader
         _services = services;
         _operations = new OperationReader(parser);
         var options = services.Options;
-        _patience = options.WriteDeadline < LongestPatience ? options.WriteDeadline : LongestPatience;
+        _timeout = options.WriteDeadline < LongestTimeout ? options.WriteDeadline : LongestTimeout;
         _lastQuarter = options.MaxPendingBytes / 4;
         _stallBytes = 3 * _lastQuarter;
     }
@@ -85,7 +85,7 @@ public sealed partial class ConnectionReader
             return ProtocolError.None;
         }
 
-        var stall = (_patience * ((receiver.PendingBytes - _stallBytes) / (double)_lastQuarter)) - receiver.Outbound.WaitingFor;
+        var stall = (_timeout * ((receiver.PendingBytes - _stallBytes) / (double)_lastQuarter)) - receiver.Outbound.WaitingFor;
         if (stall <= TimeSpan.Zero)
         {
             return ProtocolError.None;

@@ -10,7 +10,7 @@ namespace Bayou.Gateway.Connections;
 internal sealed class ConnectionRegistry(int maxClosedCount)
 {
     /// <summary>How long a full server retries for a slot: a client may reconnect before the server notices that its old connection has closed.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
     private readonly ConcurrentDictionary<ulong, ClientConnection> _open = new();
@@ -46,7 +46,7 @@ internal sealed class ConnectionRegistry(int maxClosedCount)
         Interlocked.Increment(ref _totalCount);
         for (var asked = time.GetTimestamp(); !TryTakeRoom(maxCount);)
         {
-            if (time.GetElapsedTime(asked) >= Patience)
+            if (time.GetElapsedTime(asked) >= Timeout)
             {
                 return false;
             }

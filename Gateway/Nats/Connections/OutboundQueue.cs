@@ -282,14 +282,14 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
     }
 
     /// <summary>Closes the queue once all pending bytes are written. False if it was already closed, or the time ran out.</summary>
-    public async Task<bool> FinishAsync(CancellationToken patience)
+    public async Task<bool> FinishAsync(CancellationToken timeout)
     {
         while (true)
         {
-            await WaitUntilDrainedAsync(1, patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await WaitUntilDrainedAsync(1, timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_gate)
             {
-                if (_isClosed || patience.IsCancellationRequested)
+                if (_isClosed || timeout.IsCancellationRequested)
                 {
                     return false;
                 }

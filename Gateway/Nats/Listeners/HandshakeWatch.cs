@@ -35,8 +35,8 @@ internal sealed partial class HandshakeWatch(string kind, ConnectionRegistry reg
 
     private async Task WatchAsync(ConnectionContext connection, ConnectionDelegate handshake)
     {
-        using var patience = new CancellationTokenSource(TimerRange.Fit(connection.Features.Get<TlsHandshake>()!.Timeout), time);
-        var progress = new Progress(connection.Transport, patience.Token);
+        using var timeLimit = new CancellationTokenSource(TimerRange.Fit(connection.Features.Get<TlsHandshake>()!.Timeout), time);
+        var progress = new Progress(connection.Transport, timeLimit.Token);
         connection.Features.Set(progress);
         connection.Transport = progress;
         await handshake(connection);
@@ -48,7 +48,7 @@ internal sealed partial class HandshakeWatch(string kind, ConnectionRegistry reg
         // A greeted client already has its id; other connections get one only after the handshake.
         var number = connection.Features.Get<GreetedClient>() is { } client ? $" - cid:{client.Greeting.Id}" : "";
         var name = $"{connection.RemoteEndPoint}{number}";
-        if (!patience.IsCancellationRequested)
+        if (!timeLimit.IsCancellationRequested)
         {
             registry.Refusals.Count(Refusal.Tls);
             LogFailed(name, kind, progress.Failure);

@@ -20,7 +20,7 @@ public sealed class Lobby(GatewayOptions options)
     private readonly Lock _gate = new();
 
     /// <summary>Gives a caller a place; <paramref name="close"/> is called if it loses that to a later one.</summary>
-    public LobbyPlace Enter(Action close)
+    public LobbySlot Enter(Action close)
     {
         LinkedListNode<Action> place;
         Action? displaced = null;
@@ -35,7 +35,7 @@ public sealed class Lobby(GatewayOptions options)
         }
 
         displaced?.Invoke();
-        return new LobbyPlace(this, place);
+        return new LobbySlot(this, place);
     }
 
     /// <summary>Middleware that gives each connection a place, which its handler finds among the features.</summary>
@@ -66,12 +66,12 @@ public sealed class Lobby(GatewayOptions options)
 }
 
 /// <summary>The place of one caller in a <see cref="Lobby"/>.</summary>
-public sealed class LobbyPlace
+public sealed class LobbySlot
 {
     private readonly Lobby _lobby;
     private readonly LinkedListNode<Action> _place;
 
-    internal LobbyPlace(Lobby lobby, LinkedListNode<Action> place) => (_lobby, _place) = (lobby, place);
+    internal LobbySlot(Lobby lobby, LinkedListNode<Action> place) => (_lobby, _place) = (lobby, place);
 
     /// <summary>Frees the place, because the caller is known or gone. May be called again.</summary>
     public void Leave() => _lobby.Remove(_place);

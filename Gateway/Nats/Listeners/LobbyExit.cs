@@ -8,7 +8,7 @@ internal sealed class LobbyExit : IStartupFilter
 {
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app => next(app.Use(static answer => context =>
     {
-        context.Features.Get<LobbyPlace>()?.Leave();
+        context.Features.Get<LobbySlot>()?.Leave();
         return answer(context);
     }));
 }

@@ -19,7 +19,7 @@ internal sealed partial class ProxyProtocol(TimeProvider time, ILogger<ProxyProt
     private const byte LocalCommand = 0x20;
     private const byte ProxyCommand = 0x21;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private static ReadOnlySpan<byte> FirstSignature => "PROXY "u8;
 
@@ -84,7 +84,7 @@ internal sealed partial class ProxyProtocol(TimeProvider time, ILogger<ProxyProt
     private async Task<bool> TryReadAsync(ConnectionContext connection)
     {
         var input = connection.Transport.Input;
-        using var over = new CancellationTokenSource(Patience, time);
+        using var over = new CancellationTokenSource(Timeout, time);
         try
         {
             while (true)

@@ -32,14 +32,14 @@ internal sealed class TlsGreeting(ServerDescription description, CurrentSettings
         await (isPlain ? handler.OnConnectedAsync(connection) : secure(connection));
     }
 
-    private async ValueTask<bool> IsHandshakeFirstAsync(ConnectionContext connection, TimeSpan? patience) =>
-        patience is { } limit && (limit == Timeout.InfiniteTimeSpan || await PeekAsync(connection, limit) is not null);
+    private async ValueTask<bool> IsHandshakeFirstAsync(ConnectionContext connection, TimeSpan? timeout) =>
+        timeout is { } limit && (limit == Timeout.InfiniteTimeSpan || await PeekAsync(connection, limit) is not null);
 
     /// <summary>Peeks at the client's first byte without consuming it; null if none arrives in time.</summary>
-    private async ValueTask<byte?> PeekAsync(ConnectionContext connection, TimeSpan patience)
+    private async ValueTask<byte?> PeekAsync(ConnectionContext connection, TimeSpan timeout)
     {
         var input = connection.Transport.Input;
-        using var over = new CancellationTokenSource(TimerRange.Fit(patience), time);
+        using var over = new CancellationTokenSource(TimerRange.Fit(timeout), time);
         try
         {
             var buffer = (await input.ReadAsync(over.Token)).Buffer;

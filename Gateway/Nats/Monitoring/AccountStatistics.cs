@@ -12,8 +12,8 @@ internal record AccountStatistics
     public int Leafnodes { get; init; }
     public long TotalConns { get; init; }
     public int NumSubscriptions { get; init; }
-    public DataFigures Sent { get; init; }
-    public DataFigures Received { get; init; }
+    public DataStats Sent { get; init; }
+    public DataStats Received { get; init; }
     public long SlowConsumers { get; init; }
 }
 
@@ -30,9 +30,9 @@ internal sealed record AccountEvent : AccountStatistics
     public SystemServer Server { get; }
 }
 
-internal readonly record struct DataFigures(long Msgs, long Bytes)
+internal readonly record struct DataStats(long Msgs, long Bytes)
 {
-    public static DataFigures Sent(ConnectionTotals totals) => new(totals.OutMessageCount, totals.OutBytes);
+    public static DataStats Sent(ConnectionTotals totals) => new(totals.OutMessageCount, totals.OutBytes);
 
-    public static DataFigures Received(ConnectionTotals totals) => new(totals.InMessageCount, totals.InBytes);
+    public static DataStats Received(ConnectionTotals totals) => new(totals.InMessageCount, totals.InBytes);
 }

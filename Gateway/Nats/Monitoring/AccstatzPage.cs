@@ -28,8 +28,8 @@ internal sealed class AccstatzPage(ConnectionRegistry registry, AccountTable acc
         Conns = account.ClientCount,
         TotalConns = account.TotalClientCount,
         NumSubscriptions = account.Router.Tree.Count,
-        Sent = DataFigures.Sent(totals),
-        Received = DataFigures.Received(totals),
+        Sent = DataStats.Sent(totals),
+        Received = DataStats.Received(totals),
         SlowConsumers = totals.SlowConsumerCount,
     };
 }

@@ -28,9 +28,9 @@ internal sealed record SystemAnswer(SystemServer Server, object? Data = null, Sy
 internal sealed record SystemError(int Code, string Description);
 
 /// <summary>Statistics that a server sends in reply to a ping, and every ten seconds.</summary>
-internal sealed record SystemStatistics(SystemServer Server, SystemFigures Statsz);
+internal sealed record SystemStatistics(SystemServer Server, SystemStats Statsz);
 
-internal sealed record SystemFigures
+internal sealed record SystemStats
 {
     public required string Start { get; init; }
     public long Mem { get; init; }
@@ -41,24 +41,24 @@ internal sealed record SystemFigures
     public long TotalConnections { get; init; }
     public int ActiveAccounts { get; init; }
     public int Subscriptions { get; init; }
-    public DataFigures Sent { get; init; }
-    public DataFigures SentToClients { get; init; }
-    public DataFigures Received { get; init; }
-    public DataFigures ReceivedFromClients { get; init; }
+    public DataStats Sent { get; init; }
+    public DataStats SentToClients { get; init; }
+    public DataStats Received { get; init; }
+    public DataStats ReceivedFromClients { get; init; }
     public long SlowConsumers { get; init; }
     public CountsByKind SlowConsumerStats { get; init; }
     public long StaleConnections { get; init; }
-    public IReadOnlyList<RouteFigures>? Routes { get; init; }
+    public IReadOnlyList<RouteStats>? Routes { get; init; }
     public int ActiveServers { get; init; }
     public JsonElement? Jetstream { get; init; }
 }
 
-internal sealed record RouteFigures(ulong Rid, string Name, DataFigures Sent, DataFigures Received, long Pending)
+internal sealed record RouteStats(ulong Rid, string Name, DataStats Sent, DataStats Received, long Pending)
 {
-    public static RouteFigures Of(RouteConnection route)
+    public static RouteStats Of(RouteConnection route)
     {
         var totals = ConnectionTotals.Of(route);
-        return new(route.Id.Value, route.Peer.ServerName, DataFigures.Sent(totals), DataFigures.Received(totals), route.PendingBytes);
+        return new(route.Id.Value, route.Peer.ServerName, DataStats.Sent(totals), DataStats.Received(totals), route.PendingBytes);
     }
 }
 
@@ -70,8 +70,8 @@ internal sealed record ClientEvent
     public required string Timestamp { get; init; }
     public required SystemServer Server { get; init; }
     public required RequestInfo Client { get; init; }
-    public DataFigures? Sent { get; init; }
-    public DataFigures? Received { get; init; }
+    public DataStats? Sent { get; init; }
+    public DataStats? Received { get; init; }
     public string? Reason { get; init; }
 }
 

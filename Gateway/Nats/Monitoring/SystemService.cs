@@ -300,8 +300,8 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
             Timestamp = GoFormat.Time(_time.GetUtcNow()),
             Server = Describe(),
             Client = RequestInfo.Of(client, _accounts) with { Server = null, Cluster = null, Stop = GoFormat.Time(_time.GetUtcNow()) },
-            Sent = DataFigures.Received(totals),
-            Received = DataFigures.Sent(totals),
+            Sent = DataStats.Received(totals),
+            Received = DataStats.Sent(totals),
             Reason = ClosedReasons.Text(reason),
         });
     }

@@ -25,11 +25,11 @@ internal sealed class VarzPage(
     public async Task<VarzReport> BuildAsync() => jetStream is null ? Build() : Build() with { Jetstream = await jetStream.SummarizeAsync() };
 
     /// <summary>The part of the page that the server publishes in the system account.</summary>
-    public async Task<SystemFigures> MeasureAsync()
+    public async Task<SystemStats> MeasureAsync()
     {
         var (clients, routes) = registry.GetTotalsByKind();
         var totals = clients.Add(routes);
-        return new SystemFigures
+        return new SystemStats
         {
             Start = GoFormat.Time(identity.Start.Utc),
             Mem = Environment.WorkingSet,
@@ -40,14 +40,14 @@ internal sealed class VarzPage(
             TotalConnections = registry.TotalCount,
             ActiveAccounts = accounts.Own.Count(static account => account.ClientCount > 0),
             Subscriptions = accounts.All.Sum(static account => account.Router.Tree.Count),
-            Sent = DataFigures.Sent(totals),
-            SentToClients = DataFigures.Sent(clients),
-            Received = DataFigures.Received(totals),
-            ReceivedFromClients = DataFigures.Received(clients),
+            Sent = DataStats.Sent(totals),
+            SentToClients = DataStats.Sent(clients),
+            Received = DataStats.Received(totals),
+            ReceivedFromClients = DataStats.Received(clients),
             SlowConsumers = totals.SlowConsumerCount,
             SlowConsumerStats = new(clients.SlowConsumerCount, routes.SlowConsumerCount),
             StaleConnections = totals.StaleCount,
-            Routes = mesh?.Routes is [_, ..] all ? Array.ConvertAll(all, RouteFigures.Of) : null,
+            Routes = mesh?.Routes is [_, ..] all ? Array.ConvertAll(all, RouteStats.Of) : null,
             ActiveServers = 1 + (mesh?.Routes.Length ?? 0),
             Jetstream = jetStream is null ? null : await jetStream.SummarizeAsync(),
         };

@@ -6,8 +6,8 @@ namespace Bayou.Gateway.Operators;
 /// <summary>An HTTP server that has accounts, each as a JWT under its public key (<c>resolver: URL(…)</c>).</summary>
 internal sealed class HttpAccounts : IAccountLookup, IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan MaxPatience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromMinutes(1);
 
     private readonly AccountStore _store;
     private readonly Lock _gate = new();
@@ -57,7 +57,7 @@ internal sealed class HttpAccounts : IAccountLookup, IDisposable
 
     private HttpClient Open(TlsOptions tls)
     {
-        var toConnect = tls.Timeout < MaxPatience ? tls.Timeout : MaxPatience;
+        var toConnect = tls.Timeout < MaxTimeout ? tls.Timeout : MaxTimeout;
         return new HttpClient(new SocketsHttpHandler
         {
             ConnectTimeout = toConnect,
@@ -65,7 +65,7 @@ internal sealed class HttpAccounts : IAccountLookup, IDisposable
             SslOptions = new TlsHandshake(tls).Call(new Uri(Url).IdnHost),
         })
         {
-            Timeout = toConnect > Patience ? toConnect : Patience, MaxResponseContentBufferSize = JwtReader.MaxLength,
+            Timeout = toConnect > TimeLimit ? toConnect : TimeLimit, MaxResponseContentBufferSize = JwtReader.MaxLength,
         };
     }
 }

@@ -16,7 +16,7 @@ public sealed partial class RouteMesh
     public const string TicketKey = "ticket";
 
     /// <summary>Time for a challenged route to answer. A live server answers in a moment; a dead one never does.</summary>
-    private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>How long a replaced connection stays open. By then the other server has long switched to the new one.</summary>
     private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(2);
@@ -29,7 +29,7 @@ public sealed partial class RouteMesh
     private readonly ClientUrls _clientUrls;
     private readonly IRouteInfoExtension? _extension;
     private readonly string? _streamingId;
-    private readonly IForeignTurn? _turn;
+    private readonly IResponderLease? _turn;
     private readonly TimeProvider _time;
     private readonly ILogger<RouteMesh> _logger;
     private readonly RouteTable _table;
@@ -50,7 +50,7 @@ public sealed partial class RouteMesh
         TimeProvider time,
         ILogger<RouteMesh> logger,
         string? streamingId = null,
-        IForeignTurn? turn = null)
+        IResponderLease? turn = null)
     {
         _options = options;
         _identity = identity;
@@ -355,7 +355,7 @@ public sealed partial class RouteMesh
     {
         try
         {
-            await route.SettleAsync().WaitAsync(AnswerPatience, _time);
+            await route.SettleAsync().WaitAsync(AnswerTimeout, _time);
         }
         catch (TimeoutException)
         {

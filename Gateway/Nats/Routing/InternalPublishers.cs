@@ -71,7 +71,7 @@ public sealed class InternalPublishers(SubjectRouter router)
     public async Task FollowAsync(Task departure, string? subject, TimeProvider time)
     {
         await departure;
-        for (var begun = time.GetTimestamp(); subject is not null && !Reaches(subject) && time.GetElapsedTime(begun) < ClientSession.MovePatience;)
+        for (var begun = time.GetTimestamp(); subject is not null && !Reaches(subject) && time.GetElapsedTime(begun) < ClientSession.MoveTimeout;)
         {
             await Task.Delay(Pause, time);
         }

@@ -57,7 +57,7 @@ public static class Revocation
     }
 
     /// <summary>Asks the certificate's authority whether it is revoked; null if there is no answer.</summary>
-    internal static bool? IsRevoked(X509Certificate2 certificate, X509Certificate2Collection others, TimeSpan patience)
+    internal static bool? IsRevoked(X509Certificate2 certificate, X509Certificate2Collection others, TimeSpan timeout)
     {
         if (FindRoot(certificate, others) is not { } root)
         {
@@ -69,7 +69,7 @@ public static class Revocation
             ChainPolicy =
             {
                 TrustMode = X509ChainTrustMode.CustomRootTrust, CustomTrustStore = { root }, DisableCertificateDownloads = true,
-                RevocationMode = X509RevocationMode.Online, RevocationFlag = X509RevocationFlag.EndCertificateOnly, UrlRetrievalTimeout = patience,
+                RevocationMode = X509RevocationMode.Online, RevocationFlag = X509RevocationFlag.EndCertificateOnly, UrlRetrievalTimeout = timeout,
             },
         };
         chain.ChainPolicy.ExtraStore.AddRange(others);

@@ -12,7 +12,7 @@ internal sealed partial class RevocationWatch(
     CurrentSettings settings, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<RevocationWatch> logger) : BackgroundService
 {
     private static readonly TimeSpan Pause = TimeSpan.FromHours(1);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     /// <exception cref="InvalidDataException">A certificate is revoked.</exception>
     public override async Task StartAsync(CancellationToken cancellationToken)
@@ -47,7 +47,7 @@ internal sealed partial class RevocationWatch(
         var now = settings.Now;
         foreach (var (certificate, others) in new[] { now.Tls, now.WebSocketTls, now.RouteTls }.SelectMany(static tls => tls?.Stapled ?? []))
         {
-            switch (Revocation.IsRevoked(certificate, others, Patience))
+            switch (Revocation.IsRevoked(certificate, others, Timeout))
             {
                 case true:
                     return certificate;

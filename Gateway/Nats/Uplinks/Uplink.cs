@@ -10,7 +10,7 @@ namespace Bayou.Gateway.Uplinks;
 /// each new connection; published messages go over the current connection.
 /// </summary>
 /// <param name="turn">Decides whether this server answers the remote clients; null if no other server could.</param>
-internal sealed class Uplink(IForeignTurn? turn = null)
+internal sealed class Uplink(IResponderLease? turn = null)
 {
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<int, InternalSubscription> _subscriptions = new();
@@ -98,7 +98,7 @@ internal sealed class Uplink(IForeignTurn? turn = null)
         }
     }
 
-    /// <inheritdoc cref="IForeignTurn.ConfirmAsync"/>
+    /// <inheritdoc cref="IResponderLease.ConfirmAsync"/>
     public Task ConfirmTurnAsync() => turn?.ConfirmAsync() ?? Task.CompletedTask;
 
     /// <summary>Starts or stops listening to the remote clients, depending on whether it is this server's turn.</summary>

@@ -11,7 +11,7 @@ internal sealed partial class UplinkSession : IServerCommandHandler
 {
     /// <summary>Short, because all clients depend on this connection and a dead one must be noticed soon.</summary>
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan PongPatience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan PongTimeout = TimeSpan.FromSeconds(20);
 
     private readonly UplinkConnection _connection;
     private readonly Uplink _uplink;
@@ -103,7 +103,7 @@ internal sealed partial class UplinkSession : IServerCommandHandler
         {
             while (await timer.WaitForNextTickAsync(ended))
             {
-                await _connection.SettleAsync().WaitAsync(PongPatience, _services.Time, ended);
+                await _connection.SettleAsync().WaitAsync(PongTimeout, _services.Time, ended);
             }
         }
         catch (TimeoutException)

@@ -15,7 +15,7 @@ internal sealed class WebSocketTransport(IConnectionTransport connection, WebSoc
     /// <summary>Smaller messages are not worth compressing.</summary>
     private const int SmallestCompressed = 64;
 
-    private static readonly TimeSpan LongestFarewell = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Decouples readers from the WebSocket: cancelling a WebSocket read would abort it, and the server may still have a last message to send.
@@ -81,8 +81,8 @@ internal sealed class WebSocketTransport(IConnectionTransport connection, WebSoc
     {
         try
         {
-            using var patience = new CancellationTokenSource(LongestFarewell, time);
-            await socket.CloseOutputAsync(StatusOf(reason), ClosedReasons.Text(reason), patience.Token);
+            using var timeout = new CancellationTokenSource(DrainTimeout, time);
+            await socket.CloseOutputAsync(StatusOf(reason), ClosedReasons.Text(reason), timeout.Token);
         }
         catch (Exception e) when (IsEnd(e))
         {

@@ -66,9 +66,9 @@ internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimePro
             DangerousDeflateOptions = isCompressed ? new() { ClientContextTakeover = false, ServerContextTakeover = false } : null,
         });
 
-    private async Task<(UpgradeRequest? Request, UpgradeRefusal? Refusal)> ReadAsync(PipeReader input, TimeSpan patience)
+    private async Task<(UpgradeRequest? Request, UpgradeRefusal? Refusal)> ReadAsync(PipeReader input, TimeSpan timeout)
     {
-        using var over = new CancellationTokenSource(TimerRange.Fit(patience), time);
+        using var over = new CancellationTokenSource(TimerRange.Fit(timeout), time);
         try
         {
             while (true)

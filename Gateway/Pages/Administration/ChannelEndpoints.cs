@@ -66,9 +66,9 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Pa
     }
 
     /// <summary>With the parameter <c>only</c>, the other channels take no room on a page.</summary>
-    private async Task<FigurePage<ChannelFigures>> ListAsync(ChannelFilter filter, IQueryCollection query)
+    private async Task<FigurePage<ChannelStats>> ListAsync(ChannelFilter filter, IQueryCollection query)
     {
-        Func<ChannelFigures, bool>? isWanted = query["only"].ToString() switch
+        Func<ChannelStats, bool>? isWanted = query["only"].ToString() switch
         {
             "" => null,
             "stan" => static channel => StanNames.IsChannel(Encoding.UTF8.GetBytes(ChannelKey.Parse(channel.Name).Name)),
@@ -82,7 +82,7 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Pa
 
         var all = await administration.ListAsync(filter.Pattern, 0, int.MaxValue);
         var found = all.Items.Where(isWanted).ToList();
-        return new FigurePage<ChannelFigures>(found.Count, [.. found.Skip(filter.Offset).Take(filter.Limit)]) { Unanswered = all.Unanswered };
+        return new FigurePage<ChannelStats>(found.Count, [.. found.Skip(filter.Offset).Take(filter.Limit)]) { Unanswered = all.Unanswered };
     }
 
     private Task<AdminResult> Create(CreateChannelRequest request) =>

@@ -27,7 +27,7 @@ internal sealed record ChannelOverview
     /// <summary>Messages that were sent and not acknowledged, summed over all subscriptions.</summary>
     public required long Pending { get; init; }
 
-    public static ChannelOverview Of(ChannelFigures channel)
+    public static ChannelOverview Of(ChannelStats channel)
     {
         var subscriptions = SubscriptionOverview.AllOf(channel).ToList();
         return new ChannelOverview

@@ -90,7 +90,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
             }
         }
 
-        var subject = to ?? await FindOriginAsync(source, message) ?? message.Subject;
+        var subject = to ?? await FindStartAsync(source, message) ?? message.Subject;
         return await FindTargetAsync(source, subject) is { } target
             ? new Letter(sequence, source.Account, subject, message, $"{subject} in stream {target}")
             : throw new AdminRefusedException(AdminOutcome.Refused, $"Message {sequence} would go to {subject}, which no stream stores. Name another subject.");
@@ -106,7 +106,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
             : null;
 
     /// <summary>The original subject of a republished message, or null. The header can be forged, so the origin's settings must confirm it.</summary>
-    private async Task<string?> FindOriginAsync(ChannelKey source, ShownMessage message)
+    private async Task<string?> FindStartAsync(ChannelKey source, ShownMessage message)
     {
         if (!IsOfServer(message) || HeaderBlock.FindText(message.Headers.Span, "Nats-Subject"u8) is not { } subject
             || await FindTargetAsync(source, subject) is not { } stream

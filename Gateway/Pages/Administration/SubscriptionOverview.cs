@@ -27,10 +27,10 @@ internal sealed record SubscriptionOverview
     /// <summary>The receivers; for an offline subscription, the last ones that it had.</summary>
     public required IReadOnlyList<SubscriptionMember> Members { get; init; }
 
-    public static IEnumerable<SubscriptionOverview> AllOf(ChannelFigures channel) =>
+    public static IEnumerable<SubscriptionOverview> AllOf(ChannelStats channel) =>
         channel.Subscriptions.GroupBy(static view => view.Subscription).Select(members => Of(channel, [.. members]));
 
-    private static SubscriptionOverview Of(ChannelFigures channel, IReadOnlyList<MemberView> members)
+    private static SubscriptionOverview Of(ChannelStats channel, IReadOnlyList<MemberView> members)
     {
         var any = members[0];
         var (durable, group) = NamesOf(any);

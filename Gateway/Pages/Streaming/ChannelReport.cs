@@ -15,7 +15,7 @@ internal sealed record ChannelReport
     /// <summary>Left out when not asked for, or when there are none.</summary>
     public IReadOnlyList<MemberReport>? Subscriptions { get; init; }
 
-    public static ChannelReport Of(ChannelFigures figures) => new()
+    public static ChannelReport Of(ChannelStats figures) => new()
     {
         Name = figures.Name,
         Msgs = figures.Messages,

@@ -13,7 +13,7 @@ internal sealed record ClientReport
     /// <summary>By channel; left out when not asked for, or when there are none.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<MemberReport>?>? Subscriptions { get; init; }
 
-    public static ClientReport Of(ClientFigures figures) => new()
+    public static ClientReport Of(ClientStats figures) => new()
     {
         Id = figures.Id,
         HbInbox = StanKeys.Read(figures.HeartbeatInbox).Subject,

@@ -52,7 +52,7 @@ internal record ChannelLimitsReport
 /// <summary>The limits in <c>/streaming/storez</c>, in this order: the number of channels, the default channel limits, the per-channel overrides.</summary>
 internal sealed record StoreLimitsReport : ChannelLimitsReport
 {
-    public StoreLimitsReport(LimitFigures figures)
+    public StoreLimitsReport(LimitStats figures)
         : base(figures.Global)
     {
         MaxChannels = figures.MaxChannels;

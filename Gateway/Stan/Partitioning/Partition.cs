@@ -17,7 +17,7 @@ public sealed class Partition(IEnumerable<string> channels, Guid server)
     /// How long to wait for an unknown client's session. When another server answers the connect request first, the client's next message may overtake that
     /// request here.
     /// </summary>
-    public static TimeSpan Patience { get; } = TimeSpan.FromSeconds(1);
+    public static TimeSpan Timeout { get; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Names and patterns, in ordinal order.</summary>
     public IReadOnlyList<string> Channels => _channels;

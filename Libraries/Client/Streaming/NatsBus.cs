@@ -19,8 +19,8 @@ internal sealed class NatsBus(INatsConnection nats) : INatsBus
     public async Task<byte[]?> RequestAsync(string subject, ReadOnlyMemory<byte> payload, TimeSpan timeout, CancellationToken cancellation)
     {
         // NATS.Net would wait without limit for a connection, and would keep waiting for a reply that was lost with the connection.
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(timeout);
+        using var timeLimit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeLimit.CancelAfter(timeout);
         var link = IsConnected ? Link : null;
         using var watch = Watch(() =>
         {
@@ -31,7 +31,7 @@ internal sealed class NatsBus(INatsConnection nats) : INatsBus
 
             try
             {
-                patience.Cancel();
+                timeLimit.Cancel();
             }
             catch (ObjectDisposedException)
             {
@@ -46,7 +46,7 @@ internal sealed class NatsBus(INatsConnection nats) : INatsBus
                 requestSerializer: NatsRawSerializer<ReadOnlyMemory<byte>>.Default,
                 replySerializer: NatsRawSerializer<byte[]>.Default,
                 replyOpts: new NatsSubOpts { Timeout = timeout, ThrowIfNoResponders = true },
-                cancellationToken: patience.Token);
+                cancellationToken: timeLimit.Token);
             return answer.Data ?? [];
         }
         catch (NatsNoRespondersException)

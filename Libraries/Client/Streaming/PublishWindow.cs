@@ -37,8 +37,8 @@ internal sealed class PublishWindow(
 
     public async Task PublishAsync(string channel, ReadOnlyMemory<byte> payload, string? messageId, CancellationToken cancellation)
     {
-        using var patience = new CancellationTokenSource(options.PublishTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellation);
+        using var timeLimit = new CancellationTokenSource(options.PublishTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeLimit.Token, cancellation);
         PendingPublish? publish = null;
         try
         {

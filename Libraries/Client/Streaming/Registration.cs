@@ -12,7 +12,7 @@ namespace Bayou.Client.Streaming;
 internal sealed class Registration(INatsBus bus, ChannelConnectionOptions options, string clientId, TimeProvider time)
 {
     /// <summary>How long to wait for a responder to appear: a server that is starting, or the next leader.</summary>
-    private static readonly TimeSpan AbsencePatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan AbsenceTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>For this long after an outage a server may still confirm a client, and only later find that it does not know the client.</summary>
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(30);
@@ -136,7 +136,7 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
                 }
             }
 
-            if (time.GetElapsedTime(start) + RetryDelay > (options.RequestTimeout < AbsencePatience ? options.RequestTimeout : AbsencePatience))
+            if (time.GetElapsedTime(start) + RetryDelay > (options.RequestTimeout < AbsenceTimeout ? options.RequestTimeout : AbsenceTimeout))
             {
                 throw new TimeoutException($"No server of the cluster \"{options.ClusterId}\" answers: {error}.");
             }
@@ -151,10 +151,10 @@ internal sealed class Registration(INatsBus bus, ChannelConnectionOptions option
     /// <summary>Sends a message that needs no reply, if there is a connection.</summary>
     public async Task TellAsync(string subject, IMessage message)
     {
-        using var patience = new CancellationTokenSource(RetryDelay, time);
+        using var timeout = new CancellationTokenSource(RetryDelay, time);
         try
         {
-            await bus.PublishAsync(subject, message.ToByteArray(), replyTo: null, patience.Token);
+            await bus.PublishAsync(subject, message.ToByteArray(), replyTo: null, timeout.Token);
         }
         catch (OperationCanceledException)
         {

@@ -122,8 +122,8 @@ internal static class ClusterServices
 
         services.AddSingleton<DeathWatch>();
         services.AddHostedService(static provider => provider.GetRequiredService<DeathWatch>());
-        services.AddHostedService<MajorityWatch>();
-        return services.AddSingleton<IForeignTurn>(static provider => new ForeignTurn(new Lazy<ReplicaHost>(provider.GetRequiredService<ReplicaHost>)));
+        services.AddHostedService<QuorumMonitor>();
+        return services.AddSingleton<IResponderLease>(static provider => new ResponderLease(new Lazy<ReplicaHost>(provider.GetRequiredService<ReplicaHost>)));
     }
 
     private static Action<Socket, Action<Socket>> AdmitterOfLinks(Doorkeeper doorkeeper) => (caller, take) => doorkeeper.Admit(PortUse.Link, caller, take);

@@ -13,7 +13,7 @@ namespace Bayou.Hosting.Clustering;
 /// the foreign servers, its clients stay with it: a second server's answers would end their sessions.
 /// </summary>
 internal sealed partial class ForeignClients(
-    RouteMesh mesh, StreamingOptions streaming, StoreOrder order, TimeProvider time, ILogger<ForeignClients> logger, IForeignTurn? turn = null)
+    RouteMesh mesh, StreamingOptions streaming, StoreOrder order, TimeProvider time, ILogger<ForeignClients> logger, IResponderLease? turn = null)
     : BackgroundService
 {
     /// <summary>Time in which a streaming server that lost its NATS server subscribes again: NATS clients retry every two seconds.</summary>

@@ -19,12 +19,12 @@ internal static class HostLayers
     /// <summary>Applies appsettings.json, then the environment variables, to the options.</summary>
     public static ServerOptions Apply(ServerOptions options, SchemaReader reader, ConfigurationEnvironment environment)
     {
-        var settings = ToMap(ReadSettings(environment, reader.Report).GetSection(Section), path => new ConfigOrigin($"{SettingsFile} {path}"));
+        var settings = ToMap(ReadSettings(environment, reader.Report).GetSection(Section), path => new SourceLocation($"{SettingsFile} {path}"));
         options = reader.Read(RootSchema.Root, settings, options);
 
         var variables = ToMap(
             ReadVariables(environment),
-            path => new ConfigOrigin($"environment variable {VariablePrefix}{path.Replace(":", "__", StringComparison.Ordinal)}"));
+            path => new SourceLocation($"environment variable {VariablePrefix}{path.Replace(":", "__", StringComparison.Ordinal)}"));
         return reader.Read(RootSchema.Root, variables, options);
     }
 
@@ -47,7 +47,7 @@ internal static class HostLayers
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or FormatException or JsonException or InvalidDataException)
         {
-            report.AddError(new ConfigOrigin(SettingsFile), (failure.InnerException ?? failure).Message);
+            report.AddError(new SourceLocation(SettingsFile), (failure.InnerException ?? failure).Message);
         }
 
         return new ConfigurationBuilder().Build();
@@ -62,7 +62,7 @@ internal static class HostLayers
         .Build();
 
     /// <summary>Converts a section of flat keys into a tree of untyped texts.</summary>
-    private static ConfigMap ToMap(IConfiguration section, Func<string, ConfigOrigin> origin)
+    private static ConfigMap ToMap(IConfiguration section, Func<string, SourceLocation> origin)
     {
         var map = new ConfigMap();
         foreach (var child in section.GetChildren())
@@ -74,7 +74,7 @@ internal static class HostLayers
     }
 
     /// <summary>A section whose keys are all numbers is an array.</summary>
-    private static ConfigValue ToValue(IConfigurationSection section, Func<string, ConfigOrigin> origin)
+    private static ConfigValue ToValue(IConfigurationSection section, Func<string, SourceLocation> origin)
     {
         var children = section.GetChildren().ToList();
         if (children.Count == 0)

@@ -98,7 +98,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             return;
         }
 
-        var origin = report.OriginOf("https_port") is var place && place == ConfigOrigin.None ? report.OriginOf("https") : place;
+        var origin = report.OriginOf("https_port") is var place && place == SourceLocation.None ? report.OriginOf("https") : place;
         report.AddWarning(origin, options.Gateway.Tls is null
             ? "https_port has no effect without tls, whose certificate it uses"
             : "https_port has no effect beside http_port: remove one of them");
@@ -773,7 +773,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
     {
         // In a file without a streaming block the streaming keys stand at the top.
         var origin = report.OriginOf(path);
-        report.AddError(origin == ConfigOrigin.None ? report.OriginOf(path.Replace("streaming.", "", StringComparison.Ordinal)) : origin, message);
+        report.AddError(origin == SourceLocation.None ? report.OriginOf(path.Replace("streaming.", "", StringComparison.Ordinal)) : origin, message);
     }
 
     private static string InvalidChannel(string name) =>

@@ -83,7 +83,7 @@ internal static class ServerConfiguration
         options = reader.Read(RootSchema.Root, arguments.Settings, options);
         foreach (var flag in arguments.WithoutSetting)
         {
-            report.AddWithoutEffect(new Language.ConfigOrigin("command line"), flag);
+            report.AddWithoutEffect(new Language.SourceLocation("command line"), flag);
         }
 
         options = SettleKey(Settle(options), environment);

@@ -19,7 +19,7 @@ internal sealed class Syslog(SyslogAddress address, string name, int processId, 
     private const int MaxLength = 8192;
 
     /// <summary>Timeout for connecting and sending a line, and the pause after a failure.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(1);
 
     private readonly string _host = Dns.GetHostName();
     private Socket? _socket;
@@ -28,13 +28,13 @@ internal sealed class Syslog(SyslogAddress address, string name, int processId, 
 
     public async Task WriteAsync(LogLine line, bool withTime)
     {
-        if (_socket is null && _lost > 0 && time.GetElapsedTime(_failed) < Patience)
+        if (_socket is null && _lost > 0 && time.GetElapsedTime(_failed) < TimeLimit)
         {
             _lost++;
             return;
         }
 
-        using var deadline = new CancellationTokenSource(Patience);
+        using var deadline = new CancellationTokenSource(TimeLimit);
         try
         {
             _socket ??= await address.ConnectAsync(deadline.Token);

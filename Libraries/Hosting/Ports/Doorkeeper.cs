@@ -87,10 +87,10 @@ internal sealed partial class Doorkeeper(CurrentSettings settings, TimeProvider 
     private async Task<byte[]> PeekAsync(Socket caller, TimeSpan limit)
     {
         var first = new byte[PortPreamble.Length];
-        using var patience = new CancellationTokenSource(limit, time);
+        using var timeout = new CancellationTokenSource(limit, time);
         try
         {
-            return first[..await caller.ReceiveAsync(first, SocketFlags.Peek, patience.Token)];
+            return first[..await caller.ReceiveAsync(first, SocketFlags.Peek, timeout.Token)];
         }
         catch (OperationCanceledException)
         {
@@ -102,9 +102,9 @@ internal sealed partial class Doorkeeper(CurrentSettings settings, TimeProvider 
     private async Task<PortUse?> ReadPreambleAsync(Socket caller)
     {
         var preamble = new byte[PortPreamble.Length];
-        using var patience = new CancellationTokenSource(PreambleLimit, time);
+        using var timeout = new CancellationTokenSource(PreambleLimit, time);
         await using var stream = new NetworkStream(caller, ownsSocket: false);
-        await stream.ReadExactlyAsync(preamble, patience.Token);
+        await stream.ReadExactlyAsync(preamble, timeout.Token);
         return PortPreamble.Read(preamble, Ticket);
     }
 

@@ -45,7 +45,7 @@ internal sealed partial class SiloHost(
         var first = await _prepared!;
 
         // Warms up code that the first client would wait for; Orleans leaves a processor idle while it starts.
-        var rehearsing = Task.Run(first.Host.Services.GetRequiredService<SessionDirectory>().Rehearse, cancellation);
+        var rehearsing = Task.Run(first.Host.Services.GetRequiredService<SessionDirectory>().WarmUp, cancellation);
         await JoinAsync(first, IsPassing, cancellation);
         await rehearsing;
         _keeping = KeepAsync(_stopping.Token);

@@ -11,7 +11,7 @@ public sealed class KeyValueGetScenario(Workload workload, KeySpread keys, Func<
 
     public RunResult Run(RunContext context)
     {
-        using var crew = context.CreateCrew(workload.Patience);
+        using var crew = context.CreateCrew(workload.Timeout);
         var bucket = open(crew);
         LogReplayScenario.Fill(
             crew, bucket, workload with { Messages = keys.Count, Duration = null, Publishers = 1 }, LogOptions.DefaultWindow, new ProgressLine(isQuiet: true));

@@ -13,7 +13,7 @@ public sealed class KeyValueWatchScenario(Workload workload, Func<Crew, KeyValue
 
     public RunResult Run(RunContext context)
     {
-        using var crew = context.CreateCrew(workload.Patience);
+        using var crew = context.CreateCrew(workload.Timeout);
         var bucket = open(crew);
         var (watcher, publisher) = (bucket.OpenSubscriber(crew, 0, LogStart.NewOnly), bucket.OpenPublisher(crew, 0, workload));
         var latency = new LatencyHistogram();

@@ -7,7 +7,7 @@ namespace Bayou.Load.Scenarios;
 /// The threads of one run and the connections they use. When one of them fails, the connections are closed and the gates
 /// aborted, so that the others end too, and the first failure is the one that is reported.
 /// </summary>
-public sealed class Crew(ServerUrl server, TimeSpan patience) : IDisposable
+public sealed class Crew(ServerUrl server, TimeSpan timeout) : IDisposable
 {
     private readonly List<NatsConnection> _connections = [];
     private readonly List<Gate> _gates = [];
@@ -17,14 +17,14 @@ public sealed class Crew(ServerUrl server, TimeSpan patience) : IDisposable
 
     public NatsConnection Connect(string name)
     {
-        var connection = NatsConnection.Open(server, name, patience);
+        var connection = NatsConnection.Open(server, name, timeout);
         _connections.Add(connection);
         return connection;
     }
 
     public Gate CreateGate()
     {
-        var gate = new Gate(patience);
+        var gate = new Gate(timeout);
         _gates.Add(gate);
         return gate;
     }

@@ -4,7 +4,7 @@ namespace Bayou.Load.Scenarios;
 /// A count that one thread advances and others wait for: acknowledged publishes against a window, or what a subscriber
 /// has received against a publisher that runs ahead.
 /// </summary>
-public sealed class Gate(TimeSpan patience)
+public sealed class Gate(TimeSpan timeout)
 {
     private readonly object _monitor = new();
     private long _value;
@@ -67,7 +67,7 @@ public sealed class Gate(TimeSpan patience)
     private void WaitOnce(long target)
     {
         var before = Value;
-        var pulsed = !_aborted && Monitor.Wait(_monitor, patience);
+        var pulsed = !_aborted && Monitor.Wait(_monitor, timeout);
         if (_aborted)
         {
             throw new LoadException("Stopped because another part of the run failed.");
@@ -75,7 +75,7 @@ public sealed class Gate(TimeSpan patience)
 
         if (!pulsed && Value == before)
         {
-            throw new LoadException($"Stuck at {before} for {patience.TotalSeconds:0.#} s while waiting for {target}.");
+            throw new LoadException($"Stuck at {before} for {timeout.TotalSeconds:0.#} s while waiting for {target}.");
         }
     }
 }

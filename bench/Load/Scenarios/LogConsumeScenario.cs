@@ -10,7 +10,7 @@ public sealed class LogConsumeScenario(Workload workload, int window, Func<Crew,
 
     public RunResult Run(RunContext context)
     {
-        using var crew = context.CreateCrew(workload.Patience);
+        using var crew = context.CreateCrew(workload.Timeout);
         var log = open(crew);
         ISubscribePort[] outlets = [.. Enumerable.Range(0, workload.Subscribers).Select(i => log.OpenSubscriber(crew, i, LogStart.NewOnly))];
         IPublishPort[] inlets = [.. Enumerable.Range(0, workload.Publishers).Select(i => log.OpenPublisher(crew, i, workload))];

@@ -10,7 +10,7 @@ public sealed class LogPublishScenario(Workload workload, int window, Func<Crew,
 
     public RunResult Run(RunContext context)
     {
-        using var crew = context.CreateCrew(workload.Patience);
+        using var crew = context.CreateCrew(workload.Timeout);
         var log = open(crew);
         IPublishPort[] ports = [.. Enumerable.Range(0, workload.Publishers).Select(i => log.OpenPublisher(crew, i, workload))];
         var result = window == 1 ? RunSync(context, crew, ports) : RunWindowed(context, crew, ports);

@@ -10,7 +10,7 @@ public sealed class LogReplayScenario(Workload workload, int window, Func<Crew, 
 
     public RunResult Run(RunContext context)
     {
-        using var crew = context.CreateCrew(workload.Patience);
+        using var crew = context.CreateCrew(workload.Timeout);
         var log = open(crew);
         Fill(crew, log, workload, window, context.Progress);
 

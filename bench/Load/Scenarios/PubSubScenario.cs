@@ -10,7 +10,7 @@ public sealed class PubSubScenario(Workload workload, int subjectCount) : IScena
 
     public RunResult Run(RunContext context)
     {
-        using var crew = context.CreateCrew(workload.Patience);
+        using var crew = context.CreateCrew(workload.Timeout);
         var subjects = new SubjectSpread(UniqueName.Subject(), subjectCount);
         CoreSubscriber[] subscribers = [.. Enumerable.Range(0, workload.Subscribers)
             .Select(i => new CoreSubscriber(crew.Connect($"load-sub-{i}"), subjects.Pattern, workload, crew.CreateGate()))];

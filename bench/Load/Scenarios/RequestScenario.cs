@@ -16,7 +16,7 @@ public sealed class RequestScenario(Workload workload) : IScenario
 
     public RunResult Run(RunContext context)
     {
-        using var crew = context.CreateCrew(workload.Patience);
+        using var crew = context.CreateCrew(workload.Timeout);
         var subject = UniqueName.Subject();
         var responder = crew.Connect("load-responder");
         responder.Subscribe(subject);

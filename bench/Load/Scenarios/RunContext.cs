@@ -9,7 +9,7 @@ namespace Bayou.Load.Scenarios;
 /// <param name="Progress">Told how far the run is.</param>
 public sealed record RunContext(ServerUrl Server, ServerProcesses Processes, ProgressLine Progress)
 {
-    public Crew CreateCrew(TimeSpan patience) => new(Server, patience);
+    public Crew CreateCrew(TimeSpan timeout) => new(Server, timeout);
 
     /// <summary>Starts the clock and reads the counters.</summary>
     public Meter StartMeter() => new(Processes);

@@ -11,8 +11,8 @@ namespace Bayou.Load.Scenarios;
 /// <param name="Publishers">Publishing connections, or requesters.</param>
 /// <param name="Subscribers">Subscribing connections; each receives every message.</param>
 /// <param name="BatchBytes">A publisher collects at most this much before it writes to its socket.</param>
-/// <param name="Patience">Longest silence before a run counts as failed.</param>
-public sealed record Workload(long Messages, TimeSpan? Duration, int SizeBytes, int Publishers, int Subscribers, int BatchBytes, TimeSpan Patience)
+/// <param name="Timeout">Longest silence before a run counts as failed.</param>
+public sealed record Workload(long Messages, TimeSpan? Duration, int SizeBytes, int Publishers, int Subscribers, int BatchBytes, TimeSpan Timeout)
 {
     /// <summary>The content of payloads for channels, streams and buckets.</summary>
     public PayloadKind Content { get; init; }

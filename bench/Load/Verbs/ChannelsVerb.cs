@@ -28,7 +28,7 @@ public sealed class ChannelsVerb
     {
         var memory = new MemoryLog(_options.BindProcesses(parse));
         memory.Print("before");
-        using var connection = NatsConnection.Open(_options.BindServer(parse), "load-channels", _options.BindPatience(parse));
+        using var connection = NatsConnection.Open(_options.BindServer(parse), "load-channels", _options.BindTimeout(parse));
         var session = StanSession.Open(connection, parse.GetRequiredValue(_options.Stan.ClusterId), "channels");
         var count = parse.GetValue(_options.Count);
         CreateChannels(session, count, Payload.Create(Math.Max(Stamp.Size, parse.GetValue(_size))));

@@ -55,7 +55,7 @@ public sealed class ConnectVerb
 
     private StanSession Open(ParseResult parse, int index)
     {
-        var connection = NatsConnection.Open(_options.BindServer(parse), $"load-client-{index}", _options.BindPatience(parse), ReadBuffer);
+        var connection = NatsConnection.Open(_options.BindServer(parse), $"load-client-{index}", _options.BindTimeout(parse), ReadBuffer);
         var session = StanSession.Open(connection, parse.GetRequiredValue(_options.Stan.ClusterId), $"client-{index}");
         var inbox = UniqueName.Inbox();
         connection.Subscribe(inbox);

@@ -32,13 +32,13 @@ public sealed class FirstGetVerb
     private int Execute(ParseResult parse)
     {
         using var process = Process.GetProcessById(parse.GetValue(_pid));
-        var (start, patience) = (process.StartTime, TimeSpan.FromSeconds(parse.GetValue(_timeout)));
-        using var connection = Connect(ServerUrl.Parse(parse.GetRequiredValue(_server)), start, patience);
+        var (start, timeLimit) = (process.StartTime, TimeSpan.FromSeconds(parse.GetValue(_timeout)));
+        using var connection = Connect(ServerUrl.Parse(parse.GetRequiredValue(_server)), start, timeLimit);
         var connected = DateTime.Now - start;
         var reader = new KeyReader(connection, parse.GetRequiredValue(_bucket), new KeySpread(parse.GetValue(_count)));
         while (!reader.TryGet(publish: 0))
         {
-            GiveUpAfter(start, patience);
+            GiveUpAfter(start, timeLimit);
             Thread.Sleep(Pause);
         }
 
@@ -50,27 +50,27 @@ public sealed class FirstGetVerb
         return 0;
     }
 
-    private static NatsConnection Connect(ServerUrl server, DateTime start, TimeSpan patience)
+    private static NatsConnection Connect(ServerUrl server, DateTime start, TimeSpan timeLimit)
     {
         while (true)
         {
             try
             {
-                return NatsConnection.Open(server, "load-first-get", patience);
+                return NatsConnection.Open(server, "load-first-get", timeLimit);
             }
             catch (LoadException)
             {
-                GiveUpAfter(start, patience);
+                GiveUpAfter(start, timeLimit);
                 Thread.Sleep(Pause);
             }
         }
     }
 
-    private static void GiveUpAfter(DateTime start, TimeSpan patience)
+    private static void GiveUpAfter(DateTime start, TimeSpan timeLimit)
     {
-        if (DateTime.Now - start > patience)
+        if (DateTime.Now - start > timeLimit)
         {
-            throw new LoadException($"The server had no value after {patience.TotalSeconds:0.#} s.");
+            throw new LoadException($"The server had no value after {timeLimit.TotalSeconds:0.#} s.");
         }
     }
 }

@@ -15,7 +15,7 @@ public sealed class FirstRequestsVerb
     private const int Rounds = 10;
     private const string Payload = "first";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly Option<string> _server = new("--server") { Description = "Server that is ready", DefaultValueFactory = _ => "nats://127.0.0.1:4222" };
     private readonly Option<string?> _cluster = new("--cluster-id") { Description = "Also time NATS Streaming's requests, with this cluster id" };
@@ -37,7 +37,7 @@ public sealed class FirstRequestsVerb
     private int Execute(ParseResult parse)
     {
         var server = ServerUrl.Parse(parse.GetRequiredValue(_server));
-        using var connection = NatsConnection.Open(server, "load-first-requests", Patience);
+        using var connection = NatsConnection.Open(server, "load-first-requests", Timeout);
         connection.Subscribe(_inbox);
 
         // A message to itself compiles this tool's own code, which would otherwise count for the first request.
@@ -82,7 +82,7 @@ public sealed class FirstRequestsVerb
         Measure(connection, "STAN connect",
             name => ($"_STAN.discover.{cluster}", new ProtobufWriter().Field(1, name).Field(2, UniqueName.Inbox()).ToArray()),
             static answer => StanSubjects.Parse(answer));
-        using var other = NatsConnection.Open(server, "load-first-requests", Patience);
+        using var other = NatsConnection.Open(server, "load-first-requests", Timeout);
         var session = StanSession.Open(other, cluster, "first");
         Measure(connection, "STAN publish to a new channel",
             name => (session.PublishSubject(name), new StanPublish(session, name, Encoding.UTF8.GetBytes(name), Encoding.UTF8.GetBytes(Payload)).Bytes),

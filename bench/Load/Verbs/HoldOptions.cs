@@ -38,5 +38,5 @@ public sealed class HoldOptions(int count)
 
     public TimeSpan BindHold(ParseResult parse) => TimeSpan.FromSeconds(parse.GetValue(_hold));
 
-    public TimeSpan BindPatience(ParseResult parse) => TimeSpan.FromSeconds(parse.GetValue(_timeout));
+    public TimeSpan BindTimeout(ParseResult parse) => TimeSpan.FromSeconds(parse.GetValue(_timeout));
 }

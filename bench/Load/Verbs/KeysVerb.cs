@@ -36,11 +36,11 @@ public sealed class KeysVerb
         var memory = new MemoryLog(_options.BindProcesses(parse));
         memory.Print("before");
         var count = parse.GetValue(_options.Count);
-        using var crew = new Crew(_options.BindServer(parse), _options.BindPatience(parse));
+        using var crew = new Crew(_options.BindServer(parse), _options.BindTimeout(parse));
         var bucket = new KeyValueBucket(crew, new KeySpread(count), "file", replicas: 1, name);
         var workload = new Workload(
             count + parse.GetValue(_updates), Duration: null, Math.Max(Stamp.Size, parse.GetValue(_size)), Publishers: 1, Subscribers: 0,
-            OutputBuffer.DefaultBatchBytes, _options.BindPatience(parse));
+            OutputBuffer.DefaultBatchBytes, _options.BindTimeout(parse));
         LogReplayScenario.Fill(crew, bucket, workload, parse.GetValue(_window), new ProgressLine(isQuiet: false));
         memory.Print($"{count:N0} keys, {workload.Messages:N0} values");
         Thread.Sleep(_options.BindHold(parse));

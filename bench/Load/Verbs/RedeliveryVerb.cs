@@ -29,7 +29,7 @@ public sealed class RedeliveryVerb
     {
         var (count, ackWait) = (parse.GetValue(_options.Count), TimeSpan.FromSeconds(parse.GetValue(_ackWait)));
         var channel = parse.GetRequiredValue(_options.Stan.Channel);
-        using var connection = NatsConnection.Open(_options.BindServer(parse), "load-redelivery", _options.BindPatience(parse));
+        using var connection = NatsConnection.Open(_options.BindServer(parse), "load-redelivery", _options.BindTimeout(parse));
         var session = StanSession.Open(connection, parse.GetRequiredValue(_options.Stan.ClusterId), "redelivery");
         for (var i = 0; i < count; i++)
         {

@@ -13,7 +13,7 @@ public sealed class StreamsVerb
     private const int PageSize = 256;
     private const int Lists = 5;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly Option<string> _server = new("--server") { Description = "Server with JetStream", DefaultValueFactory = _ => "nats://127.0.0.1:4222" };
     private readonly Option<int> _count = new("--count", "-n") { Description = "Streams", DefaultValueFactory = _ => 1000 };
@@ -39,7 +39,7 @@ public sealed class StreamsVerb
             throw new LoadException("--count and --window must be at least 1.");
         }
 
-        using var connection = NatsConnection.Open(ServerUrl.Parse(parse.GetRequiredValue(_server)), "load-streams", Patience);
+        using var connection = NatsConnection.Open(ServerUrl.Parse(parse.GetRequiredValue(_server)), "load-streams", Timeout);
         connection.Subscribe(_inbox);
         var prefix = "load-" + UniqueName.Token();
         string[] names = [.. Enumerable.Range(0, count).Select(index => $"{prefix}-{index}")];

@@ -50,7 +50,7 @@ public sealed class LateOrdersTests
         await ChangeAsync(bayou, worker);
         var client = JsonElement.Parse(await bayou.AdministerAsync("client list app --json")).GetProperty("clients")[0];
         await bayou.AdministerAsync($"client close {client.GetProperty("server_id")}:{client.GetProperty("cid")}");
-        await worker.Closed.WaitAsync(Patience.Long, TestContext.Current.CancellationToken);
+        await worker.Closed.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken);
     }
 
     [Fact]
@@ -92,6 +92,6 @@ public sealed class LateOrdersTests
         var (inbox, message) = (UniqueName.Next("inbox"), new TaskCompletionSource<NatsMessage>(TaskCreationOptions.RunContinuationsAsynchronously));
         worker.Subscribe(inbox, one => message.TrySetResult(one));
         worker.Publish("$JS.API.CONSUMER.MSG.NEXT.ORDERS.billing", "1"u8, inbox);
-        return await message.Task.WaitAsync(Patience.Long, TestContext.Current.CancellationToken);
+        return await message.Task.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken);
     }
 }

@@ -29,7 +29,7 @@ public sealed class RepairTests
         await StreamApi.CreateAsync(connection, "BIG", replicas: 3);
         for (var i = 0; i < BigMessages; i++)
         {
-            await connection.RequestAsync("BIG", RandomNumberGenerator.GetBytes(512 << 10), Patience.Long);
+            await connection.RequestAsync("BIG", RandomNumberGenerator.GetBytes(512 << 10), Timeouts.Long);
         }
 
         await b.KillAsync();
@@ -51,19 +51,19 @@ public sealed class RepairTests
 
         c.Begin();
         Assert.True(await c.ExitAsync() == 0, c.Log);
-        Assert.Equal(1, JsonElement.Parse((await connection.RequestAsync("ON_C", [], Patience.Long)).Payload).GetProperty("seq").GetInt32());
+        Assert.Equal(1, JsonElement.Parse((await connection.RequestAsync("ON_C", [], Timeouts.Long)).Payload).GetProperty("seq").GetInt32());
     }
 
     /// <summary>A request that takes longer than two seconds is sent again, so only a server that never answers in time fails this.</summary>
     private static async Task AssertAbsentAsync(NatsConnection connection)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         foreach (var request in (string[])["STREAM.INFO.ON_B", "CONSUMER.LIST.TWO"])
         {
             JsonDocument? answer;
             while ((answer = await StreamApi.TryAskAsync(connection, request, request: null)) is null)
             {
-                await Task.Delay(100, patience.Token);
+                await Task.Delay(100, timeout.Token);
             }
 
             using (answer)
@@ -84,7 +84,7 @@ public sealed class RepairTests
     {
         var stream = new { name, num_replicas = replicas, placement = new { tags = new[] { tag } } };
         using var _ = await StreamApi.AskAsync(connection, "STREAM.CREATE." + name, stream);
-        await connection.RequestAsync(name, "first"u8.ToArray(), Patience.Long);
+        await connection.RequestAsync(name, "first"u8.ToArray(), Timeouts.Long);
     }
 
     private static async Task<int> CountAsync(NatsConnection connection, string stream)

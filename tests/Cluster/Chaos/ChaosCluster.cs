@@ -14,7 +14,7 @@ internal sealed class ChaosCluster : IAsyncDisposable
     private const int RoutePort = 6222;
     private const int MonitoringPort = 8222;
     private static readonly TimeSpan AdministrationPause = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan StartBudget = 3 * Patience.Long;
+    private static readonly TimeSpan StartBudget = 3 * Timeouts.Long;
     private const long DiskBytes = 1200L << 20;
 
     private readonly TemporaryDirectory _directory = new();

@@ -33,7 +33,7 @@ internal sealed class ChaosPublisher(IChaosPublisher session, ChaosHistory histo
     /// <summary>Publishes until one message is acknowledged; its payload, or null if that takes too long.</summary>
     public async Task<byte[]?> PublishOneAsync()
     {
-        for (var end = history.Now + Patience.Long; history.Now < end;)
+        for (var end = history.Now + Timeouts.Long; history.Now < end;)
         {
             BeginConnection();
             (var answers, var payloads) = Publish(1);

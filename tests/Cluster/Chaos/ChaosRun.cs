@@ -19,7 +19,7 @@ internal sealed class ChaosRun(IChaosTarget target, Fault fault, TimeSpan durati
 
     /// <summary>History that waits for late messages: one that is held up in a stopped process or network arrives once that continues.</summary>
     private readonly ChaosHistory _history = new(
-        duration, arriveWithin: fault.IsSudden ? ChaosStreams.AckWait : Patience.Long, mayOvertake: fault.Name == Fault.Busy);
+        duration, arriveWithin: fault.IsSudden ? ChaosStreams.AckWait : Timeouts.Long, mayOvertake: fault.Name == Fault.Busy);
 
     private readonly Random _random = new(seed);
     private readonly List<ChaosPublisher> _publishers = [];

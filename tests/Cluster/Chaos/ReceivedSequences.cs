@@ -28,8 +28,8 @@ internal sealed class ReceivedSequences
     /// <summary>Waits until no sequence is missing up to this one, or for a limited time: the checker says then what is missing.</summary>
     public async Task ReachAsync(ulong last)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
-        while (!IsCompleteTo(last) && !patience.IsCancellationRequested)
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
+        while (!IsCompleteTo(last) && !timeout.IsCancellationRequested)
         {
             await Task.Delay(100);
         }

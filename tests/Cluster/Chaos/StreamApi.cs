@@ -38,7 +38,7 @@ internal static class StreamApi
     /// <summary>Repeats a request until the answer is no error: after a start it takes a while until there is a leader.</summary>
     public static async Task<JsonDocument> AskAsync(NatsConnection connection, string subject, object? request)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
             if (await TryAskAsync(connection, subject, request) is { } answer)
@@ -51,7 +51,7 @@ internal static class StreamApi
                 answer.Dispose();
             }
 
-            await Task.Delay(Pause, patience.Token);
+            await Task.Delay(Pause, timeout.Token);
         }
     }
 

@@ -46,10 +46,10 @@ internal sealed class StreamPublisher : IChaosPublisher
     }
 
     /// <summary>Publishes one message with headers; returns its sequence or the number of the error, or null if the outcome is unknown.</summary>
-    public async Task<(ulong Sequence, int Error)?> PublishAsync(string subject, string headers, byte[] payload, TimeSpan patience)
+    public async Task<(ulong Sequence, int Error)?> PublishAsync(string subject, string headers, byte[] payload, TimeSpan timeout)
     {
         _connection.Send(Encode(subject, headers, payload, out var answer));
-        return await Task.WhenAny(answer, Task.Delay(patience)) == answer ? Read(await answer) : null;
+        return await Task.WhenAny(answer, Task.Delay(timeout)) == answer ? Read(await answer) : null;
     }
 
     public void Drop() => _connection.Drop();

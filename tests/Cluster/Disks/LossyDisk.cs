@@ -107,7 +107,7 @@ internal sealed class LossyDisk : IAsyncDisposable
     {
         await DetachAsync();
         await Programs.RunAsync(["umount", DeviceFile("")]);
-        await _program.WaitForExitAsync().WaitAsync(Patience.Long);
+        await _program.WaitForExitAsync().WaitAsync(Timeouts.Long);
         _program.Dispose();
     }
 

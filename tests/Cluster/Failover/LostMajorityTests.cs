@@ -91,7 +91,7 @@ public sealed class LostMajorityTests(ThreeNodes nodes, ITestOutputHelper output
         var begun = Stopwatch.GetTimestamp();
         while (!isWanted(await connection.RequestAsync(StanClient.Discover, [])))
         {
-            Assert.InRange(Stopwatch.GetElapsedTime(begun), TimeSpan.Zero, Patience.Long);
+            Assert.InRange(Stopwatch.GetElapsedTime(begun), TimeSpan.Zero, Timeouts.Long);
         }
     }
 
@@ -102,7 +102,7 @@ public sealed class LostMajorityTests(ThreeNodes nodes, ITestOutputHelper output
         for (var error = await request(); error.Length > 0; error = await request())
         {
             Assert.Equal(LeadershipLost, error);
-            Assert.InRange(Stopwatch.GetElapsedTime(begun), TimeSpan.Zero, Patience.Long);
+            Assert.InRange(Stopwatch.GetElapsedTime(begun), TimeSpan.Zero, Timeouts.Long);
         }
     }
 }

@@ -31,11 +31,11 @@ internal sealed record Outage(IReadOnlyList<TimeSpan> Led, IReadOnlyList<TimeSpa
 
         async Task<TimeSpan> PublishAsync(string channel)
         {
-            var answer = await client.SendAsync(client.NewMessage(channel, "again"u8)).WaitAsync(Patience.Long);
+            var answer = await client.SendAsync(client.NewMessage(channel, "again"u8)).WaitAsync(Timeouts.Long);
             while (answer.Error.Length > 0)
             {
                 Interlocked.Increment(ref refused);
-                answer = await client.SendAsync(client.NewMessage(channel, "again"u8)).WaitAsync(Patience.Long);
+                answer = await client.SendAsync(client.NewMessage(channel, "again"u8)).WaitAsync(Timeouts.Long);
             }
 
             return Stopwatch.GetElapsedTime(begun);

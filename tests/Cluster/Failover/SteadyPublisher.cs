@@ -53,7 +53,7 @@ internal sealed class SteadyPublisher : IAsyncDisposable
             _awaited = (since, acknowledged);
         }
 
-        return acknowledged.Task.WaitAsync(Patience.Long);
+        return acknowledged.Task.WaitAsync(Timeouts.Long);
     }
 
     /// <summary>Stops publishing; every publish must be answered.</summary>
@@ -61,7 +61,7 @@ internal sealed class SteadyPublisher : IAsyncDisposable
     {
         await _stopping.CancelAsync();
         await _publishing;
-        await Task.WhenAll(_publishes).WaitAsync(Patience.Long);
+        await Task.WhenAll(_publishes).WaitAsync(Timeouts.Long);
     }
 
     public async ValueTask DisposeAsync()

@@ -122,10 +122,10 @@ public sealed class StreamCopyTests(ThreeNodes nodes)
 
     private async Task UntilAsync(NatsConnection connection, int lastSequence)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while ((await AskAsync(connection, "INFO." + _copy)).GetProperty("state").GetProperty("last_seq").GetInt32() < lastSequence)
         {
-            await Task.Delay(20, patience.Token);
+            await Task.Delay(20, timeout.Token);
         }
     }
 }

@@ -25,9 +25,9 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
         await UntilAsync(connection, current: 2);
 
         // The leadership may move between two questions, so all servers are asked again until they agree.
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         var leaders = new HashSet<string>(StringComparer.Ordinal);
-        while (leaders.Count != 1 && !patience.IsCancellationRequested)
+        while (leaders.Count != 1 && !timeout.IsCancellationRequested)
         {
             leaders.Clear();
             foreach (var node in cluster.Nodes)
@@ -68,7 +68,7 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
         await StreamApi.CreateAsync(connection, _stream, replicas: 1);
         for (var i = 0; i < Messages; i++)
         {
-            await connection.RequestAsync(_stream, Encoding.ASCII.GetBytes($"{i}"), Patience.Long);
+            await connection.RequestAsync(_stream, Encoding.ASCII.GetBytes($"{i}"), Timeouts.Long);
         }
 
         var (first, followers) = await InspectAsync(connection);
@@ -105,7 +105,7 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
         // The new replicas get the first messages as files, and the rest through the log.
         for (var i = 1; i <= Messages; i++)
         {
-            await connection.RequestAsync(_stream, PayloadOf(i), Patience.Long);
+            await connection.RequestAsync(_stream, PayloadOf(i), Timeouts.Long);
             if (i == Messages - 10)
             {
                 await UpdateAsync(connection, replicas: 3, compression: "s2");
@@ -141,11 +141,11 @@ public sealed class StreamReplicasTests(ThreeNodes nodes)
     /// <summary>Waits until so many followers have everything, and there are no others.</summary>
     private async Task UntilAsync(NatsConnection connection, int current)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while ((await InspectAsync(connection)).Followers is var followers
             && !(followers.Count == current && followers.TrueForAll(static follower => follower.GetProperty("current").GetBoolean())))
         {
-            await Task.Delay(100, patience.Token);
+            await Task.Delay(100, timeout.Token);
         }
     }
 

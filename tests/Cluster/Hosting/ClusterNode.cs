@@ -49,7 +49,7 @@ public sealed class ClusterNode(string name, IPEndPoint endpoint, ServerLaunch l
         Begin(wrapper);
     }
 
-    public Task ReadyAsync(TimeSpan? patience = null) => Process.ReadyAsync(patience);
+    public Task ReadyAsync(TimeSpan? timeout = null) => Process.ReadyAsync(timeout);
 
     public async Task StartAsync()
     {

@@ -86,7 +86,7 @@ public sealed class ServerCluster : IAsyncDisposable
         }
 
         // The servers share the processors.
-        await Task.WhenAll(Nodes.Select(node => node.ReadyAsync(Nodes.Count * Patience.Long)));
+        await Task.WhenAll(Nodes.Select(node => node.ReadyAsync(Nodes.Count * Timeouts.Long)));
     }
 
     /// <summary>Connects to one of the given nodes, and to the next of them when that one is gone.</summary>

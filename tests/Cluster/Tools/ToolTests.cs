@@ -64,7 +64,7 @@ public sealed class ToolTests
         var theirs = FieldsOf(await File.ReadAllTextAsync(Path.Combine(folder, "fields.txt"), TestContext.Current.CancellationToken));
         Assert.True(theirs.Count > 1000, $"{theirs.Count} fields");
         Assert.Equal("", string.Join('\n', theirs.Except(ours).Where(static field =>
-            !Array.Exists(Missing, known => Regex.IsMatch(field, known.Pattern, RegexOptions.ExplicitCapture, Patience.Long)))));
+            !Array.Exists(Missing, known => Regex.IsMatch(field, known.Pattern, RegexOptions.ExplicitCapture, Timeouts.Long)))));
 
         static List<string> FieldsOf(string text) =>
             [.. text.Split('\n').Select(static line => line.Split(' ')).SelectMany(static words => words.Skip(1).Select(field => $"{words[0]} {field}"))];
@@ -152,7 +152,7 @@ public sealed class ToolTests
     /// <summary>Waits until the stream has a wanted leader and no other replica, and returns that leader.</summary>
     private static async Task<string> SettleAsync(NatsConnection app, Predicate<string> isWanted)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
             using var info = await StreamApi.AskAsync(app, "STREAM.INFO.S", request: null);
@@ -162,7 +162,7 @@ public sealed class ToolTests
                 return leader.GetString()!;
             }
 
-            await Task.Delay(100, patience.Token);
+            await Task.Delay(100, timeout.Token);
         }
     }
 

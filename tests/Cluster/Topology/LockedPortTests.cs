@@ -51,7 +51,7 @@ public sealed class LockedPortTests
         await socket.SendAsync(said, Cancellation);
         try
         {
-            return await socket.ReceiveAsync(new byte[1], Cancellation).AsTask().WaitAsync(Patience.Long, Cancellation);
+            return await socket.ReceiveAsync(new byte[1], Cancellation).AsTask().WaitAsync(Timeouts.Long, Cancellation);
         }
         catch (SocketException exception) when (exception.SocketErrorCode == SocketError.ConnectionReset)
         {

@@ -172,18 +172,18 @@ public sealed class RouteFormationTests : IAsyncDisposable
         using var client = new TcpClient();
         await client.ConnectAsync(IPAddress.Loopback, port);
         await client.GetStream().WriteAsync((byte[])[.. "BYP\0"u8, .. Guid.NewGuid().ToByteArray()]);
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         using var reader = new StreamReader(client.GetStream());
-        Assert.Matches(@"^(INFO [^\n]*\n)?\z", await reader.ReadToEndAsync(patience.Token));
+        Assert.Matches(@"^(INFO [^\n]*\n)?\z", await reader.ReadToEndAsync(timeout.Token));
     }
 
     private static async Task UntilCurrentAsync(NatsConnection connection, string stream, int followers = 2)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while ((await connection.AskJetStreamAsync("STREAM.INFO." + stream)).GetProperty("cluster").GetProperty("replicas").EnumerateArray()
             .Count(static replica => replica.GetProperty("current").GetBoolean()) < followers)
         {
-            await Task.Delay(100, patience.Token);
+            await Task.Delay(100, timeout.Token);
         }
     }
 

@@ -58,10 +58,10 @@ internal sealed class UpgradeLoad : IAsyncDisposable
     {
         foreach (var session in _sessions)
         {
-            using var patience = new CancellationTokenSource(Patience.Long);
+            using var timeout = new CancellationTokenSource(Timeouts.Long);
             while (!await IsKnownAsync(session))
             {
-                patience.Token.ThrowIfCancellationRequested();
+                timeout.Token.ThrowIfCancellationRequested();
             }
 
             await session.PublishAsync("progress", "goes on");

@@ -17,12 +17,12 @@ namespace Bayou.ClusterTests.WalkThrough;
 internal sealed class BucketProgram(INatsKVStore keys, INatsObjStore files)
 {
     /// <summary>Timeout of one request; a request that is still unanswered by then is sent again.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>A watcher whose server has died notices that after two heartbeats of five seconds.</summary>
-    private static readonly TimeSpan WatchersPatience = TimeSpan.FromSeconds(50);
+    private static readonly TimeSpan WatchersTimeout = TimeSpan.FromSeconds(50);
 
     private readonly byte[] _content = [.. Enumerable.Range(0, 300_000).Select(static i => (byte)(i * 7 >> 2))];
     private readonly ConcurrentDictionary<string, bool> _storedFiles = [];
@@ -205,7 +205,7 @@ internal sealed class BucketProgram(INatsKVStore keys, INatsObjStore files)
 
             return all;
         });
-        using var deadline = new CancellationTokenSource(WatchersPatience);
+        using var deadline = new CancellationTokenSource(WatchersTimeout);
         while (true)
         {
             string[] wrong =
@@ -242,7 +242,7 @@ internal sealed class BucketProgram(INatsKVStore keys, INatsObjStore files)
     {
         while (true)
         {
-            using var deadline = new CancellationTokenSource(Patience);
+            using var deadline = new CancellationTokenSource(TimeLimit);
             try
             {
                 return await action(deadline.Token);

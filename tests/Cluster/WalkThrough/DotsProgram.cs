@@ -42,7 +42,7 @@ internal sealed class DotsProgram : IAsyncDisposable
             milestone = _milestone.Task;
         }
 
-        var first = await Task.WhenAny(milestone, _report.Task).WaitAsync(Patience.Long);
+        var first = await Task.WhenAny(milestone, _report.Task).WaitAsync(Timeouts.Long);
         await first;
         if (first != milestone)
         {
@@ -55,7 +55,7 @@ internal sealed class DotsProgram : IAsyncDisposable
     {
         await _process.StandardInput.WriteLineAsync("stop");
         await _process.StandardInput.FlushAsync();
-        return await _report.Task.WaitAsync(2 * Patience.Long);
+        return await _report.Task.WaitAsync(2 * Timeouts.Long);
     }
 
     public async ValueTask DisposeAsync()

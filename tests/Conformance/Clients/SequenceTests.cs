@@ -19,7 +19,7 @@ public sealed class SequenceTests(StreamingServer server, ITestOutputHelper outp
         using var directory = new TemporaryDirectory();
         await using var other = await OracleServer.StartAsync(new GatewayOptions(), $"jetstream {{ store_dir: \"{directory.Path}\" }}\n");
         var (exitCode, report) = await Programs.TryAsync(
-            ["node", "Sequences/compare.mjs", Seeds, $"{(await server.GetAsync()).Port}", $"{other.Port}"], NodePackages.Folder, 4 * Patience.Long);
+            ["node", "Sequences/compare.mjs", Seeds, $"{(await server.GetAsync()).Port}", $"{other.Port}"], NodePackages.Folder, 4 * Timeouts.Long);
         output.WriteLine(report);
         Assert.True(exitCode == 0, report);
     }

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import stan from "node-nats-streaming";
 import nuid from "nuid";
 import { close, publish, subscribe } from "./stan.mjs";
-import { once, patience, range, run, silence, soon, unique } from "./support.mjs";
+import { once, timeLimit, range, run, silence, soon, unique } from "./support.mjs";
 
 async function connect(port, id = unique("node")) {
-  const client = stan.connect("test-cluster", id, { url: `nats://127.0.0.1:${port}`, stanPingInterval: 1_000, connectTimeout: patience });
+  const client = stan.connect("test-cluster", id, { url: `nats://127.0.0.1:${port}`, stanPingInterval: 1_000, connectTimeout: timeLimit });
   await once(client, "connect");
   return client;
 }

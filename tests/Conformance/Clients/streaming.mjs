@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import stan from "node-nats-streaming";
 import { close, publish, subscribe } from "./stan.mjs";
-import { Collector, once, patience, range, run, silence, soon, unique } from "./support.mjs";
+import { Collector, once, timeLimit, range, run, silence, soon, unique } from "./support.mjs";
 
 async function open(port, id = unique("node")) {
-  const client = stan.connect("test-cluster", id, { url: `nats://127.0.0.1:${port}`, connectTimeout: patience });
+  const client = stan.connect("test-cluster", id, { url: `nats://127.0.0.1:${port}`, connectTimeout: timeLimit });
   client.on("error", (error) => { throw error; });
   await once(client, "connect");
   return client;
@@ -156,7 +156,7 @@ await run({
   async refuses_a_second_client_of_the_same_id(port) {
     const id = unique("node");
     const first = await open(port, id);
-    const second = stan.connect("test-cluster", id, { url: `nats://127.0.0.1:${port}`, connectTimeout: patience });
+    const second = stan.connect("test-cluster", id, { url: `nats://127.0.0.1:${port}`, connectTimeout: timeLimit });
     const error = await once(second, "error");
     assert.match(String(error), /stan: clientID already registered/);
     await close(first);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 
-export const patience = 60_000;
+export const timeLimit = 60_000;
 
 /** A name that no other run uses. */
 export const unique = (prefix) => `${prefix}-${randomBytes(6).toString("hex")}`;
@@ -11,7 +11,7 @@ export const unique = (prefix) => `${prefix}-${randomBytes(6).toString("hex")}`;
 export function soon(promise, what) {
   let timer;
   const deadline = new Promise((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`${what} did not happen in time`)), patience);
+    timer = setTimeout(() => reject(new Error(`${what} did not happen in time`)), timeLimit);
   });
   return Promise.race([promise, deadline]).finally(() => clearTimeout(timer));
 }

@@ -6,13 +6,13 @@ import { Objm } from "@nats-io/obj";
 import { connect } from "@nats-io/transport-node";
 import stan from "node-nats-streaming";
 import { close, publish, subscribe } from "./stan.mjs";
-import { once, patience, range, run } from "./support.mjs";
+import { once, timeLimit, range, run } from "./support.mjs";
 
 const replicas = Number(process.env.BAYOU_REPLICAS ?? 1);
 
 /** Has both do the same, side by side, over a connection for each protocol. */
 const both = (port, act) => Promise.all(["east", "west"].map(async (user) => {
-  const client = stan.connect("test-cluster", "client", { url: `nats://127.0.0.1:${port}`, user, pass: "p", connectTimeout: patience });
+  const client = stan.connect("test-cluster", "client", { url: `nats://127.0.0.1:${port}`, user, pass: "p", connectTimeout: timeLimit });
   client.on("error", (error) => { throw error; });
   await once(client, "connect");
   const nc = await connect({ port, user, pass: "p" });
@@ -28,7 +28,7 @@ async function fetch(js, count) {
   const messages = [];
   const consumer = await js.consumers.get("ORDERS", "worker");
   // A request for messages ends early when another server takes the lead.
-  for (const end = Date.now() + patience; messages.length < count && Date.now() < end;) {
+  for (const end = Date.now() + timeLimit; messages.length < count && Date.now() < end;) {
     for await (const message of await consumer.fetch({ max_messages: count - messages.length, expires: 5_000 })) {
       messages.push([message.seq, message.string()]);
       await message.ackAck();
@@ -78,7 +78,7 @@ await run({
     const message = await (await js.consumers.get("parcels", "worker")).next({ expires: 5_000 });
     assert.deepEqual([message.subject, message.seq], ["parcels", 1]);
     await jsm.streams.add({ name: "COPY", num_replicas: replicas, sources: [{ name: "parcels", filter_subject: "parcels" }] });
-    for (const end = Date.now() + patience; (await jsm.streams.info("COPY")).state.messages < 4;) assert.ok(Date.now() < end, "COPY lacks messages");
+    for (const end = Date.now() + timeLimit; (await jsm.streams.info("COPY")).state.messages < 4;) assert.ok(Date.now() < end, "COPY lacks messages");
   }),
 
   lend: async (port) => {

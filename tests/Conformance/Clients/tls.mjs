@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as nats from "nats";
 import stan from "node-nats-streaming";
 import { close, publish, subscribe } from "./stan.mjs";
-import { once, patience, range, run, unique } from "./support.mjs";
+import { once, timeLimit, range, run, unique } from "./support.mjs";
 
 const file = (name) => join(process.env.BAYOU_CERTIFICATES, `${name}.pem`);
 
@@ -34,7 +34,7 @@ await run({
 
   async streams_over_tls(port) {
     const tls = { ca: [readFileSync(file("ca"))], cert: readFileSync(file("client")), key: readFileSync(file("client-key")) };
-    const client = stan.connect("test-cluster", unique("node"), { url: `nats://127.0.0.1:${port}`, tls, connectTimeout: patience });
+    const client = stan.connect("test-cluster", unique("node"), { url: `nats://127.0.0.1:${port}`, tls, connectTimeout: timeLimit });
     await once(client, "connect");
     const channel = unique("tls");
     for (const number of range(1, 100)) await publish(client, channel, `${number}`);

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import * as nats from "nats";
 import stan from "node-nats-streaming";
 import { close, publish, subscribe as subscribeWith } from "./stan.mjs";
-import { Collector, once, patience, range, run, silence, unique } from "./support.mjs";
+import { Collector, once, timeLimit, range, run, silence, unique } from "./support.mjs";
 
 const decoder = new TextDecoder();
 
@@ -33,7 +33,7 @@ function collect(subscription) {
 }
 
 const connect = (port, user, id) =>
-  stan.connect("test-cluster", id, { url: `nats://127.0.0.1:${port}`, user, pass: "p", stanPingInterval: 1_000, connectTimeout: patience });
+  stan.connect("test-cluster", id, { url: `nats://127.0.0.1:${port}`, user, pass: "p", stanPingInterval: 1_000, connectTimeout: timeLimit });
 
 async function session(port, user, id = unique("node")) {
   const client = connect(port, user, id);
@@ -61,7 +61,7 @@ await run({
     await connection.close();
     const client = stan.connect("test-cluster", unique("node"), {
       url: `nats://127.0.0.1:${port}`, nkey: pair.getPublicKey(), nonceSigner: (nonce) => Buffer.from(pair.sign(nonce)),
-      connectTimeout: patience,
+      connectTimeout: timeLimit,
     });
     await once(client, "connect");
     await publish(client, unique("key"), "x");

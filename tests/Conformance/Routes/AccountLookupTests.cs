@@ -66,10 +66,10 @@ public sealed class AccountLookupTests : IDisposable
     /// <summary>Logs in once the servers have a route.</summary>
     private async Task<RawClient> LogInAsync(TestServer server, TestUserKey? account = null)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
-            patience.Token.ThrowIfCancellationRequested();
+            timeout.Token.ThrowIfCancellationRequested();
             var client = await server.ConnectAsync();
             var (jwt, signature) = (_operator.SignUser(_user, signer: account), _user.Sign(NKeyTests.NonceOf(client.Info)));
             await client.SendAsync($"CONNECT {{\"verbose\":false,\"pedantic\":false,\"jwt\":\"{jwt}\",\"sig\":\"{signature}\"}}\r\nPING\r\n");

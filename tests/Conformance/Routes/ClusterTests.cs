@@ -187,7 +187,7 @@ public sealed class ClusterTests
         for (var i = 0; i < questions; i++)
         {
             Assert.True((await requester.RequestAsync("service", "x"u8)).IsNoResponders);
-            await Task.Delay(Patience.Silence / 10);
+            await Task.Delay(Timeouts.Silence / 10);
         }
     }
 

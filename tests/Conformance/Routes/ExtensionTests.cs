@@ -101,7 +101,7 @@ public sealed class ExtensionTests
 
         public void OnPeerLost(RoutePeer peer) => _calls.Writer.TryWrite("lost");
 
-        public async Task<string> NextAsync() => await _calls.Reader.ReadAsync().AsTask().WaitAsync(Patience.Long);
+        public async Task<string> NextAsync() => await _calls.Reader.ReadAsync().AsTask().WaitAsync(Timeouts.Long);
     }
 
     private sealed class Echo(InternalPublisher publisher) : IInternalSubscriber

@@ -24,7 +24,7 @@ public sealed class ForeignClientsTests : IAsyncLifetime
     private const string Turn = "answers the streaming clients of foreign servers: True";
 
     private static readonly TimeSpan AckWait = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan PatienceOfClients = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(3);
 
     private readonly TemporaryDirectory _directory = new();
     private readonly List<ServerProcess> _servers = [];
@@ -92,13 +92,13 @@ public sealed class ForeignClientsTests : IAsyncLifetime
 
         var half = new TaskCompletionSource();
         var publishing = Task.WhenAll(publishers.Select((client, place) => PublishAsync(client, place * CountOfEach, half)));
-        await half.Task.WaitAsync(Patience.Long);
+        await half.Task.WaitAsync(Timeouts.Long);
         await answering.KillAsync();
 
         // Messages on their way to the lost server come again, until their acks have arrived.
         var received = new HashSet<string>();
         var deliveries = 0;
-        while (await subscription.NextOrNullAsync(received.Count < 2 * CountOfEach ? Patience.Long : 3 * AckWait) is { } message)
+        while (await subscription.NextOrNullAsync(received.Count < 2 * CountOfEach ? Timeouts.Long : 3 * AckWait) is { } message)
         {
             subscription.Ack(message);
             received.Add(message.Data.ToStringUtf8());
@@ -131,7 +131,7 @@ public sealed class ForeignClientsTests : IAsyncLifetime
         {
             try
             {
-                if ((await client.SendAsync(message).WaitAsync(PatienceOfClients)).Error.Length == 0)
+                if ((await client.SendAsync(message).WaitAsync(ClientTimeout)).Error.Length == 0)
                 {
                     return;
                 }
@@ -146,10 +146,10 @@ public sealed class ForeignClientsTests : IAsyncLifetime
     /// <summary>Connects as soon as a server of the cluster answers there.</summary>
     private static async Task<StanClient> ConnectAsync(NatsConnection nats)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while ((await nats.RequestAsync(StanClient.Discover, "x"u8)).IsNoResponders)
         {
-            await Task.Delay(Patience.Silence / 40, patience.Token);
+            await Task.Delay(Timeouts.Silence / 40, timeout.Token);
         }
 
         return await StanClient.ConnectAsync(nats);

@@ -49,7 +49,7 @@ public sealed class LameDuckTests
         // Timers go by a coarser clock than the one that this is measured with.
         Assert.InRange(times[0], Quick.LameDuckGracePeriod - TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(10));
         Assert.True(times[^1] - times[0] > TimeSpan.FromSeconds(0.3), "All were sent away at once.");
-        await stopping.Task.WaitAsync(Patience.Long);
+        await stopping.Task.WaitAsync(Timeouts.Long);
         foreach (var client in clients)
         {
             client.Dispose();
@@ -63,7 +63,7 @@ public sealed class LameDuckTests
         var stopping = new TaskCompletionSource();
         server.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(stopping.SetResult);
         server.Services.GetRequiredService<LameDuck>().Enter();
-        await stopping.Task.WaitAsync(Patience.Long);
+        await stopping.Task.WaitAsync(Timeouts.Long);
     }
 
     /// <summary>Clients of the other servers learn that they should not go there, and this server's clients where to go.</summary>

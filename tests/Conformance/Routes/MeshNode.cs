@@ -55,10 +55,10 @@ public sealed class MeshNode : IAsyncDisposable
     /// </summary>
     public async Task ReachAsync(MeshNode other)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (!await IsAnsweredAsync(other._echo))
         {
-            await Task.Delay(Pause, patience.Token);
+            await Task.Delay(Pause, timeout.Token);
         }
     }
 

@@ -43,10 +43,10 @@ public sealed class RemoteLatencyTests
         using var service = await LogInAsync(there, "a");
         await listener.RoundTripAsync("SUB slow 1\r\n");
         await service.RoundTripAsync("SUB svc 2\r\nSUB ready 3\r\n");
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (!(await service.RoundTripAsync()).Contains("MSG ready", StringComparison.Ordinal))
         {
-            patience.Token.ThrowIfCancellationRequested();
+            timeout.Token.ThrowIfCancellationRequested();
             await listener.RoundTripAsync("PUB ready 0\r\n\r\n");
         }
 

@@ -54,10 +54,10 @@ public sealed class RouteReloadTests
     /// <summary>Only a page tells how many routes there are.</summary>
     private static async Task ExpectRoutesAsync(ReloadingServer server, int count)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while ((await server.PageAsync("routez")).GetProperty("num_routes").GetInt32() != count)
         {
-            await Task.Delay(20, patience.Token);
+            await Task.Delay(20, timeout.Token);
         }
     }
 

@@ -28,10 +28,10 @@ public sealed partial class RouteTraceTests
         await using (oracle)
         {
             await RouteScript.PlayAsync(oracle, Steps);
-            using var patience = new CancellationTokenSource(Patience.Long);
+            using var timeout = new CancellationTokenSource(Timeouts.Long);
             while (!oracle.Log.Any(static line => line.Contains(Mark, StringComparison.Ordinal)))
             {
-                await Task.Delay(10, patience.Token);
+                await Task.Delay(10, timeout.Token);
             }
 
             expected = Normalise(oracle.Log.Where(static line => line.Contains("[TRC]", StringComparison.Ordinal)));

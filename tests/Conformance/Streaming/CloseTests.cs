@@ -51,7 +51,7 @@ public sealed class CloseTests(StreamingServer server) : StreamingTests(server)
         Task acknowledged = client.ExpectAck(last);
         client.Nats.Send(burst.ToArray());
         Assert.Empty((await closed.NextAsync()).Payload);
-        await acknowledged.WaitAsync(Patience.Long);
+        await acknowledged.WaitAsync(Timeouts.Long);
         Assert.All(client.Acks, static ack => Assert.Equal("", ack.Error));
 
         var reader = await NewClientAsync();

@@ -113,8 +113,8 @@ public sealed class ConnectTests(StreamingServer server) : StreamingTests(server
         var client = await NewClientAsync();
         var answer = await client.Nats.RequestAsync(client.Subjects.PingRequests, new Ping { ConnId = ByteString.CopyFromUtf8("ghost") }.ToByteArray());
         Assert.Equal("client has been replaced or is no longer registered", PingResponse.Parser.ParseFrom(answer.Payload).Error);
-        await Assert.ThrowsAsync<TimeoutException>(() => client.Nats.RequestAsync(client.Subjects.PingRequests, [], Patience.Silence));
-        await Assert.ThrowsAsync<TimeoutException>(() => client.Nats.RequestAsync(client.Subjects.PingRequests, [0xff, 0xff], Patience.Silence));
+        await Assert.ThrowsAsync<TimeoutException>(() => client.Nats.RequestAsync(client.Subjects.PingRequests, [], Timeouts.Silence));
+        await Assert.ThrowsAsync<TimeoutException>(() => client.Nats.RequestAsync(client.Subjects.PingRequests, [0xff, 0xff], Timeouts.Silence));
     }
 
     [Fact]

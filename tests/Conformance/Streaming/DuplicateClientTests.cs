@@ -100,7 +100,7 @@ public sealed class DuplicateClientTests(StreamingServer server) : StreamingTest
         {
             try
             {
-                isGone = (await connection.RequestAsync(inbox, [], Patience.Silence)).IsNoResponders;
+                isGone = (await connection.RequestAsync(inbox, [], Timeouts.Silence)).IsNoResponders;
             }
             catch (TimeoutException)
             {

@@ -24,7 +24,7 @@ public sealed class GivenUpTests(PolicyServer server)
         await advisories.NextAsync();
         await nats.RequestAsync(second.ReplyTo, "+ACK"u8);
 
-        Assert.Null(await inbox.NextOrNullAsync(Patience.Silence));
+        Assert.Null(await inbox.NextOrNullAsync(Timeouts.Silence));
         Assert.Equal(1, (await nats.AskJetStreamAsync("STREAM.INFO." + stream)).GetProperty("state").GetProperty("first_seq").GetInt32());
     }
 }

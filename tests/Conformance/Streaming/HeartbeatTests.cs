@@ -122,7 +122,7 @@ public sealed class HeartbeatTests(ImpatientServer server) : StreamingTests(serv
         var channel = NewChannel();
         while ((await client.TryPublishAsync(channel, "x"u8)).Error.Length == 0)
         {
-            Assert.True(watch.Elapsed < Patience.Long, "The client was never evicted.");
+            Assert.True(watch.Elapsed < Timeouts.Long, "The client was never evicted.");
             await Task.Delay(20);
         }
 

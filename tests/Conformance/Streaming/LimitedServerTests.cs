@@ -38,7 +38,7 @@ public sealed class LimitedServerTests
             }
 
             client.Nats.Send(burst.ToArray());
-            var errors = (await Task.WhenAll(answers).WaitAsync(Patience.Long)).Select(static ack => ack.Error);
+            var errors = (await Task.WhenAll(answers).WaitAsync(Timeouts.Long)).Select(static ack => ack.Error);
             Assert.Equal([.. Enumerable.Repeat("", 20), .. Enumerable.Repeat("too many channels", 10)], errors);
         });
     }

@@ -29,7 +29,7 @@ public sealed class MemoryStoreTests
             await server.KillAsync();
             await server.DisposeAsync();
             server = await server.StartAgainAsync();
-            await back.Task.WaitAsync(Patience.Long);
+            await back.Task.WaitAsync(Timeouts.Long);
             Assert.Equal("client has been replaced or is no longer registered", PingResponse.Parser.ParseFrom((await client.PingAsync()).Payload).Error);
             Assert.Equal("stan: invalid publish request", (await client.TryPublishAsync(channel, "late"u8)).Error);
 

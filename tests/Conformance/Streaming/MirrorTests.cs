@@ -153,16 +153,16 @@ public sealed class MirrorTests : IAsyncLifetime
     private static async Task WaitForLagAsync(ServerProcess copy, ulong last)
     {
         using var http = new HttpClient { BaseAddress = copy.Monitoring };
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
-            var page = JsonElement.Parse(await http.GetStringAsync("/bayou/mirror", patience.Token));
+            var page = JsonElement.Parse(await http.GetStringAsync("/bayou/mirror", timeout.Token));
             if (page.GetProperty("channels").EnumerateArray().Any(channel => channel.GetProperty("last_seq").GetUInt64() == last))
             {
                 return;
             }
 
-            await Task.Delay(100, patience.Token);
+            await Task.Delay(100, timeout.Token);
         }
     }
 

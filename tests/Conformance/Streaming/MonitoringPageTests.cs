@@ -209,7 +209,7 @@ public sealed class MonitoringPageTests(StreamingServer server) : StreamingTests
     private async Task WaitForPendingAsync(string channel, int expected)
     {
         // The page is a snapshot: when it changes is not an event that could be awaited.
-        using var deadline = new CancellationTokenSource(Patience.Long);
+        using var deadline = new CancellationTokenSource(Timeouts.Long);
         int pending;
         do
         {

@@ -84,10 +84,10 @@ public sealed class PartitionedServers : IAsyncLifetime
         var echo = UniqueName.Next("echo");
         to.Subscribe(echo, message => to.Publish(message.ReplyTo, "x"u8));
         await to.RoundTripAsync();
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while ((await from.RequestAsync(echo, "x"u8)).IsNoResponders)
         {
-            await Task.Delay(Patience.Silence / 40, patience.Token);
+            await Task.Delay(Timeouts.Silence / 40, timeout.Token);
         }
     }
 }

@@ -85,7 +85,7 @@ public sealed class PartitioningTests(PartitionedServers servers) : IClassFixtur
         var published =
             await client.TryPublishAsync("red", "x"u8, static message => (message.ClientId, message.ConnId) = ("ghost", ByteString.CopyFromUtf8("ghost")));
         Assert.Equal("stan: invalid publish request", published.Error);
-        Assert.InRange(watch.Elapsed, TimeSpan.FromSeconds(2), Patience.Long);
+        Assert.InRange(watch.Elapsed, TimeSpan.FromSeconds(2), Timeouts.Long);
     }
 
     [Fact]
@@ -142,5 +142,5 @@ public sealed class PartitioningTests(PartitionedServers servers) : IClassFixtur
             : [];
 
     private static async Task RequireSilenceAsync(NatsConnection nats, string subject, IMessage request) =>
-        await Assert.ThrowsAsync<TimeoutException>(() => nats.RequestAsync(subject, request.ToByteArray(), 2 * Patience.Silence));
+        await Assert.ThrowsAsync<TimeoutException>(() => nats.RequestAsync(subject, request.ToByteArray(), 2 * Timeouts.Silence));
 }

@@ -34,7 +34,7 @@ public sealed class PublishTests(StreamingServer server) : StreamingTests(server
 
         Task last = client.ExpectAck(guids[^1]);
         client.Nats.Send(burst.ToArray());
-        await last.WaitAsync(Patience.Long);
+        await last.WaitAsync(Timeouts.Long);
         Assert.Equal(guids, client.Acks.Select(static ack => ack.Guid));
         Assert.All(client.Acks, static ack => Assert.Equal("", ack.Error));
     }
@@ -49,7 +49,7 @@ public sealed class PublishTests(StreamingServer server) : StreamingTests(server
         var message = client.NewMessage(name, "x"u8);
         var ack = client.ExpectAck(message.Guid);
         client.Nats.Publish(client.Subjects.PubPrefix + ".any", message.ToByteArray(), client.AckInbox);
-        Assert.Equal("", (await ack.WaitAsync(Patience.Long)).Error);
+        Assert.Equal("", (await ack.WaitAsync(Timeouts.Long)).Error);
         Assert.Single(await (await client.SubscribeAsync(name)).TakeAsync(1));
         await client.CloseAsync();
     }
@@ -144,7 +144,7 @@ public sealed class PublishTests(StreamingServer server) : StreamingTests(server
     {
         var client = await NewClientAsync();
         client.Nats.Send("PUB _STAN.pub.test-cluster.large 1048577\r\n"u8);
-        await client.Nats.Closed.WaitAsync(Patience.Long);
+        await client.Nats.Closed.WaitAsync(Timeouts.Long);
         Assert.Contains("-ERR 'Maximum Payload Violation'", client.Nats.Errors);
     }
 
@@ -190,7 +190,7 @@ public sealed class PublishTests(StreamingServer server) : StreamingTests(server
         await client.PublishAsync(channel, "streaming");
         Assert.Equal("streaming", TextOf(await subscription.NextAsync()));
         Assert.Equal("core", (await core.NextAsync()).Text);
-        Assert.Null(await core.NextOrNullAsync(Patience.Silence));
+        Assert.Null(await core.NextOrNullAsync(Timeouts.Silence));
     }
 
     [Fact]

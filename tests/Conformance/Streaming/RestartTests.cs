@@ -212,7 +212,7 @@ public sealed class RestartTests(RestartTests.Server server) : IClassFixture<Res
         var back = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         nats.Reconnected += () => back.TrySetResult();
         await server.KillAndRestartAsync();
-        await back.Task.WaitAsync(Patience.Long);
+        await back.Task.WaitAsync(Timeouts.Long);
     }
 
     /// <summary>One server for all of these tests, one after the other: each has channels of its own.</summary>

@@ -29,7 +29,7 @@ internal static class StreamingPage
     /// <summary>Waits until a page shows the expected state, by reading it again and again.</summary>
     public static async Task<JsonElement> WaitAsync(ServerProcess server, string page, Func<JsonElement, bool> isThere)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
             var shown = await GetAsync(server, page);
@@ -38,17 +38,17 @@ internal static class StreamingPage
                 return shown;
             }
 
-            await Task.Delay(Pause, patience.Token);
+            await Task.Delay(Pause, timeout.Token);
         }
     }
 
     /// <summary>Waits until a page is gone.</summary>
     public static async Task WaitForEndAsync(ServerProcess server, string page)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (await TryGetAsync(server, page) is not null)
         {
-            await Task.Delay(Pause, patience.Token);
+            await Task.Delay(Pause, timeout.Token);
         }
     }
 }

@@ -63,6 +63,6 @@ public sealed class AttachedTests(AttachedServer server, NodePrograms programs) 
         var message = client.NewMessage(NewChannel(), "x"u8);
         var answer = client.ExpectAck(message.Guid);
         client.Nats.Publish($"{client.Subjects.PubPrefix}.other", Google.Protobuf.MessageExtensions.ToByteArray(message), client.AckInbox);
-        Assert.Equal("stan: invalid publish request", (await answer.WaitAsync(TestKit.Patience.Long)).Error);
+        Assert.Equal("stan: invalid publish request", (await answer.WaitAsync(TestKit.Timeouts.Long)).Error);
     }
 }

@@ -16,7 +16,7 @@ public sealed class UplinkClusterTests : IAsyncLifetime
     private const string Channel = "orders";
     private const string Turn = "This server now serves the streaming clients";
 
-    private static readonly TimeSpan PatienceOfClients = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(10);
 
     private readonly TemporaryDirectory _directory = new();
     private readonly List<ServerProcess> _servers = [];
@@ -92,7 +92,7 @@ public sealed class UplinkClusterTests : IAsyncLifetime
         {
             try
             {
-                var answer = await client.TryPublishAsync(Channel, Encoding.UTF8.GetBytes($"{i}")).WaitAsync(PatienceOfClients);
+                var answer = await client.TryPublishAsync(Channel, Encoding.UTF8.GetBytes($"{i}")).WaitAsync(ClientTimeout);
                 if (answer.Error.Length == 0)
                 {
                     accepted.Add(i);

@@ -50,7 +50,7 @@ public sealed class UplinkTests : IAsyncLifetime
         await server.WaitForLogAsync("Connection to the NATS server ended");
         _running.Add(await OracleServer.StartAsync(new GatewayOptions { Port = nats.Port }));
         await server.WaitForLogAsync("Connected to the NATS server", after: "Connection to the NATS server ended");
-        await reconnected.Task.WaitAsync(Patience.Long);
+        await reconnected.Task.WaitAsync(Timeouts.Long);
         await ServedAsync(client);
 
         await client.PublishAsync(Channel, 4, 6);
@@ -183,10 +183,10 @@ public sealed class UplinkTests : IAsyncLifetime
     /// <summary>Waits until a request of the client is answered again.</summary>
     private static async Task ServedAsync(StanClient client)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while ((await client.PingAsync()).IsNoResponders)
         {
-            await Task.Delay(Patience.Silence / 40, patience.Token);
+            await Task.Delay(Timeouts.Silence / 40, timeout.Token);
         }
     }
 

@@ -13,7 +13,7 @@ public sealed class AnswerTests(ITestOutputHelper output)
     public async Task RecordedRequests_GetTheAnswersOfNatsServer(string recording, int servers, int scripts)
     {
         var comparison = new Comparison(async _ => [.. (await Recordings.ReadAsync(recording)).Take(scripts)]);
-        var plan = new RunPlan(1, servers, TimeSpan.FromMinutes(1)) { Rounds = 1, Patience = TimeSpan.FromSeconds(20) };
+        var plan = new RunPlan(1, servers, TimeSpan.FromMinutes(1)) { Rounds = 1, Timeout = TimeSpan.FromSeconds(20) };
         var run = new Run(comparison, plan, output.WriteLine);
         var reports = await run.RunAsync(TestContext.Current.CancellationToken);
 

@@ -54,7 +54,7 @@ internal sealed class Player(Conversation conversation, Transcript transcript, R
             var differences = Difference.Between([.. transcript.Steps.Take(step + 1)], answers)
                 .Where(difference => plan.Servers == 1 || !difference.Path.EndsWith(".num_replicas", StringComparison.Ordinal)).ToList();
             var allowances = differences.ConvertAll(AllowedDifferences.Find);
-            if (transcript.Steps[step].Request.Kind != RequestKind.Read || answers.Count != 1 || clock.Elapsed > plan.Patience
+            if (transcript.Steps[step].Request.Kind != RequestKind.Read || answers.Count != 1 || clock.Elapsed > plan.Timeout
                 || !allowances.Contains(null) || allowances.Exists(static allowance => allowance is { EndsScript: true }))
             {
                 return differences;
@@ -71,7 +71,7 @@ internal sealed class Player(Conversation conversation, Transcript transcript, R
         await conversation.SendAsync(
             step, request with { Body = request.Body.Replace("\"num_replicas\":1", $"\"num_replicas\":{plan.Servers}", StringComparison.Ordinal) });
         List<JsonObject> answers = [];
-        while (await conversation.NextAsync(answers.Count < expected.Count ? plan.Patience : TimeSpan.Zero) is { } answer)
+        while (await conversation.NextAsync(answers.Count < expected.Count ? plan.Timeout : TimeSpan.Zero) is { } answer)
         {
             answers.Add(answer);
         }

@@ -52,7 +52,7 @@ internal sealed class Recorder(Conversation conversation)
         await conversation.SendAsync(_steps.Count, request);
         List<JsonObject> answers = [];
         var isOwed = request.Kind is RequestKind.Change or RequestKind.Read;
-        while (await conversation.NextAsync(isOwed ? Patience.Long : Silence) is { } answer)
+        while (await conversation.NextAsync(isOwed ? Timeouts.Long : Silence) is { } answer)
         {
             answers.Add(answer);
             isOwed &= (string?)answer["to"] != Conversation.InboxOf(_steps.Count);

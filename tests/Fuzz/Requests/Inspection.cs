@@ -6,7 +6,7 @@ using Bayou.TestKit;
 namespace Bayou.Fuzz.Requests;
 
 /// <summary>The end of a round: ordinary requests show that each stream still works, whatever it holds by now. Then it is deleted.</summary>
-internal sealed class Inspection(Session session, TimeSpan patience)
+internal sealed class Inspection(Session session, TimeSpan timeout)
 {
     private const int MaxNameBytes = 3000;
 
@@ -68,7 +68,7 @@ internal sealed class Inspection(Session session, TimeSpan patience)
         if (stored.Result is not null && config.TryGetProperty("republish", out var republish)
             && (Text(republish, "src"), Text(republish, "dest")) is (">", "out.>")
             && (Text(config, "retention"), Text(config, "max_age"), Text(config, "subject_transform")) is ("limits", "0", null)
-            && (Text(config, "max_msgs"), Text(config, "max_bytes")) is ("-1", "-1") && await copies.NextOrNullAsync(patience) is null)
+            && (Text(config, "max_msgs"), Text(config, "max_bytes")) is ("-1", "-1") && await copies.NextOrNullAsync(timeout) is null)
         {
             session.Findings.Add(new("a stream no longer republishes", stored.ToString()));
         }
@@ -83,8 +83,8 @@ internal sealed class Inspection(Session session, TimeSpan patience)
             return;
         }
 
-        var chunk = await chunks.NextOrNullAsync(patience);
-        for (; chunk is { Payload.Length: > 0 }; chunk = await chunks.NextOrNullAsync(patience))
+        var chunk = await chunks.NextOrNullAsync(timeout);
+        for (; chunk is { Payload.Length: > 0 }; chunk = await chunks.NextOrNullAsync(timeout))
         {
             await session.SendAsync(new Request(chunk.ReplyTo, Answers: Answers.Any));
         }

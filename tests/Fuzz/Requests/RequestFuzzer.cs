@@ -16,7 +16,7 @@ internal sealed class RequestFuzzer : ITrial
 
     public async Task<RoundResult> PlayAsync(Servers servers, Dice dice, RunPlan plan)
     {
-        await using var session = new Session(servers, plan.Patience);
+        await using var session = new Session(servers, plan.Timeout);
         var findings = session.Findings;
         try
         {
@@ -30,7 +30,7 @@ internal sealed class RequestFuzzer : ITrial
             await session.SettleAsync();
             findings.AddRange(await servers.JudgeAsync());
             findings.AddRange(servers.Setup.IsEncrypted ? FindSecrets(servers) : []);
-            await new Inspection(session, plan.Patience).RunAsync();
+            await new Inspection(session, plan.Timeout).RunAsync();
         }
         catch (FindingException exception)
         {

@@ -7,7 +7,7 @@ using Bayou.TestKit.Nats;
 namespace Bayou.Fuzz.Requests;
 
 /// <summary>The connections of a round. Sends requests as they are, and sees to it that each gets its answers.</summary>
-internal sealed class Session(Servers servers, TimeSpan patience) : IAsyncDisposable
+internal sealed class Session(Servers servers, TimeSpan timeout) : IAsyncDisposable
 {
     private readonly Dictionary<(int Server, bool IsOfSystem), NatsConnection> _connections = [];
     private readonly List<Exchange> _open = [];
@@ -45,7 +45,7 @@ internal sealed class Session(Servers servers, TimeSpan patience) : IAsyncDispos
         }
         catch (SocketException)
         {
-            await exchange.Connection.Closed.WaitAsync(patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await exchange.Connection.Closed.WaitAsync(timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         return exchange;
@@ -61,7 +61,7 @@ internal sealed class Session(Servers servers, TimeSpan patience) : IAsyncDispos
     /// <summary>Repeats a request for as long as the server says that it cannot serve it yet.</summary>
     public async Task<Exchange> InsistAsync(Request request)
     {
-        using var deadline = new CancellationTokenSource(patience);
+        using var deadline = new CancellationTokenSource(timeout);
         while (true)
         {
             var exchange = await AskAsync(request);
@@ -160,10 +160,10 @@ internal sealed class Session(Servers servers, TimeSpan patience) : IAsyncDispos
             return;
         }
 
-        await ((Task)Task.WhenAny(exchange.Answer, exchange.Connection.Closed).WaitAsync(patience)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)Task.WhenAny(exchange.Answer, exchange.Connection.Closed).WaitAsync(timeout)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!exchange.Answer.IsCompleted && !exchange.Connection.Closed.IsCompleted && !MayBeInDoubt(exchange))
         {
-            // Others may follow, and each would take the whole patience.
+            // Others may follow, and each would take the whole time limit.
             throw new FindingException(new($"no answer to {exchange.Operation}", exchange.ToString()) { IsFatal = true });
         }
     }

@@ -56,7 +56,7 @@ public sealed partial class VocabularyTests
         Assert.Empty(types.Where(static type => ApiJson.Default.GetTypeInfo(type) is not null).Except(BodyTypes.Select(static body => body.Body)));
 
         var unsent = BodyTypes.SelectMany(static body => FieldsOf(body.Body)).ToHashSet();
-        Assert.Contains("OriginConsumer.deliver_subject", unsent);
+        Assert.Contains("SourceConsumer.deliver_subject", unsent);
         foreach (var (subject, type) in BodyTypes)
         {
             foreach (var request in Sent.Value.Where(request => request.Subject.StartsWith(Request.Api + subject, StringComparison.Ordinal)))

@@ -8,7 +8,7 @@ using Bayou.TestKit.Nats;
 namespace Bayou.Fuzz.Retention;
 
 /// <summary>Repeats requests until their outcome is known, and writes down each with its answer.</summary>
-internal sealed class Client(NatsConnection connection, TimeSpan patience)
+internal sealed class Client(NatsConnection connection, TimeSpan timeout)
 {
     private static readonly TimeSpan Attempt = TimeSpan.FromSeconds(15);
 
@@ -26,7 +26,7 @@ internal sealed class Client(NatsConnection connection, TimeSpan patience)
     public async Task AwaitConnectionAsync()
     {
         var echo = connection.Subscribe(UniqueName.Inbox());
-        using var deadline = new CancellationTokenSource(patience);
+        using var deadline = new CancellationTokenSource(timeout);
         do
         {
             connection.Publish(echo.Subject, []);
@@ -64,7 +64,7 @@ internal sealed class Client(NatsConnection connection, TimeSpan patience)
 
     public async Task<JsonElement> InsistAsync(string subject, string body, string headers = "")
     {
-        using var deadline = new CancellationTokenSource(patience);
+        using var deadline = new CancellationTokenSource(timeout);
         while (true)
         {
             var answer = await TryAsync(subject, Encoding.UTF8.GetBytes(body), headers);
@@ -101,8 +101,8 @@ internal sealed class Client(NatsConnection connection, TimeSpan patience)
         var inbox = connection.Subscribe(UniqueName.Inbox());
         var snapshot = await AskAsync("STREAM.SNAPSHOT." + stream, new { deliver_subject = inbox.Subject });
         List<byte> backup = [];
-        var chunk = IsGranted(snapshot) ? await inbox.NextOrNullAsync(patience) : null;
-        for (; chunk is { Payload.Length: > 0 }; chunk = await inbox.NextOrNullAsync(patience))
+        var chunk = IsGranted(snapshot) ? await inbox.NextOrNullAsync(timeout) : null;
+        for (; chunk is { Payload.Length: > 0 }; chunk = await inbox.NextOrNullAsync(timeout))
         {
             backup.AddRange(chunk.Payload);
             connection.Publish(chunk.ReplyTo, []);

@@ -63,7 +63,7 @@ internal sealed partial class History
 
     private async Task AwaitAsync(string after, Func<IEnumerable<(string Kind, string Text)>> debts, Func<Task> wait)
     {
-        using var deadline = new CancellationTokenSource(plan.Patience);
+        using var deadline = new CancellationTokenSource(plan.Timeout);
         Counts["owed and got"] = Counts.GetValueOrDefault("owed and got") + debts().Count();
         while (debts().ToList() is [var first, ..] open)
         {

@@ -25,7 +25,7 @@ internal sealed class RetentionModel : ITrial
         {
             for (var i = 0; i < Histories; i++)
             {
-                var client = new Client(await servers.ConnectAsync(i % servers.Count, reconnects: true), plan.Patience);
+                var client = new Client(await servers.ConnectAsync(i % servers.Count, reconnects: true), plan.Timeout);
                 all.Add(new History($"q{number}{(char)('a' + i)}", client, dice.Fork(), plan));
             }
 

@@ -14,7 +14,7 @@ internal sealed record RunPlan(int Seed, int Servers, TimeSpan Duration)
     public TimeSpan Pause { get; init; }
 
     /// <summary>Time limit for an answer or a delivery that must come.</summary>
-    public TimeSpan Patience { get; init; } = TimeSpan.FromMinutes(1);
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>Folder for reports and logs; null for none.</summary>
     public string? Logs { get; init; }

@@ -8,7 +8,7 @@ namespace Bayou.Fuzz.Runs;
 /// <summary>One server, or a cluster, on ports of the loopback address, and what its processes, logs and health pages say against it.</summary>
 internal sealed class Servers : IAsyncDisposable
 {
-    private static readonly HttpClient Http = new() { Timeout = Patience.Long };
+    private static readonly HttpClient Http = new() { Timeout = Timeouts.Long };
 
     private readonly TemporaryDirectory _directory = new();
     private readonly ServerLaunch[] _launches;
@@ -54,7 +54,7 @@ internal sealed class Servers : IAsyncDisposable
 
         try
         {
-            await Task.WhenAll(_processes.Select(process => process!.ReadyAsync(Count * Patience.Long)));
+            await Task.WhenAll(_processes.Select(process => process!.ReadyAsync(Count * Timeouts.Long)));
         }
         catch (Exception exception) when (exception is InvalidOperationException or TimeoutException)
         {

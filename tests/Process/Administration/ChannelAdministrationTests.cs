@@ -279,7 +279,7 @@ public sealed class ChannelAdministrationTests(RunningServer server) : IClassFix
     private async Task PublishManyAsync(int count)
     {
         Task<PubAck>[] acks = [.. Enumerable.Range(0, count).Select(_ => _client.SendAsync(_client.NewMessage(_channel, "x"u8)))];
-        Assert.All(await Task.WhenAll(acks).WaitAsync(Patience.Long), static ack => Assert.Empty(ack.Error));
+        Assert.All(await Task.WhenAll(acks).WaitAsync(Timeouts.Long), static ack => Assert.Empty(ack.Error));
     }
 
     private async Task AssertReplayIsAsync(params ulong[] sequences)
@@ -307,10 +307,10 @@ public sealed class ChannelAdministrationTests(RunningServer server) : IClassFix
 
     private static async Task WaitAsync(Func<Task<bool>> isTrue)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (!await isTrue())
         {
-            await Task.Delay(100, patience.Token);
+            await Task.Delay(100, timeout.Token);
         }
     }
 

@@ -234,10 +234,10 @@ internal sealed class Inventory(NatsConnection connection, string user)
 
     private async Task WaitAsync(string stream, Predicate<JsonNode> isReady)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (!isReady(await AskAsync("$JS.API.STREAM.INFO." + stream, "")))
         {
-            await Task.Delay(20, patience.Token);
+            await Task.Delay(20, timeout.Token);
         }
     }
 

@@ -47,7 +47,7 @@ public sealed class DamagedFilesTests : IDisposable
         var subscription = await client.SubscribeAsync(Channel);
         var line = await server.WaitForLogAsync(Path.GetFileName(file) + ", offset ");
         Assert.NotEmpty(line);
-        while (await subscription.NextOrNullAsync(Patience.Silence) is { } message)
+        while (await subscription.NextOrNullAsync(Timeouts.Silence) is { } message)
         {
             Assert.Equal(Text((int)message.Sequence), message.Data.ToStringUtf8());
         }

@@ -37,7 +37,7 @@ internal sealed record ImportProcess(int ExitCode, string Output, string Error)
         using var process = Process.Start(start)!;
         var output = process.StandardOutput.ReadToEndAsync();
         var error = process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync().WaitAsync(Patience.Long);
+        await process.WaitForExitAsync().WaitAsync(Timeouts.Long);
         return new ImportProcess(process.ExitCode, await output, await error);
     }
 }

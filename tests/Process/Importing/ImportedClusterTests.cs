@@ -67,7 +67,7 @@ public sealed class ImportedClusterTests : IDisposable
     {
         var expected = Summarise(store.Channels);
         var found = "";
-        for (var deadline = DateTime.UtcNow + Patience.Long; found != expected && DateTime.UtcNow < deadline; await Task.Delay(PollInterval))
+        for (var deadline = DateTime.UtcNow + Timeouts.Long; found != expected && DateTime.UtcNow < deadline; await Task.Delay(PollInterval))
         {
             try
             {

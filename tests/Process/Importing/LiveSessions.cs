@@ -113,7 +113,7 @@ internal sealed class LiveSessions
 
     private static async Task<List<MsgProto>> NextOfAnyAsync(NatsSubscription[] inboxes)
     {
-        using var deadline = new CancellationTokenSource(Patience.Long);
+        using var deadline = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
             List<MsgProto> messages = [];

@@ -58,7 +58,7 @@ internal sealed class LiveSubscriber : IAsyncDisposable
             caughtUp = _caughtUp.Task;
         }
 
-        var first = await Task.WhenAny(caughtUp, _failed.Task, Task.Delay(Patience.Long));
+        var first = await Task.WhenAny(caughtUp, _failed.Task, Task.Delay(Timeouts.Long));
         if (first == _failed.Task)
         {
             await first;

@@ -67,7 +67,7 @@ internal sealed class LoadPublisher : IAsyncDisposable
             milestone = _milestone.Task;
         }
 
-        var first = await Task.WhenAny(milestone, _publishing).WaitAsync(TestKit.Patience.Long);
+        var first = await Task.WhenAny(milestone, _publishing).WaitAsync(TestKit.Timeouts.Long);
         await first;
     }
 

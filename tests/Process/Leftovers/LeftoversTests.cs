@@ -93,14 +93,14 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
         var before = objects.ConvertAll(static live => live.Count());
         await MakeAndEndAsync(things, kinds, rounds);
 
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         List<string> left;
         do
         {
             await Task.Delay(TimeSpan.FromSeconds(5), TestContext.Current.CancellationToken);
             left = [.. objects.Zip(before, processes).SelectMany(static one => Grown(one.First, one.Second).Select(type => $"{one.Third.Port}: {type}"))];
         }
-        while (left.Count > 0 && !patience.IsCancellationRequested);
+        while (left.Count > 0 && !timeout.IsCancellationRequested);
 
         left.ForEach(output.WriteLine);
         Assert.Empty(left);

@@ -87,7 +87,7 @@ public sealed class DeletedMessagesTests
             await connection.RequestAsync("$KV.conf.often", "old"u8);
         }
 
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         for (var sequence = 103; !await IsSmallAsync(); sequence++)
         {
             await connection.RequestAsync("$KV.conf.other", "goes"u8);
@@ -111,7 +111,7 @@ public sealed class DeletedMessagesTests
                     return true;
                 }
 
-                await Task.Delay(50, patience.Token);
+                await Task.Delay(50, timeout.Token);
             }
 
             return false;

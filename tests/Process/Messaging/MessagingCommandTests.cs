@@ -18,8 +18,8 @@ public sealed class MessagingCommandTests(MessagingServer server) : IClassFixtur
         var subject = UniqueName.Next("greetings");
         using var listener = await ListenAsync("sub", subject + ".*", "--count", "1");
         Assert.Equal($"Published 5 bytes to {subject}.new\n", await RunAsync("pub", subject + ".new", "hello"));
-        Assert.Equal($"[{subject}.new] hello\n", await listener.StandardOutput.ReadToEndAsync(Cancellation).WaitAsync(Patience.Long, Cancellation));
-        await listener.WaitForExitAsync(Cancellation).WaitAsync(Patience.Long, Cancellation);
+        Assert.Equal($"[{subject}.new] hello\n", await listener.StandardOutput.ReadToEndAsync(Cancellation).WaitAsync(Timeouts.Long, Cancellation));
+        await listener.WaitForExitAsync(Cancellation).WaitAsync(Timeouts.Long, Cancellation);
         Assert.Equal(0, listener.ExitCode);
     }
 
@@ -173,7 +173,7 @@ public sealed class MessagingCommandTests(MessagingServer server) : IClassFixtur
             RedirectStandardOutput = true,
             UseShellExecute = false,
         })!;
-        Assert.StartsWith("Listening to ", await process.StandardError.ReadLineAsync().WaitAsync(Patience.Long), StringComparison.Ordinal);
+        Assert.StartsWith("Listening to ", await process.StandardError.ReadLineAsync().WaitAsync(Timeouts.Long), StringComparison.Ordinal);
         return process;
     }
 }

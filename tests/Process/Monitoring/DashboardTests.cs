@@ -117,7 +117,7 @@ public sealed class DashboardTests : IDisposable
     }
 
     private Task<string> BrowseAsync(string script, string browser, ServerProcess server) => Programs.RunAsync(
-        ["node", Path.Combine(NodePackages.Folder, script), browser, $"http://127.0.0.1:{_port}", $"127.0.0.1:{server.Port}"], patience: 3 * Patience.Long);
+        ["node", Path.Combine(NodePackages.Folder, script), browser, $"http://127.0.0.1:{_port}", $"127.0.0.1:{server.Port}"], timeout: 3 * Timeouts.Long);
 
     private static async Task<HttpStatusCode> CreateAsync(HttpClient http, string origin)
     {
@@ -135,10 +135,10 @@ public sealed class DashboardTests : IDisposable
     /// <summary>Status of a silo on Orleans' page, which samples it once a second.</summary>
     private static async Task<string?> StatusOfSiloAsync(HttpClient http)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
-            using var counters = JsonDocument.Parse(await http.GetStringAsync("/dashboard/DashboardCounters", patience.Token));
+            using var counters = JsonDocument.Parse(await http.GetStringAsync("/dashboard/DashboardCounters", timeout.Token));
             JsonElement[] hosts = [.. counters.RootElement.GetProperty("hosts").EnumerateArray()];
             if (hosts.Length > 0)
             {

@@ -24,8 +24,8 @@ public sealed class CopyTests(KeptMessageTests.Server running) : IClassFixture<K
         await using var client = await FillAsync("\"allow_direct\":true,", "a");
         await client.PutCopyAsync(_copy, Mirror);
         await client.ExpectAsync(_copy, "a");
-        using var patience = new CancellationTokenSource(Patience.Long);
-        for (var answerers = new HashSet<bool>(); answerers.Count < 2; patience.Token.ThrowIfCancellationRequested())
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
+        for (var answerers = new HashSet<bool>(); answerers.Count < 2; timeout.Token.ThrowIfCancellationRequested())
         {
             var answer = await GetAsync(client, "a");
             Assert.Equal("a", answer.Text);
@@ -183,11 +183,11 @@ public sealed class CopyTests(KeptMessageTests.Server running) : IClassFixture<K
 
         async Task ExpectErrorAsync(int expected)
         {
-            using var patience = new CancellationTokenSource(Patience.Long);
+            using var timeout = new CancellationTokenSource(Timeouts.Long);
             while (!(await client.Connection.AskJetStreamAsync($"STREAM.INFO.{_copy}")).GetProperty(isMirror ? "mirror" : "sources").GetRawText()
                 .Contains($"\"err_code\":{expected}", StringComparison.Ordinal))
             {
-                await Task.Delay(20, patience.Token);
+                await Task.Delay(20, timeout.Token);
             }
         }
     }

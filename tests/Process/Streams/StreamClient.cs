@@ -99,9 +99,9 @@ internal sealed class StreamClient(NatsConnection connection) : IAsyncDisposable
     /// <summary>Waits until a stream has just these payloads. Nothing tells a client that a copy or a removal is done.</summary>
     public async Task ExpectAsync(string stream, string payloads)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         string found;
-        while ((found = string.Join(' ', (await ReadAsync(stream)).Select(static message => message.Payload))) != payloads && !patience.IsCancellationRequested)
+        while ((found = string.Join(' ', (await ReadAsync(stream)).Select(static message => message.Payload))) != payloads && !timeout.IsCancellationRequested)
         {
             await Task.Delay(20, TestContext.Current.CancellationToken);
         }

@@ -39,7 +39,7 @@ internal sealed class Collector : IAsyncDisposable
     public ConcurrentDictionary<string, bool> Attributes { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Waits for the first metrics.</summary>
-    public Task ReceivedAsync() => _received.Task.WaitAsync(Patience.Long);
+    public Task ReceivedAsync() => _received.Task.WaitAsync(Timeouts.Long);
 
     public async ValueTask DisposeAsync()
     {

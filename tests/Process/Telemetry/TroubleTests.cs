@@ -67,17 +67,17 @@ public sealed class TroubleTests(TroubleTests.Server fixture) : IClassFixture<Tr
         }
 
         // The log has a delivery a moment later, and the instruments show the reading before.
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (await ReadAsync(server, "metrics") is var totals
             && (ValueOf(totals, "bayou_streaming_consumers_lag{"), ValueOf(totals, "bayou_streaming_consumers_pending{")) != (30 + 3 + 4, 1))
         {
-            await Task.Delay(100, patience.Token);
+            await Task.Delay(100, timeout.Token);
         }
 
         string[] page;
         do
         {
-            await Task.Delay(100, patience.Token);
+            await Task.Delay(100, timeout.Token);
             page = await ReadAsync(server, "metrics/consumers");
         }
         while (ValueOf([page.First(static line => line.StartsWith("bayou_consumer_stalled", StringComparison.Ordinal))], "seconds") == 0);

@@ -101,7 +101,7 @@ public sealed partial class DiskCallSitesTests
         using var tracer = await Strace.FailRunningAsync(server.ProcessId, trace, site.Call, site.PathIn(data));
         var end = site.Phase == ServerPhase.Stopping ? server.StopAsync() : PublishUntilItStopsAsync(server, connection, client, acknowledged);
         Assert.Equal(ServerProcess.Aborted, await end);
-        await tracer.WaitForExitAsync().WaitAsync(Patience.Long);
+        await tracer.WaitForExitAsync().WaitAsync(Timeouts.Long);
         return server.Log;
     }
 
@@ -136,7 +136,7 @@ public sealed partial class DiskCallSitesTests
         try
         {
             var answer = client.SendAsync(message);
-            await Task.WhenAny(answer, connection.Closed).WaitAsync(Patience.Long);
+            await Task.WhenAny(answer, connection.Closed).WaitAsync(Timeouts.Long);
             if (!answer.IsCompleted)
             {
                 return null;

@@ -51,7 +51,7 @@ public sealed class DiskFailureTests
             var message = client.NewMessage(Channel, []);
             message.Data = Google.Protobuf.ByteString.CopyFromUtf8(message.Guid);
             var answer = Send(client, message);
-            await Task.WhenAny(answer, connection.Closed).WaitAsync(Patience.Long);
+            await Task.WhenAny(answer, connection.Closed).WaitAsync(Timeouts.Long);
             if (!answer.IsCompleted)
             {
                 return (acknowledged, message.Guid);

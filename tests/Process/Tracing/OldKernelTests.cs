@@ -27,7 +27,7 @@ public sealed class OldKernelTests
         using var tracer = await Strace.FailRunningAsync(server.ProcessId, directory.File("trace"), "fdatasync", segment);
         Assert.Equal(ServerProcess.Aborted, await server.StopAsync());
         Assert.Contains($"fdatasync of {segment} failed: Input/output error", server.Log, StringComparison.Ordinal);
-        await tracer.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Patience.Long, TestContext.Current.CancellationToken);
+        await tracer.WaitForExitAsync(TestContext.Current.CancellationToken).WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken);
 
         await using var again = await server.StartAgainAsync();
         await using var second = await NatsConnection.ConnectAsync(again.Port);

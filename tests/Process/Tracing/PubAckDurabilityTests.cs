@@ -69,7 +69,7 @@ public sealed class PubAckDurabilityTests
     {
         var message = client.NewMessage("durable", []);
         message.Data = Google.Protobuf.ByteString.CopyFrom(Encoding.UTF8.GetBytes($"{message.Guid} {message.Guid}"));
-        var ack = await client.SendAsync(message).WaitAsync(Patience.Long);
+        var ack = await client.SendAsync(message).WaitAsync(Timeouts.Long);
         Assert.Equal("", ack.Error);
         return message.Guid;
     }

@@ -37,7 +37,7 @@ internal static class Strace
             RedirectStandardError = true,
             UseShellExecute = false,
         })!;
-        while (await tracer.StandardError.ReadLineAsync().WaitAsync(Patience.Long) is { } line)
+        while (await tracer.StandardError.ReadLineAsync().WaitAsync(Timeouts.Long) is { } line)
         {
             if (line.Contains("attached", StringComparison.Ordinal))
             {

@@ -180,7 +180,7 @@ internal sealed class RoutedServer(SimulatedCluster world, string name, Random r
 
             var builder = new RecordBatchBuilder(RecordEncryption.None);
             builder.Add(NewRecord.Of([], [], [], [], Encoding.UTF8.GetBytes(text)));
-            var applied = replica.Enqueue(new BatchBytes(builder.Build(origin: 0, batchNumber: 0)));
+            var applied = replica.Enqueue(new BatchBytes(builder.Build(producerId: 0, batchNumber: 0)));
             replica.Run();
             if (await applied is { Error: null })
             {

@@ -102,7 +102,7 @@ public sealed class Machine
     }
 
     /// <summary>Ends the process in an orderly way, unless it takes too long.</summary>
-    public void Stop(TimeSpan patience)
+    public void Stop(TimeSpan timeout)
     {
         if (Process is not { } process || Program is not { } program)
         {
@@ -111,7 +111,7 @@ public sealed class Machine
 
         _cluster.Trace.Write(Name, $"is asked to stop");
         process.Schedule(TimeSpan.Zero, () => _ = StopAsync(process, program));
-        _cluster.Loop.Schedule(patience, () => End(process, "did not stop in time"));
+        _cluster.Loop.Schedule(timeout, () => End(process, "did not stop in time"));
     }
 
     /// <summary>Replaces the disk by an empty one.</summary>

@@ -13,7 +13,7 @@ public readonly record struct ServiceReply(bool IsServed, SubscribeResult? Resul
     public StoredMessage? Message { get; init; }
 
     /// <summary>Position of a consumer.</summary>
-    public ConsumerFigures? Consumer { get; init; }
+    public ConsumerStats? Consumer { get; init; }
 
     /// <summary>All messages of a stream.</summary>
     public StreamScan? Scan { get; init; }

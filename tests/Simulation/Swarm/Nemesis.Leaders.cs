@@ -6,7 +6,7 @@ namespace Bayou.Simulation.Swarm;
 /// <summary>Faults that hit leaders.</summary>
 internal sealed partial class Nemesis
 {
-    private static readonly TimeSpan RollingPatience = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan RollingTimeout = TimeSpan.FromSeconds(6);
 
     /// <summary>Group of rolling isolation, and its leader that is to be cut off when it applies an entry.</summary>
     private GroupId? _watched;
@@ -70,7 +70,7 @@ internal sealed partial class Nemesis
         }
 
         CutFromAll(leader, FaultKind.RollingIsolation);
-        cluster.Loop.Schedule(RollingPatience, () =>
+        cluster.Loop.Schedule(RollingTimeout, () =>
         {
             if (reign == _reigns)
             {

@@ -13,7 +13,7 @@ namespace Bayou.Simulation.Swarm;
 /// </summary>
 internal sealed partial class Nemesis(SimulatedCluster cluster, Random random)
 {
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly FaultKind[] Ambushes =
     [
@@ -193,7 +193,7 @@ internal sealed partial class Nemesis(SimulatedCluster cluster, Random random)
         FaultKind.PowerCut => To(AnyUp(), static machine => machine.CutPower()),
         FaultKind.PowerCutInside => To(AnyUp(), machine => machine.Disk.Faults.CutPowerAfter(random.Next(60))),
         FaultKind.Blackout => Blackout(),
-        FaultKind.OrderlyRestart => To(AnyUp(), static machine => machine.Stop(StopPatience)),
+        FaultKind.OrderlyRestart => To(AnyUp(), static machine => machine.Stop(StopTimeout)),
         FaultKind.Pause => To(AnyUp(), Pause),
         FaultKind.Partition => Part((one, other) => Cut(one, other, isBothWays: true)),
         FaultKind.OneWayPartition => Part((one, other) => Cut(one, other, isBothWays: false)),

@@ -15,7 +15,7 @@ internal sealed class SimulatedPublisher(string gateway, ulong origin, int chann
     private const int TargetBatchBytes = 16 << 10;
 
     private static readonly TimeSpan TryTime = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan FirstBackOff = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongestBackOff = TimeSpan.FromMilliseconds(500);
 
@@ -51,7 +51,7 @@ internal sealed class SimulatedPublisher(string gateway, ulong origin, int chann
         while (_underWay.Count < services.Plan.Workload.Window && !_isBackingOff && TryTakeNext(out var batch))
         {
             batch.Number = _nextNumber++;
-            batch.Deadline = services.Loop.Now + Patience;
+            batch.Deadline = services.Loop.Now + Timeout;
             _underWay.Add(batch);
             Try(batch, ahead: _underWay.Count - 1);
         }

@@ -119,7 +119,7 @@ internal sealed class StreamClients
         foreach (var consumer in Plan.Consumers)
         {
             _book.Close(consumer.Name);
-            ConsumerFigures? figures = null;
+            ConsumerStats? figures = null;
             Ask();
             if (!_services.Loop.RunUntil(() => figures is { PendingCount: 0, AckPendingCount: 0 }, _services.Loop.Now + limit))
             {

@@ -94,16 +94,16 @@ public sealed class NatsConnection : IAsyncDisposable
     public void Publish(string subject, ReadOnlySpan<byte> payload, string replyTo = "") => Send(Operations.Publish(subject, replyTo, payload));
 
     /// <summary>Sends a request; the answer must come. A subject without listeners answers with the status 503.</summary>
-    public Task<NatsMessage> RequestAsync(string subject, ReadOnlySpan<byte> payload) => RequestAsync(subject, payload, Patience.Long);
+    public Task<NatsMessage> RequestAsync(string subject, ReadOnlySpan<byte> payload) => RequestAsync(subject, payload, Timeouts.Long);
 
     /// <summary>Sends a request with a deadline of its own: <see cref="TimeoutException"/>.</summary>
-    public Task<NatsMessage> RequestAsync(string subject, ReadOnlySpan<byte> payload, TimeSpan patience)
+    public Task<NatsMessage> RequestAsync(string subject, ReadOnlySpan<byte> payload, TimeSpan timeout)
     {
         var reply = $"{_replyPrefix}.{Interlocked.Increment(ref _lastRequest)}";
         var answer = new TaskCompletionSource<NatsMessage>(TaskCreationOptions.RunContinuationsAsynchronously);
         _requests[reply] = answer;
         Publish(subject, payload, reply);
-        return answer.Task.WaitAsync(patience);
+        return answer.Task.WaitAsync(timeout);
     }
 
     /// <summary>Waits until the server has processed everything sent before, and everything that it sent before its answer is here.</summary>
@@ -121,7 +121,7 @@ public sealed class NatsConnection : IAsyncDisposable
             _sending.Release();
         }
 
-        return answer.Task.WaitAsync(Patience.Long);
+        return answer.Task.WaitAsync(Timeouts.Long);
     }
 
     /// <summary>Sends bytes as they are.</summary>

@@ -27,17 +27,17 @@ public sealed class NatsSubscription
 
     /// <summary>Waits for the next message, which must come.</summary>
     public async Task<NatsMessage> NextAsync() =>
-        await NextOrNullAsync(Patience.Long) ?? throw new TimeoutException($"No message came on {Subject}.");
+        await NextOrNullAsync(Timeouts.Long) ?? throw new TimeoutException($"No message came on {Subject}.");
 
     /// <summary>Waits for the next message; null if none comes in time.</summary>
-    public async Task<NatsMessage?> NextOrNullAsync(TimeSpan patience)
+    public async Task<NatsMessage?> NextOrNullAsync(TimeSpan timeout)
     {
         if (_messages.Reader.TryRead(out var message))
         {
             return message;
         }
 
-        using var deadline = new CancellationTokenSource(patience);
+        using var deadline = new CancellationTokenSource(timeout);
         try
         {
             return await _messages.Reader.ReadAsync(deadline.Token);

@@ -29,7 +29,7 @@ public sealed class WorkQueue
     /// <summary>Publishes a message under an id until that is acknowledged; the sequence that it is said to have.</summary>
     public async Task<ulong> PublishAsync(string id)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         var inbox = _connection.Subscribe(UniqueName.Inbox());
         while (true)
         {
@@ -39,7 +39,7 @@ public sealed class WorkQueue
                 return ack.GetProperty("seq").GetUInt64();
             }
 
-            await Task.Delay(50, patience.Token);
+            await Task.Delay(50, timeout.Token);
         }
     }
 

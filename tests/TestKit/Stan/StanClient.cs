@@ -86,7 +86,7 @@ public sealed class StanClient
     {
         var message = NewMessage(channel, payload);
         change?.Invoke(message);
-        return SendAsync(message).WaitAsync(Patience.Long);
+        return SendAsync(message).WaitAsync(Timeouts.Long);
     }
 
     /// <summary>Sends a message as it is; waits for its answer without a deadline.</summary>

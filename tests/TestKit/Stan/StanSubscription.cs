@@ -39,8 +39,8 @@ public sealed class StanSubscription
     public async Task<MsgProto> NextAsync() => MsgProto.Parser.ParseFrom((await _inbox.NextAsync()).Payload);
 
     /// <summary>Waits for the next message; null if none comes in time.</summary>
-    public async Task<MsgProto?> NextOrNullAsync(TimeSpan patience) =>
-        await _inbox.NextOrNullAsync(patience) is { } message ? MsgProto.Parser.ParseFrom(message.Payload) : null;
+    public async Task<MsgProto?> NextOrNullAsync(TimeSpan timeout) =>
+        await _inbox.NextOrNullAsync(timeout) is { } message ? MsgProto.Parser.ParseFrom(message.Payload) : null;
 
     /// <summary>Passes the messages that have arrived, and those that will, to a handler on the connection's reader.</summary>
     public void Drain(Action<NatsMessage> handler) => _inbox.Drain(handler);
@@ -72,7 +72,7 @@ public sealed class StanSubscription
     }
 
     /// <summary>Whether nothing comes for a while.</summary>
-    public async Task<bool> IsQuietAsync() => await _inbox.NextOrNullAsync(Patience.Silence) is null;
+    public async Task<bool> IsQuietAsync() => await _inbox.NextOrNullAsync(Timeouts.Silence) is null;
 
     public void Ack(ulong sequence) => Ack(Request.Subject, sequence);
 

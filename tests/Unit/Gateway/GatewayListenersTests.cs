@@ -24,7 +24,7 @@ public sealed class GatewayListenersTests
         var configured = ConfiguredEndpoints.Of(new GatewayOptions { Port = 0 });
         var sockets = new SocketTransportFactory(Options.Create(new SocketTransportOptions()), NullLoggerFactory.Instance);
         var listeners = new GatewayListeners(
-            configured, sockets, new ConnectionRoom(2), TimeProvider.System, NullLogger<PatientListener>.Instance, new ConnectionRegistry(0));
+            configured, sockets, new ConnectionLimiter(2), TimeProvider.System, NullLogger<ThrottledListener>.Instance, new ConnectionRegistry(0));
         await using var listener = await listeners.BindAsync(configured.Client, Cancellation);
         var endpoint = Assert.IsType<IPEndPoint>(listener.EndPoint);
         Assert.Equal(IPAddress.Any, endpoint.Address);

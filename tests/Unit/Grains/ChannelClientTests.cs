@@ -38,12 +38,12 @@ public sealed class ChannelClientTests
     [Fact]
     public async Task BatchIsGivenUp_SoonerWhereTheMajorityIsAway()
     {
-        (var moved, var patience) = await AppendAgainAsync(Moved, static () => Moved);
+        (var moved, var timeout) = await AppendAgainAsync(Moved, static () => Moved);
         Assert.Equal(Moved, moved);
-        Assert.InRange(patience.TotalSeconds, 5, 5.2);
-        (var alone, patience) = await AppendAgainAsync(Alone, static () => Alone);
+        Assert.InRange(timeout.TotalSeconds, 5, 5.2);
+        (var alone, timeout) = await AppendAgainAsync(Alone, static () => Alone);
         Assert.Equal(Alone, alone);
-        Assert.InRange(patience.TotalSeconds, 1.2, 1.4);
+        Assert.InRange(timeout.TotalSeconds, 1.2, 1.4);
     }
 
     [Fact]
@@ -67,10 +67,10 @@ public sealed class ChannelClientTests
 
         links.HasLostServers = true;
         Pass(10);
-        Assert.True((await publishing.WaitAsync(Patience.Long, TestContext.Current.CancellationToken)).IsInDoubt);
+        Assert.True((await publishing.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken)).IsInDoubt);
         foreach (var request in requests)
         {
-            var failure = await Assert.ThrowsAsync<LeaderMovedException>(() => request.WaitAsync(Patience.Long, TestContext.Current.CancellationToken));
+            var failure = await Assert.ThrowsAsync<LeaderMovedException>(() => request.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken));
             Assert.True(failure.IsAbsent);
         }
 
@@ -87,9 +87,9 @@ public sealed class ChannelClientTests
     [Fact]
     public async Task FailureOfAnotherKind_IsAnAnswer()
     {
-        (var result, var patience) = await AppendAgainAsync(Moved, static () => throw new InvalidDataException("broken"));
+        (var result, var timeout) = await AppendAgainAsync(Moved, static () => throw new InvalidDataException("broken"));
         Assert.Equal(new PublishResult(0, Refusals.LeadershipLost), result);
-        Assert.InRange(patience.TotalSeconds, 0, 0.1);
+        Assert.InRange(timeout.TotalSeconds, 0, 0.1);
     }
 
     [Fact]
@@ -123,7 +123,7 @@ public sealed class ChannelClientTests
         Assert.Equal([new ConsumerAck(7)], links.Taken);
     }
 
-    private async Task<(PublishResult Result, TimeSpan Patience)> AppendAgainAsync(PublishResult first, Func<PublishResult> again)
+    private async Task<(PublishResult Result, TimeSpan Timeout)> AppendAgainAsync(PublishResult first, Func<PublishResult> again)
     {
         // Without the tests' context all that is due runs within Advance.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

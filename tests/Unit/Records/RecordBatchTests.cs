@@ -25,7 +25,7 @@ public sealed class RecordBatchTests
         Assert.Equal(RecordBatchError.None, RecordBatch.TryRead(bytes, out var batch));
         Assert.Equal(RecordBatchError.None, batch.Verify());
         Assert.Equal((samples.Length, 1000ul, 1000 + (ulong)samples.Length - 1), (batch.Count, batch.BaseSequence, batch.LastSequence));
-        Assert.Equal((123456789L, 5ul, 11ul, 22ul, 77u), (batch.Timestamp, batch.Term, batch.Origin, batch.BatchNumber, batch.AccountedBytes));
+        Assert.Equal((123456789L, 5ul, 11ul, 22ul, 77u), (batch.Timestamp, batch.Term, batch.ProducerId, batch.BatchNumber, batch.AccountedBytes));
         var index = 0;
         foreach (var record in batch)
         {
@@ -52,7 +52,7 @@ public sealed class RecordBatchTests
         RecordBatchStamp.Apply(bytes, baseSequence: 5, timestamp: 1, term: 1, accountedBytes: 0, idSeconds: 120);
         Assert.Equal(RecordBatchError.None, RecordBatch.TryRead(bytes, out var rest));
         Assert.Equal(RecordBatchError.None, rest.Verify());
-        Assert.Equal((11ul, 22ul, (ushort)120, 4ul + (ulong)rest.Count), (rest.Origin, rest.BatchNumber, rest.IdSeconds, rest.LastSequence));
+        Assert.Equal((11ul, 22ul, (ushort)120, 4ul + (ulong)rest.Count), (rest.ProducerId, rest.BatchNumber, rest.IdSeconds, rest.LastSequence));
         var left = new List<Sample>();
         foreach (var record in rest)
         {

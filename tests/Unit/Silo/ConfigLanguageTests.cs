@@ -169,7 +169,7 @@ public sealed class ConfigLanguageTests
         var failure = Assert.Throws<ConfigSyntaxException>(() => Parse(text));
 
         Assert.Equal("parse error: " + message, failure.Message);
-        Assert.Equal(new ConfigOrigin("main.conf", line, column), failure.Origin);
+        Assert.Equal(new SourceLocation("main.conf", line, column), failure.Origin);
     }
 
     [Theory]

@@ -118,7 +118,7 @@ public sealed class DoorkeeperTests : IAsyncDisposable
     {
         try
         {
-            return await socket.ReceiveAsync(new byte[1], Cancellation).AsTask().WaitAsync(Patience.Long, Cancellation) > 0;
+            return await socket.ReceiveAsync(new byte[1], Cancellation).AsTask().WaitAsync(Timeouts.Long, Cancellation) > 0;
         }
         catch (SocketException exception) when (exception.SocketErrorCode == SocketError.ConnectionReset)
         {

@@ -301,7 +301,7 @@ public sealed class LoggingTests : IDisposable
     private static async Task<string> ReceiveAsync(Socket daemon)
     {
         var buffer = new byte[1000];
-        return Encoding.UTF8.GetString(buffer, 0, await daemon.ReceiveAsync(buffer).WaitAsync(Patience.Long));
+        return Encoding.UTF8.GetString(buffer, 0, await daemon.ReceiveAsync(buffer).WaitAsync(Timeouts.Long));
     }
 
     private async Task LogAsync(LoggingOptions options, string category, Action<ILogger> log)

@@ -28,7 +28,7 @@ public sealed class CompressedBatchTests
         var builder = new RecordBatchBuilder(RecordEncryption.None);
         builder.Add(NewRecord.Of([], [], [], [], new byte[8 << 20]));
 
-        Assert.True(CompressedBatch.TryCompress(builder.Build(origin: 1, batchNumber: 1).Span, out var written));
+        Assert.True(CompressedBatch.TryCompress(builder.Build(producerId: 1, batchNumber: 1).Span, out var written));
         Assert.True(CompressedBatch.TryRead(written.Bytes, out var read) && read.TryExpand(isKept: false, out _));
     }
 

@@ -44,7 +44,7 @@ internal static class StoreFixture
             builder.Add(NewRecord.Of([], [], [], [], payload));
         }
 
-        var bytes = builder.Build(origin: 1, batchNumber: first);
+        var bytes = builder.Build(producerId: 1, batchNumber: first);
         RecordBatchStamp.Apply(bytes, first, timestamp ?? ((long)first * 1000), term: 1, accountedBytes: 0);
         Assert.Equal(RecordBatchError.None, RecordBatch.TryRead(bytes, out var batch));
         return batch;

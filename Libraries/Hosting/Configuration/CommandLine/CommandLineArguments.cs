@@ -55,7 +55,7 @@ internal sealed class CommandLineArguments
 
     private static void Set(ConfigMap map, ReadOnlySpan<string> path, FlagUse use)
     {
-        var origin = new ConfigOrigin($"flag {use.Spelling}");
+        var origin = new SourceLocation($"flag {use.Spelling}");
         if (path.Length == 1)
         {
             map.Set(new ConfigEntry(path[0], origin, ConfigText.For(path[0], use.Value)));

@@ -30,7 +30,7 @@ internal sealed class ConfigCursor(string text, string source)
 
     public bool IsAtComment => Current == '#' || (Current == '/' && Following == '/');
 
-    public ConfigOrigin Origin => new(source, _line, _index - _lineStart + 1);
+    public SourceLocation Origin => new(source, _line, _index - _lineStart + 1);
 
     public int Index => _index;
 

@@ -243,7 +243,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
     }
 
     /// <summary>Reads the rest of an unquoted value whose beginning is already taken.</summary>
-    private ConfigScalar ReadBare(string beginning, ConfigOrigin origin)
+    private ConfigScalar ReadBare(string beginning, SourceLocation origin)
     {
         var text = new StringBuilder(beginning).Append(cursor.TakePlain());
         var isPlain = beginning.Length == 0;
@@ -275,7 +275,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
     /// Reads what begins like a number. Addresses, durations and versions begin like one too, so whatever turns out
     /// not to be a number becomes a string, except after a minus sign.
     /// </summary>
-    private ConfigScalar ReadNumber(ConfigOrigin origin)
+    private ConfigScalar ReadNumber(SourceLocation origin)
     {
         var start = cursor.Index;
         var isNegative = cursor.Skip('-');
@@ -328,7 +328,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
         }
     }
 
-    private ConfigScalar ReadFraction(int start, ConfigOrigin origin)
+    private ConfigScalar ReadFraction(int start, SourceLocation origin)
     {
         cursor.Take();
         if (!char.IsAsciiDigit(cursor.Current))
@@ -351,7 +351,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
         return new(ScalarKind.String, cursor.Since(start), origin);
     }
 
-    private ConfigScalar ReadDate(int start, ConfigOrigin origin)
+    private ConfigScalar ReadDate(int start, SourceLocation origin)
     {
         foreach (var expected in "-00-00T00:00:00Z"[(cursor.Index - start == 4 ? 0 : 16)..])
         {

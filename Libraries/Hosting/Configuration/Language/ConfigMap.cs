@@ -35,11 +35,11 @@ internal sealed record ConfigMap : ConfigValue
 }
 
 /// <summary>A key with its value; <see cref="Origin"/> is where the key stands.</summary>
-internal sealed class ConfigEntry(string key, ConfigOrigin origin, ConfigValue value)
+internal sealed class ConfigEntry(string key, SourceLocation origin, ConfigValue value)
 {
     public string Key { get; } = key;
 
-    public ConfigOrigin Origin { get; } = origin;
+    public SourceLocation Origin { get; } = origin;
 
     public ConfigValue Value { get; } = value;
 

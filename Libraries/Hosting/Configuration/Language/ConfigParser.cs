@@ -46,7 +46,7 @@ internal sealed class ConfigParser
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new ConfigSyntaxException($"configuration file \"{path}\" cannot be read: {Reason(failure)}", ConfigOrigin.None);
+            throw new ConfigSyntaxException($"configuration file \"{path}\" cannot be read: {Reason(failure)}", SourceLocation.None);
         }
     }
 
@@ -261,7 +261,7 @@ internal sealed class ConfigParser
         }
     }
 
-    private void Include(string path, ConfigOrigin origin, ConfigMap map)
+    private void Include(string path, SourceLocation origin, ConfigMap map)
     {
         var file = Path.Combine(Path.GetDirectoryName(_source) ?? "", path);
         var identity = Path.GetFullPath(file);

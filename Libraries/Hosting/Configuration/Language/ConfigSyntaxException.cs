@@ -4,12 +4,12 @@ namespace Bayou.Hosting.Configuration.Language;
 internal sealed class ConfigSyntaxException : Exception
 {
     public ConfigSyntaxException()
-        : this("the configuration cannot be read", ConfigOrigin.None)
+        : this("the configuration cannot be read", SourceLocation.None)
     {
     }
 
     public ConfigSyntaxException(string message)
-        : this(message, ConfigOrigin.None)
+        : this(message, SourceLocation.None)
     {
     }
 
@@ -18,21 +18,21 @@ internal sealed class ConfigSyntaxException : Exception
     {
     }
 
-    public ConfigSyntaxException(string message, ConfigOrigin origin)
+    public ConfigSyntaxException(string message, SourceLocation origin)
         : base(message) => Origin = origin;
 
     /// <summary>Where reading stopped.</summary>
-    public ConfigOrigin Origin { get; }
+    public SourceLocation Origin { get; }
 }
 
 /// <summary>
 /// Where a setting was written: a place in a file (lines and columns count from 1), or, without a line, the name of a
 /// command line flag or an environment variable. Every message about a setting begins with it.
 /// </summary>
-internal readonly record struct ConfigOrigin(string Source, int Line = 0, int Column = 0)
+internal readonly record struct SourceLocation(string Source, int Line = 0, int Column = 0)
 {
     /// <summary>The origin of a default value.</summary>
-    public static readonly ConfigOrigin None = new("");
+    public static readonly SourceLocation None = new("");
 
     public override string ToString() => Line == 0 ? Source : $"{Source}:{Line}:{Column}";
 }

@@ -44,7 +44,7 @@ internal static class TlsSchema
                 + "others get INFO then.", "false").Reloads("HandshakeFirst"));
 
     /// <summary>The wait for <c>handshake_first: auto</c>, as in nats-server.</summary>
-    private static readonly TimeSpan ShortPatience = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan ShortTimeout = TimeSpan.FromMilliseconds(50);
 
     private static readonly OptionSchema<ServerOptions> RouteKeys = MakeKeys(
         ChangeRoutes,
@@ -172,27 +172,27 @@ internal static class TlsSchema
 
     private static ServerOptions SetHandshakeFirst(ServerOptions options, ConfigEntry entry, SchemaReader reader)
     {
-        TimeSpan? patience = null;
+        TimeSpan? timeLimit = null;
         switch (OptionValue.Typed(entry.Value))
         {
             case ConfigBoolean { IsTrue: var isFirst }:
-                patience = isFirst ? Timeout.InfiniteTimeSpan : null;
+                timeLimit = isFirst ? Timeout.InfiniteTimeSpan : null;
                 break;
             case ConfigString { Text: var text } when text.ToLowerInvariant() is "true" or "on" or "false" or "off":
-                patience = text.ToLowerInvariant() is "true" or "on" ? Timeout.InfiniteTimeSpan : null;
+                timeLimit = text.ToLowerInvariant() is "true" or "on" ? Timeout.InfiniteTimeSpan : null;
                 break;
             case ConfigString { Text: var text } when text.ToLowerInvariant() is "auto" or "auto_fallback":
-                patience = ShortPatience;
+                timeLimit = ShortTimeout;
                 break;
             case ConfigString { Text: var text } when GoDuration.TryParse(text, out var delay):
-                patience = delay > TimeSpan.Zero ? delay : Timeout.InfiniteTimeSpan;
+                timeLimit = delay > TimeSpan.Zero ? delay : Timeout.InfiniteTimeSpan;
                 break;
             default:
                 reader.Refuse(entry, "true, false, auto or a duration such as \"300ms\"");
                 break;
         }
 
-        return ChangeClients(options, tls => tls with { HandshakeFirst = patience });
+        return ChangeClients(options, tls => tls with { HandshakeFirst = timeLimit });
     }
 
     private static List<CertificateFiles> ReadCertificates(ConfigEntry entry, SchemaReader reader)

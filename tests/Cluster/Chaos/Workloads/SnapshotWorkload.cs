@@ -9,7 +9,7 @@ internal sealed class SnapshotWorkload() : Workload("snapshots of streams")
     private const int StreamExists = 10130;
     private const string Consumer = "kept";
 
-    private static readonly TimeSpan ChunkPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ChunkTimeout = TimeSpan.FromSeconds(10);
 
     protected override async Task RoundAsync(Random random)
     {
@@ -45,7 +45,7 @@ internal sealed class SnapshotWorkload() : Workload("snapshots of streams")
         {
             var answer = await client.AskAsync("STREAM.SNAPSHOT." + stream, new { deliver_subject = inbox.Subject, chunk_size = 16_384 });
             var chunks = new List<byte[]>();
-            while (await inbox.NextOrNullAsync(ChunkPatience) is { } message)
+            while (await inbox.NextOrNullAsync(ChunkTimeout) is { } message)
             {
                 if (message.Payload.Length == 0)
                 {

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { Kvm } from "@nats-io/kv";
 import stan from "node-nats-streaming";
 import { close, publish, subscribe } from "../stan.mjs";
-import { once, patience, unique } from "../support.mjs";
+import { once, timeLimit, unique } from "../support.mjs";
 import { check, refused, seconds, stream, take, texts, until, withHeaders } from "./shared.mjs";
 
 const subjectsOf = async (jsm, name) => Object.keys((await jsm.streams.info(name, { subjects_filter: ">" })).state.subjects ?? {}).sort();
@@ -98,7 +98,7 @@ await check({
   },
 
   async streaming_client_delays_single_messages({ nc, jsm }) {
-    const client = stan.connect("test-cluster", unique("node"), { url: `nats://${nc.getServer()}`, connectTimeout: patience });
+    const client = stan.connect("test-cluster", unique("node"), { url: `nats://${nc.getServer()}`, connectTimeout: timeLimit });
     await once(client, "connect");
     const channel = unique("delayed");
     await assert.rejects(publish(client, `${unique("plain")}/1s`, "refused"), /allow_msg_schedules/);

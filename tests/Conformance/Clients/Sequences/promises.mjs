@@ -7,7 +7,7 @@ import { Server } from "./server.mjs";
 
 const steps = 600;
 const shown = 30;
-const patience = 120_000;
+const timeLimit = 120_000;
 const pause = 100;
 
 const [seed, ...ports] = process.argv.slice(2);
@@ -48,7 +48,7 @@ async function ask(request) {
 
 /** Repeats a request until it is answered. */
 async function insist(request) {
-  for (const begun = Date.now(); Date.now() - begun < patience;) {
+  for (const begun = Date.now(); Date.now() - begun < timeLimit;) {
     const answer = await ask(request);
     if (!answer.failure && answer.error?.code !== 503) return answer;
     await new Promise((resolve) => setTimeout(resolve, pause));

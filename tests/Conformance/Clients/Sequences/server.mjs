@@ -1,7 +1,7 @@
 // A server as the sequences see it: requests go out, and answers come back without what differs from server to server.
 import { connect, createInbox, headers as newHeaders } from "@nats-io/transport-node";
 
-const patience = 5_000;
+const timeLimit = 5_000;
 const silence = Symbol("silence");
 
 /**
@@ -31,7 +31,7 @@ export class Server {
     const sent = newHeaders();
     for (const [name, value] of Object.entries(headers)) sent.set(name, String(value));
     try {
-      return read(await this.#connection.request(to, body, { timeout: patience, headers: Object.keys(headers).length > 0 ? sent : undefined }));
+      return read(await this.#connection.request(to, body, { timeout: timeLimit, headers: Object.keys(headers).length > 0 ? sent : undefined }));
     } catch (error) {
       return { failure: error.message };
     }
@@ -45,7 +45,7 @@ export class Server {
     const answers = [];
     while (answers.length < expected) {
       let timer;
-      const quiet = new Promise((resolve) => (timer = setTimeout(resolve, patience, silence)));
+      const quiet = new Promise((resolve) => (timer = setTimeout(resolve, timeLimit, silence)));
       const next = await Promise.race([messages.next(), quiet]);
       clearTimeout(timer);
       if (next === silence) answers.push({ failure: "nothing more came, and no word that this was all" });

@@ -31,9 +31,9 @@ public sealed class ChannelEndpointsTests
     {
         Channels =
         [
-            new ChannelFigures("invoices", 0, 0, 0, 0, 0, []),
-            new ChannelFigures("orders.new", 10, 600, 1, 10, 2, [Durable, Plain]),
-            new ChannelFigures("orders.old", 3, 90, 8, 10, 0, []),
+            new ChannelStats("invoices", 0, 0, 0, 0, 0, []),
+            new ChannelStats("orders.new", 10, 600, 1, 10, 2, [Durable, Plain]),
+            new ChannelStats("orders.old", 3, 90, 8, 10, 0, []),
         ],
     };
 

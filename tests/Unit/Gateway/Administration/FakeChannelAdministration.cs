@@ -7,7 +7,7 @@ namespace Bayou.Unit.Gateway.Administration;
 /// <summary>Channels with the state that a test sets, which note the requested changes.</summary>
 internal sealed class FakeChannelAdministration : IChannelAdministration
 {
-    public IReadOnlyList<ChannelFigures> Channels { get; init; } = [];
+    public IReadOnlyList<ChannelStats> Channels { get; init; } = [];
 
     public IReadOnlyList<CountedChannel> Counted { get; init; } = [];
 
@@ -16,10 +16,10 @@ internal sealed class FakeChannelAdministration : IChannelAdministration
 
     public List<string> Asked { get; } = [];
 
-    public Task<FigurePage<ChannelFigures>> ListAsync(string pattern, int offset, int limit)
+    public Task<FigurePage<ChannelStats>> ListAsync(string pattern, int offset, int limit)
     {
         var found = Channels.Where(channel => ChannelPattern.Matches(pattern, channel.Name)).ToList();
-        return Task.FromResult(new FigurePage<ChannelFigures>(found.Count, [.. found.Skip(offset).Take(limit)]) { Unanswered = ["b"] });
+        return Task.FromResult(new FigurePage<ChannelStats>(found.Count, [.. found.Skip(offset).Take(limit)]) { Unanswered = ["b"] });
     }
 
     public Task<Census> CountAsync() => Task.FromResult(new Census(Counted, []));

@@ -44,7 +44,7 @@ public sealed class SubscriptionOverviewTests
     [InlineData(12, 1, 10, 0)]
     public void Lag_IsWhatIsThereAndWasNotSent(ulong lastSent, ulong first, ulong last, ulong lag)
     {
-        var channel = new ChannelFigures("orders", 0, 0, first, last, 1, [Member("ann") with { SubscriptionLastSent = lastSent }]);
+        var channel = new ChannelStats("orders", 0, 0, first, last, 1, [Member("ann") with { SubscriptionLastSent = lastSent }]);
         Assert.Equal(lag, Assert.Single(SubscriptionOverview.AllOf(channel)).Lag);
     }
 
@@ -58,7 +58,7 @@ public sealed class SubscriptionOverviewTests
     }
 
     private static List<SubscriptionOverview> All(params MemberView[] members) =>
-        [.. SubscriptionOverview.AllOf(new ChannelFigures("orders", 10, 0, 1, 10, members.Length, members))];
+        [.. SubscriptionOverview.AllOf(new ChannelStats("orders", 10, 0, 1, 10, members.Length, members))];
 
     private static MemberView Member(string client, string durable = "", string queue = "") =>
         new(client, "_INBOX.a", "_INBOX.b", durable, queue, IsDurable: false, IsOffline: false, 16, 30, 0, 0, IsStalled: false) { Subscription = 1 };

@@ -16,7 +16,7 @@ namespace Bayou.Unit.Gateway.Channels;
 public sealed class ChannelPublisherTests
 {
     private static readonly StanPubAcks Acks = new(NullLogger.Instance);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
     private static readonly SubscriptionId Subscription = new(new Bayou.Records.GroupId(5), 6);
 
     [Fact]
@@ -32,13 +32,13 @@ public sealed class ChannelPublisherTests
         Add(publisher, "first");
         publisher.Send();
         var passingOn = Task.Run(() => channel.First.SetResult(new PublishResult(1, null)), TestContext.Current.CancellationToken);
-        await client.Reached.Task.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await client.Reached.Task.WaitAsync(Timeout, TestContext.Current.CancellationToken);
 
         var sending = Task.Run(() => Send(publisher, "second"), TestContext.Current.CancellationToken);
-        await channel.SecondCalled.Task.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await channel.SecondCalled.Task.WaitAsync(Timeout, TestContext.Current.CancellationToken);
         client.GoOn.Set();
 
-        await Task.WhenAll(passingOn, sending).WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await Task.WhenAll(passingOn, sending).WaitAsync(Timeout, TestContext.Current.CancellationToken);
         Assert.Equal(2, client.AckCount);
     }
 
@@ -80,7 +80,7 @@ public sealed class ChannelPublisherTests
         Assert.Equal((Subscription, 1ul), (channel.Followed, channel.Sequence));
 
         channel.Next!();
-        await answered.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await answered.WaitAsync(Timeout, TestContext.Current.CancellationToken);
         Assert.Equal(2, client.AckCount);
 
         subscriber.OnUnsubscribed(new ChannelName("foo"), Subscription);
@@ -248,7 +248,7 @@ public sealed class ChannelPublisherTests
         {
             AckCount++;
             Reached.TrySetResult();
-            GoOn.Wait(Patience);
+            GoOn.Wait(Timeout);
         }
 
         public void OnReadCompleted(Connection publisher)

@@ -38,9 +38,9 @@ public sealed class FastPublisherTests : IAsyncDisposable
         await InProcessGateway.ReadUntilAsync(other, "PONG\r\n");
 
         var answering = InProcessGateway.ReadUntilAsync(fast, "PONG\r\n");
-        await Assert.ThrowsAsync<TimeoutException>(() => answering.WaitAsync(Patience.Silence, TestContext.Current.CancellationToken));
+        await Assert.ThrowsAsync<TimeoutException>(() => answering.WaitAsync(Timeouts.Silence, TestContext.Current.CancellationToken));
         await _gateway.Channel.AnswerUntilAsync(11);
-        await answering.WaitAsync(Patience.Long, TestContext.Current.CancellationToken);
+        await answering.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken);
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class FastPublisherTests : IAsyncDisposable
             await _gateway.Channel.NextCallAsync();
         }
 
-        await closed.Task.WaitAsync(Patience.Long, TestContext.Current.CancellationToken);
+        await closed.Task.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken);
         Assert.Equal(0, registry.OpenCount);
     }
 

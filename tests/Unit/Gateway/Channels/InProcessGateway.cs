@@ -43,7 +43,7 @@ internal sealed class InProcessGateway : IAsyncDisposable
         router.Subscribe("s"u8, new StreamPublisher(
             new StreamSettings { Name = "S", Channel = "*S" }, domain: null,
             acks => new ChannelPublisher(new ChannelName("*S"), channels, Backlog, replies, acks, static _ => { }, NullLogger.Instance, RecordEncryption.None),
-            level => level <= KnownLevel, Backlog, replies, new BatchRoom(new BatchLimits(), TimeProvider.System),
+            level => level <= KnownLevel, Backlog, replies, new BatchQuota(new BatchLimits(), TimeProvider.System),
             new Advisories(replies, "$G", domain: null, TimeProvider.System)));
 
         var service = new StreamingService(router, new StreamingOptions(), TimeProvider.System);
@@ -93,7 +93,7 @@ internal sealed class InProcessGateway : IAsyncDisposable
     }
 
     /// <summary>Stops what the gateway stops first.</summary>
-    public Task StopAsync() => _services.GetRequiredService<ClientFarewell>().StoppingAsync(TestContext.Current.CancellationToken);
+    public Task StopAsync() => _services.GetRequiredService<ClientDrain>().StoppingAsync(TestContext.Current.CancellationToken);
 
     public ValueTask DisposeAsync() => _services.DisposeAsync();
 
@@ -165,6 +165,6 @@ internal sealed class InProcessGateway : IAsyncDisposable
             }
         }
 
-        private static Task<T> SoonAsync<T>(ValueTask<T> call) => call.AsTask().WaitAsync(Patience.Long, TestContext.Current.CancellationToken);
+        private static Task<T> SoonAsync<T>(ValueTask<T> call) => call.AsTask().WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken);
     }
 }

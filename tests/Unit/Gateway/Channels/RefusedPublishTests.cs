@@ -49,10 +49,10 @@ public sealed class RefusedPublishTests : IAsyncDisposable
     /// <summary>Reads to the end of the next message, which is JSON.</summary>
     private static async Task<string> ReadAnswerAsync(InProcessClient client)
     {
-        using var patience = new CancellationTokenSource(Patience.Long);
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (true)
         {
-            var read = (await client.Input.ReadAsync(patience.Token)).Buffer;
+            var read = (await client.Input.ReadAsync(timeout.Token)).Buffer;
             var text = Encoding.ASCII.GetString(read);
             var length = text.IndexOf("}\r\n", StringComparison.Ordinal) is >= 0 and var end ? end + 3 : 0;
             client.Input.AdvanceTo(read.GetPosition(length), length > 0 ? read.GetPosition(length) : read.End);

@@ -15,7 +15,7 @@ namespace Bayou.Unit.Gateway.Channels;
 public sealed class StreamingServiceTests : IDisposable
 {
     private const string Inbox = "_INBOX.answers";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(7);
 
     private readonly SubjectRouter _router = new();
@@ -225,7 +225,7 @@ public sealed class StreamingServiceTests : IDisposable
 
         public async Task<string> NextAsync()
         {
-            Assert.True(await _arrived.WaitAsync(Patience, TestContext.Current.CancellationToken));
+            Assert.True(await _arrived.WaitAsync(TimeLimit, TestContext.Current.CancellationToken));
             Assert.True(Errors.TryDequeue(out var error));
             return error;
         }

@@ -120,7 +120,7 @@ public sealed class BackupTests
 
         // An archive whose first message claims 128 MiB, and breaks off.
         S2Format.Write(packed, [.. "NATSARC1"u8, 1, 2, 1, 0, 0x80, 0x80, 0x80, 0x40, (byte)'s']);
-        Assert.Throws<NoRoomException>(() => new StreamBackupReader(packed, room: 1_000_000));
+        Assert.Throws<QuotaExceededException>(() => new StreamBackupReader(packed, room: 1_000_000));
     }
 
     [Fact]

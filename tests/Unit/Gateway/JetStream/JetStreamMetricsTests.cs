@@ -39,7 +39,7 @@ public sealed class JetStreamMetricsTests
                         Name = "ORDERS",
                         Created = Noon,
                         State = new StreamState { Messages = 7 },
-                        Sources = [new OriginInfo { Name = "EU", Lag = 3 }],
+                        Sources = [new SourceInfo { Name = "EU", Lag = 3 }],
                         ConsumerDetail =
                         [
                             new ConsumerInfo

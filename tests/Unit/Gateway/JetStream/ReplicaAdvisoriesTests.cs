@@ -98,13 +98,13 @@ public sealed class ReplicaAdvisoriesTests : IDisposable
 
         public Task<IReadOnlyList<StreamReplica>> ListAsync() => throw new NotSupportedException();
 
-        public Task<StreamFigures?[]> InspectAsync(IReadOnlyList<StreamSettings> streams) => throw new NotSupportedException();
+        public Task<StreamStats?[]> InspectAsync(IReadOnlyList<StreamSettings> streams) => throw new NotSupportedException();
 
         public IReadOnlyList<(StreamSettings Stream, ReplicaTrouble Trouble)> FindTroubles() =>
             HasQuorum ? [] : [(new StreamSettings { Name = "APP/ORDERS" }, ReplicaTrouble.NoQuorum)];
 
-        public Task<GroupFigures?> DescribeAsync(string? channel) =>
-            Task.FromResult<GroupFigures?>(new GroupFigures(1, Leader: null, [new FollowerFigures("b", IsAlive: false, Lag: 0, Silence: null)]));
+        public Task<GroupStats?> DescribeAsync(string? channel) =>
+            Task.FromResult<GroupStats?>(new GroupStats(1, Leader: null, [new FollowerStats("b", IsAlive: false, Lag: 0, Silence: null)]));
 
         public Task<IReadOnlyList<string>> ListConsumersAsync(string channel) => Task.FromResult<IReadOnlyList<string>>(["packer"]);
     }

@@ -163,7 +163,7 @@ public sealed class StreamRulesTests
     [InlineData("\"republish\":{\"dest\":\"r.>\"}", "")]
     public void OtherStreams_MustMakeSense(string fields, string expected)
     {
-        var back = new StreamConfig { Name = "BACK", MaxMessageBytes = 100, Sources = [new OriginConfig { Name = "S" }] };
+        var back = new StreamConfig { Name = "BACK", MaxMessageBytes = 100, Sources = [new SourceConfig { Name = "S" }] };
         var error = StreamRules.Create("S", Stream(fields), Alone, out _, name => name == "BACK" ? back : null);
         Assert.Equal(expected, error is null ? "" : $"{error.Code}/{error.ErrorCode} {error.Description}");
     }

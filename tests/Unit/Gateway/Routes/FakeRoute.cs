@@ -41,8 +41,8 @@ internal sealed class FakeRoute : IDisposable
     {
         // Writes that were left to the thread pool happen now, on either thread.
         _outbound.Flush();
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        _outbound.WaitUntilDrainedAsync(belowBytes: 1, patience.Token).GetAwaiter().GetResult();
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        _outbound.WaitUntilDrainedAsync(belowBytes: 1, timeout.Token).GetAwaiter().GetResult();
         var lines = Transport.Written.Split("\r\n", StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         Transport.Writes.Clear();
         return lines;

@@ -70,7 +70,7 @@ public sealed class RouteDialerTests
         var met = new TaskCompletionSource();
         mesh.Grown += Look;
         Look();
-        await met.Task.WaitAsync(Patience.Long, TestContext.Current.CancellationToken);
+        await met.Task.WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken);
 
         void Look()
         {

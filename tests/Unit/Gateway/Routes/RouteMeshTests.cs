@@ -394,7 +394,7 @@ public sealed class RouteMeshTests
         return mesh;
     }
 
-    private sealed class Turn : IForeignTurn
+    private sealed class Turn : IResponderLease
     {
         public bool IsOurs { get; set; } = true;
 

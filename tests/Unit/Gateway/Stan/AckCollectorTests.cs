@@ -131,6 +131,6 @@ public sealed class AckCollectorTests
 
         public Task StartAsync(MemberId member) => throw new NotSupportedException();
 
-        public Task<SubscriptionFigures> InspectAsync() => throw new NotSupportedException();
+        public Task<SubscriptionStats> InspectAsync() => throw new NotSupportedException();
     }
 }

@@ -133,7 +133,7 @@ public sealed class StreamingSide : IChannelPorts, IChannelPort, IDisposable
             builder.Add(NewRecord.Of([], [], [], [], new byte[payloadBytes]));
         }
 
-        var bytes = builder.Build(origin: 1, batchNumber: 1);
+        var bytes = builder.Build(producerId: 1, batchNumber: 1);
         RecordBatchStamp.Apply(bytes, baseSequence: 1, timestamp: 1_000_000_000, term: 1, accountedBytes: 0);
         RecordBatch.TryRead(bytes, out var batch);
         return batch;
@@ -222,6 +222,6 @@ public sealed class StreamingSide : IChannelPorts, IChannelPort, IDisposable
 
         public Task SetClientHealthAsync(ClientId client, bool answers) => throw new NotSupportedException();
 
-        public Task<SubscriptionFigures> InspectAsync() => throw new NotSupportedException();
+        public Task<SubscriptionStats> InspectAsync() => throw new NotSupportedException();
     }
 }

@@ -17,7 +17,7 @@ namespace Bayou.Unit.Gateway.Uplinks;
 /// <summary>The next address of a server that is a client, when its NATS server is lost.</summary>
 public sealed class UplinkClientTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly FakeTimeProvider _time = new();
     private readonly PasswordChecks _passwords = new();
@@ -57,7 +57,7 @@ public sealed class UplinkClientTests : IDisposable
         }
 
         _first.Stop();
-        (await AcceptAsync(_second).WaitAsync(Patience, Cancellation)).Dispose();
+        (await AcceptAsync(_second).WaitAsync(Timeout, Cancellation)).Dispose();
         await client.StopAsync(Cancellation);
     }
 

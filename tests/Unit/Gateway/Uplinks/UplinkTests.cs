@@ -175,14 +175,14 @@ public sealed class UplinkTests : IAsyncDisposable
     {
         // Writes that were left to the thread pool happen now, on either thread.
         _outbound.Flush();
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        _outbound.WaitUntilDrainedAsync(belowBytes: 1, patience.Token).GetAwaiter().GetResult();
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        _outbound.WaitUntilDrainedAsync(belowBytes: 1, timeout.Token).GetAwaiter().GetResult();
         var written = _transport.Written;
         _transport.Writes.Clear();
         return written;
     }
 
-    private sealed class Turn : IForeignTurn
+    private sealed class Turn : IResponderLease
     {
         public bool IsOurs { get; set; }
 

@@ -15,7 +15,7 @@ internal sealed class TestCluster
 {
     private readonly Dictionary<SiloNumber, SiloState> _states = [];
     private readonly HashSet<SiloNumber> _mute = [];
-    private readonly Dictionary<(ulong Group, ulong Silo), ReplicaFigures> _replicas = [];
+    private readonly Dictionary<(ulong Group, ulong Silo), ReplicaStats> _replicas = [];
 
     public TestCluster(int silos)
     {
@@ -36,7 +36,7 @@ internal sealed class TestCluster
         silo => _states[silo],
         _states.Where(pair => pair.Value == SiloState.Alive && !_mute.Contains(pair.Key)).ToDictionary(
             pair => pair.Key,
-            pair => (IReadOnlyList<ReplicaFigures>)[.. _replicas.Where(replica => replica.Key.Silo == pair.Key.Value).Select(replica => replica.Value)]));
+            pair => (IReadOnlyList<ReplicaStats>)[.. _replicas.Where(replica => replica.Key.Silo == pair.Key.Value).Select(replica => replica.Value)]));
 
     public TestCluster With(string channel, int replicas = 3)
     {
@@ -60,7 +60,7 @@ internal sealed class TestCluster
         _states[successor] = SiloState.Alive;
         foreach (var placement in Metadata.Channels.Values.Where(placement => placement.IsKeptOn(successor)))
         {
-            _replicas[(placement.Group.Value, successor.Value)] = new ReplicaFigures
+            _replicas[(placement.Group.Value, successor.Value)] = new ReplicaStats
             {
                 Group = placement.Group.Value,
                 Replica = new ReplicaId(successor).Value,
@@ -81,17 +81,17 @@ internal sealed class TestCluster
         return this;
     }
 
-    public ref ReplicaFigures Replica(string channel, ulong silo) =>
+    public ref ReplicaStats Replica(string channel, ulong silo) =>
         ref CollectionsMarshal.GetValueRefOrAddDefault(_replicas, (Metadata.Channels[channel].Group.Value, silo), out _)!;
 
-    public ref ReplicaFigures Leader(string channel) => ref Replica(channel, 2);
+    public ref ReplicaStats Leader(string channel) => ref Replica(channel, 2);
 
     private void Put(ulong group, IReadOnlyList<ulong> replicas, ulong leader)
     {
         foreach (var replica in replicas)
         {
             var silo = new ReplicaId(replica).Silo.Value;
-            _replicas[(group, silo)] = new ReplicaFigures
+            _replicas[(group, silo)] = new ReplicaStats
             {
                 Group = group,
                 Replica = replica,

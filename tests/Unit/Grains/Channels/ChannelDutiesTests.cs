@@ -59,7 +59,7 @@ public sealed class ChannelDutiesTests
     public void FeedsAndTimers_NeedALeader()
     {
         using var stream = With(Consumers["pull"], sent: 0, acknowledged: 0);
-        var origin = new StreamOrigin { Name = "OTHER" };
+        var origin = new StreamSource { Name = "OTHER" };
         StreamSettings[] owing =
             [Plain with { Mirror = origin }, Plain with { Sources = [origin] }, Plain with { AllowsSchedules = true }, Plain with { AllowsTtl = true }];
         Assert.All(owing, settings => Assert.True(AreOwed(stream, settings)));

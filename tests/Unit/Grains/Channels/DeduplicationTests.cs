@@ -177,7 +177,7 @@ public sealed class DeduplicationTests : IDisposable
             builder.Add(NewRecord.Of([], [], Encoding.UTF8.GetBytes(id), [], "payload"u8));
         }
 
-        var batch = ChannelReplica.Read(_tail.Stamp(builder.Build(origin: 1, ++_number), term: 1, now * Second));
+        var batch = ChannelReplica.Read(_tail.Stamp(builder.Build(producerId: 1, ++_number), term: 1, now * Second));
         _proposed.Enqueue(batch);
         var left = new List<string>();
         foreach (var record in batch)

@@ -297,7 +297,7 @@ public sealed class LeaderTailTests : IDisposable
             }
         }
 
-        var bytes = builder.Build(origin: 1, batchNumber: ++_batch);
+        var bytes = builder.Build(producerId: 1, batchNumber: ++_batch);
         _tail.Stamp(bytes, term: 1, now);
         var batch = ChannelReplica.Read(bytes);
         Assert.Equal(RecordBatchError.None, batch.Verify());

@@ -51,7 +51,7 @@ public sealed class ChannelPolicyTests
     [Fact]
     public void LongerAckWaitOfTheSubscriber_IsKept()
     {
-        var plan = new DeliveryPlan(isQueueGroup: false, Waits);
+        var plan = new SubscriptionPlan(isQueueGroup: false, Waits);
         var member = Plans.NewMember(1, ackWaitSeconds: 3);
         plan.AddMember(member);
         plan.Assign(1, 1);
@@ -147,9 +147,9 @@ public sealed class ChannelPolicyTests
         Assert.Equal([1ul, 2ul], Sequences(plan, members[0], now: 1));
     }
 
-    private static (DeliveryPlan Plan, PlannedMember[] Members) Plan(bool isQueueGroup, ChannelPolicy policy, int members, int maxInFlight = 10)
+    private static (SubscriptionPlan Plan, PlannedMember[] Members) Plan(bool isQueueGroup, ChannelPolicy policy, int members, int maxInFlight = 10)
     {
-        var plan = new DeliveryPlan(isQueueGroup, policy);
+        var plan = new SubscriptionPlan(isQueueGroup, policy);
         PlannedMember[] planned = [.. Enumerable.Range(1, members).Select(id => Plans.NewMember((ulong)id, maxInFlight))];
         foreach (var member in planned)
         {
@@ -159,6 +159,6 @@ public sealed class ChannelPolicyTests
         return (plan, planned);
     }
 
-    private static ulong[] Sequences(DeliveryPlan plan, PlannedMember member, long now) =>
+    private static ulong[] Sequences(SubscriptionPlan plan, PlannedMember member, long now) =>
         [.. plan.PushAll(member, now).Select(static pushed => pushed.Sequence)];
 }

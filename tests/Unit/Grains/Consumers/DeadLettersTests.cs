@@ -72,7 +72,7 @@ public sealed class DeadLettersTests : IAsyncDisposable, IPublishPort
         Assert.Empty(await letters.EndAsync(GivenUp(1, 2)));
         Assert.Equal([1ul, 2ul], await letters.EndAsync(GivenUp(1, 2)));
         Assert.Equal([(1, 1ul), (1, 1ul), (2, 2ul)], _published.Select(static batch => (batch.Count, batch.BatchNumber)));
-        Assert.Single(_published.Select(static batch => batch.Origin).Distinct());
+        Assert.Single(_published.Select(static batch => batch.ProducerId).Distinct());
     }
 
     [Fact]

@@ -9,7 +9,7 @@ internal sealed class DeliveryPlanModel(bool isQueueGroup)
 {
     private const long Second = TimeSpan.TicksPerSecond;
 
-    private readonly DeliveryPlan _plan = new(isQueueGroup);
+    private readonly SubscriptionPlan _plan = new(isQueueGroup);
     private readonly Dictionary<ulong, Pushed> _pushed = [];
     private readonly HashSet<ulong> _acknowledged = [];
     private readonly HashSet<ulong> _handedOver = [];

@@ -192,7 +192,7 @@ public sealed class DeliveryPumpTests
     private ConsumerDelivery BeginConsumer(ConsumerSettings settings, int receivers)
     {
         var consumer = new ConsumerDelivery(
-            _channel, settings, new ConsumerOrigin(After: 0, State: null, Newest: null, Matches: null), number: 1, (_, inbox) => _inboxes[inbox],
+            _channel, settings, new ConsumerStartState(After: 0, State: null, Newest: null, Matches: null), number: 1, (_, inbox) => _inboxes[inbox],
             static () => "pin", _channel.Turns, _channel.Time, FakeChannel.Fail);
         for (var receiver = 1; receiver <= receivers; receiver++)
         {

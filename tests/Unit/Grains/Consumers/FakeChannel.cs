@@ -24,11 +24,11 @@ internal sealed class FakeChannel : IChannelView, IReplicaScheduler
     private ulong _last;
     private bool _holdsLease = true;
 
-    public FakeChannel() => Turns = new SerialTurns(this, Fail);
+    public FakeChannel() => Turns = new SerialExecutor(this, Fail);
 
     public FakeTimeProvider Time { get; } = new();
 
-    public SerialTurns Turns { get; }
+    public SerialExecutor Turns { get; }
 
     /// <summary>Questions that the delivery has asked so far.</summary>
     public long Steps { get; private set; }

@@ -114,7 +114,7 @@ public sealed class MaxDeliveriesTests
     public void NothingNewIsSent_WhileMuchThatWasGivenUpWaitsForItsEnd()
     {
         var member = Plans.NewMember(1, maxInFlight: 2000);
-        var plan = new DeliveryPlan(isQueueGroup: false, new ChannelPolicy { MaxDeliveries = 1 });
+        var plan = new SubscriptionPlan(isQueueGroup: false, new ChannelPolicy { MaxDeliveries = 1 });
         plan.AddMember(member);
         plan.Assign(1, 2000);
         plan.PushAll(member, now: Second);
@@ -140,9 +140,9 @@ public sealed class MaxDeliveriesTests
         Assert.Empty(plan.Failed.News);
     }
 
-    private DeliveryPlan Plan(ChannelPolicy policy, Dictionary<ulong, uint>? failed = null)
+    private SubscriptionPlan Plan(ChannelPolicy policy, Dictionary<ulong, uint>? failed = null)
     {
-        var plan = new DeliveryPlan(isQueueGroup: false, policy, failed);
+        var plan = new SubscriptionPlan(isQueueGroup: false, policy, failed);
         plan.AddMember(_member);
         return plan;
     }

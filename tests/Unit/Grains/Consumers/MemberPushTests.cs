@@ -29,7 +29,7 @@ public sealed class MemberPushTests
         builder.Add(NewRecord.Of([], [], [], [], "5"u8));
         var log = Append(store, builder);
 
-        var plan = new DeliveryPlan(isQueueGroup: false);
+        var plan = new SubscriptionPlan(isQueueGroup: false);
         var member = Plans.NewMember(1);
         plan.AddMember(member);
         plan.Assign(1, 5);
@@ -55,7 +55,7 @@ public sealed class MemberPushTests
 
         var log = Append(store, builder);
 
-        var plan = new DeliveryPlan(isQueueGroup: false);
+        var plan = new SubscriptionPlan(isQueueGroup: false);
         var member = Plans.NewMember(1);
         plan.AddMember(member);
         plan.Assign(1, 3);
@@ -91,7 +91,7 @@ public sealed class MemberPushTests
 
     private static ChannelLog Append(SiloStore store, RecordBatchBuilder batch)
     {
-        var bytes = batch.Build(origin: 1, batchNumber: 1);
+        var bytes = batch.Build(producerId: 1, batchNumber: 1);
         RecordBatchStamp.Apply(bytes, baseSequence: 1, timestamp: 1, term: 1, accountedBytes: 0);
         var log = store.OpenLog(Orders);
         log.Append(ChannelReplica.Read(bytes), 1);

@@ -22,7 +22,7 @@ internal static class Plans
     };
 
     /// <summary>Pushes everything planned for a member; returns the sequences and their redelivery counts.</summary>
-    public static List<(ulong Sequence, uint Count)> PushAll(this DeliveryPlan plan, PlannedMember member, long now, int most = int.MaxValue)
+    public static List<(ulong Sequence, uint Count)> PushAll(this SubscriptionPlan plan, PlannedMember member, long now, int most = int.MaxValue)
     {
         var pushed = new List<(ulong, uint)>();
         while (pushed.Count < most && plan.TryPeek(member, out var sequence, out var count))

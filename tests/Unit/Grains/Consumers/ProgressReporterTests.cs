@@ -46,9 +46,9 @@ public sealed class ProgressReporterTests : IAsyncDisposable
         var broken = new InvalidOperationException("broken");
         var failed = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
         var reserved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var plan = new DeliveryPlan(isQueueGroup: false);
+        var plan = new SubscriptionPlan(isQueueGroup: false);
         plan.AddMember(Plans.NewMember(1, maxInFlight: 1));
-        var turns = new SerialTurns(PoolScheduler.Instance, static exception => Assert.Fail($"{exception}"));
+        var turns = new SerialExecutor(PoolScheduler.Instance, static exception => Assert.Fail($"{exception}"));
         var reporter = await turns.RunAsync(() => Task.FromResult(new ProgressReporter(
             Number, channel, plan, 0, turns, TimeProvider.System,
             () =>

@@ -38,7 +38,7 @@ public sealed class RosterTests
     private static long StepsFor(int count)
     {
         const int messages = 2000;
-        var plan = new DeliveryPlan(isQueueGroup: true);
+        var plan = new SubscriptionPlan(isQueueGroup: true);
         PlannedMember[] members = [.. Enumerable.Range(1, count).Select(static id => Plans.NewMember((ulong)id))];
         Array.ForEach(members, plan.AddMember);
         var before = plan.Steps;

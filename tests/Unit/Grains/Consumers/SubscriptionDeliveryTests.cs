@@ -23,7 +23,7 @@ public sealed class SubscriptionDeliveryTests
         var members = Enumerable.Range(1, 1000).Select(static id => Plans.NewMember((ulong)id).State).ToList();
         var state = new SubscriptionSnapshot(
             DurableName: "", "group", new ClientId("client"), LastSent: 0, ReservedTo: 0, Pending: [], new Dictionary<ulong, uint>(), members);
-        var turns = new SerialTurns(PoolScheduler.Instance, static exception => Assert.Fail($"{exception}"));
+        var turns = new SerialExecutor(PoolScheduler.Instance, static exception => Assert.Fail($"{exception}"));
         var delivery = await turns.RunAsync(() => Task.FromResult(new SubscriptionDelivery(
             new SubscriptionId(fixture.Channel.Group, 1), fixture.Channel, state, new DeliveryWays(port, fixture.Links), deadLetters: null, turns, time,
             static exception => Assert.Fail($"{exception}"))));
@@ -46,7 +46,7 @@ public sealed class SubscriptionDeliveryTests
     public async Task Message_IsNoWorkForAClosedDurable_UntilItResumes()
     {
         await using var fixture = await ConsumerFixture.StartAsync();
-        var (turns, port) = (new CountingTurns(), new Port());
+        var (turns, port) = (new CountingExecutor(), new Port());
         var closed = new SubscriptionSnapshot("d", QueueGroup: "", new ClientId("client"), LastSent: 0, ReservedTo: 0, [], new Dictionary<ulong, uint>(), []);
         var delivery = await turns.RunAsync(() => Task.FromResult(new SubscriptionDelivery(
             new SubscriptionId(fixture.Channel.Group, 1), fixture.Channel, closed, new DeliveryWays(port, fixture.Links), deadLetters: null, turns,
@@ -62,9 +62,9 @@ public sealed class SubscriptionDeliveryTests
         await delivery.StopAsync();
     }
 
-    private sealed class CountingTurns : ITurns
+    private sealed class CountingExecutor : ISerialExecutor
     {
-        private readonly SerialTurns _turns = new(PoolScheduler.Instance, static exception => Assert.Fail($"{exception}"));
+        private readonly SerialExecutor _turns = new(PoolScheduler.Instance, static exception => Assert.Fail($"{exception}"));
         private int _posted;
 
         public int Posted => Volatile.Read(ref _posted);

@@ -82,7 +82,7 @@ public sealed class RepublisherTests
     {
         var builder = new RecordBatchBuilder(RecordEncryption.None);
         builder.Add(NewRecord.Of("s.held"u8, [], [], [], []));
-        var bytes = builder.Build(origin: 0, batchNumber: 0);
+        var bytes = builder.Build(producerId: 0, batchNumber: 0);
         RecordBatchStamp.Apply(bytes, sequence, 1, term, accountedBytes: 0);
         return ChannelReplica.Read(bytes);
     }

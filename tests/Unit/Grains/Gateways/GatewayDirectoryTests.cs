@@ -13,7 +13,7 @@ namespace Bayou.Unit.Grains.Gateways;
 public sealed class GatewayDirectoryTests
 {
     private static readonly SessionInfo Session = new(new ClientId("me"), new SessionEpoch(1), ConnId.None, "_INBOX.h");
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan HalfASecond = TimeSpan.FromSeconds(0.5);
 
     private readonly WatchedTime _time = new();
@@ -33,11 +33,11 @@ public sealed class GatewayDirectoryTests
         var gateway = new Gateway();
         _registry.List = new([gateway], TimeSpan.Zero);
         var ending = _gateways.EndSessionAsync(Session);
-        await gateway.Asked.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await gateway.Asked.WaitAsync(Timeout, TestContext.Current.CancellationToken);
         Assert.False(ending.IsCompleted);
         gateway.Answer.SetResult();
 
-        await ending.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await ending.WaitAsync(Timeout, TestContext.Current.CancellationToken);
     }
 
     /// <summary>A new registry does not know all gateways for five seconds. A client whose id another one had cannot wait for that.</summary>
@@ -47,7 +47,7 @@ public sealed class GatewayDirectoryTests
         _registry.List = new([], TimeSpan.FromSeconds(4));
         var ending = _gateways.EndSessionAsync(Session);
         await PassAsync(HalfASecond);
-        await ending.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await ending.WaitAsync(Timeout, TestContext.Current.CancellationToken);
 
         var late = new Gateway();
         late.Answer.SetResult();
@@ -55,7 +55,7 @@ public sealed class GatewayDirectoryTests
         while (!late.Asked.IsCompleted)
         {
             var pause = _time.TimerMade.WaitAsync(TestContext.Current.CancellationToken);
-            await Task.WhenAny(late.Asked, pause).WaitAsync(Patience, TestContext.Current.CancellationToken);
+            await Task.WhenAny(late.Asked, pause).WaitAsync(Timeout, TestContext.Current.CancellationToken);
             _time.Advance(HalfASecond);
         }
     }
@@ -69,14 +69,14 @@ public sealed class GatewayDirectoryTests
         var ending = _gateways.EndSessionAsync(Session);
         await PassAsync(HalfASecond);
 
-        await ending.WaitAsync(Patience, TestContext.Current.CancellationToken);
+        await ending.WaitAsync(Timeout, TestContext.Current.CancellationToken);
     }
 
     /// <summary>Lets time pass once both the caller's timeout and the pause before the next try have begun.</summary>
     private async Task PassAsync(TimeSpan time)
     {
-        Assert.True(await _time.TimerMade.WaitAsync(Patience, TestContext.Current.CancellationToken));
-        Assert.True(await _time.TimerMade.WaitAsync(Patience, TestContext.Current.CancellationToken));
+        Assert.True(await _time.TimerMade.WaitAsync(Timeout, TestContext.Current.CancellationToken));
+        Assert.True(await _time.TimerMade.WaitAsync(Timeout, TestContext.Current.CancellationToken));
         _time.Advance(time);
     }
 

@@ -31,7 +31,7 @@ public sealed class OutdatedSiloTests : IDisposable
     private readonly FormationOwner _owner = new();
     private readonly SiloStore _store =
         SiloStore.Open(new MemoryDisk(), new StorageOptions(), static e => throw new InvalidOperationException("The disk failed.", e));
-    private readonly StartMemory _starts = new([Start, Former, new SiloStart(epoch: 3, nonce: 1)]);
+    private readonly IncarnationHistory _starts = new([Start, Former, new SiloStart(epoch: 3, nonce: 1)]);
     private readonly FrameDispatcher _dispatcher;
 
     public OutdatedSiloTests() => _dispatcher = new FrameDispatcher(

@@ -164,7 +164,7 @@ public sealed class BackupTests : IDisposable
 
         static BackedUpChannel Channel(string name, params string[] sources) => new($"*{name}", new(new GroupId(1), [], [], Wanted: 1)
         {
-            Stream = new StreamSettings { Name = name, Sources = [.. sources.Select(static source => new StreamOrigin { Name = source })] },
+            Stream = new StreamSettings { Name = name, Sources = [.. sources.Select(static source => new StreamSource { Name = source })] },
         });
     }
 

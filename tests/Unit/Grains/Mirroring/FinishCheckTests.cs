@@ -52,5 +52,5 @@ public sealed class FinishCheckTests
     }
 
     private static string Find(SourceState source, ulong last = 7, params string[] missing) =>
-        string.Join(' ', FinishCheck.FindObstacles([new ChannelFigures("a", 1, 1, 1, last, 0, [])], missing, source));
+        string.Join(' ', FinishCheck.FindObstacles([new ChannelStats("a", 1, 1, 1, last, 0, [])], missing, source));
 }

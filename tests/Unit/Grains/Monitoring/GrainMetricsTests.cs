@@ -53,7 +53,7 @@ public sealed class GrainMetricsTests : IAsyncDisposable
         var batch = new RecordBatchBuilder(RecordEncryption.None);
         batch.Add(NewRecord.Of([], [], [], [], new byte[100]));
         batch.Add(NewRecord.Of([], [], [], [], new byte[100]));
-        var published = channel.Enqueue(new BatchBytes(batch.Build(origin: 1, batchNumber: 1)));
+        var published = channel.Enqueue(new BatchBytes(batch.Build(producerId: 1, batchNumber: 1)));
         channel.Run();
         await published.WaitAsync(TimeSpan.FromSeconds(60), cancellation);
 

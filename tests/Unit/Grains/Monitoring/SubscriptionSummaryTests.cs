@@ -44,7 +44,7 @@ public sealed class SubscriptionSummaryTests
     public void Names_AreShownAsNatsStreamingShowsThem(string durable, string queueGroup, string shownDurable, string shownQueue)
     {
         var state = State(durable, queueGroup, members: 1, lastSent: 0, pending: 0);
-        var view = SubscriptionSummary.Of(state, Group).View(state.Members[0], new SubscriptionFigures(0, 0, []));
+        var view = SubscriptionSummary.Of(state, Group).View(state.Members[0], new SubscriptionStats(0, 0, []));
 
         Assert.Equal(shownDurable, view.DurableName);
         Assert.Equal(shownQueue, view.QueueName);
@@ -55,8 +55,8 @@ public sealed class SubscriptionSummaryTests
     public void QueueMember_IsShownWithWhatItWasSentItself()
     {
         var state = State("", "group", members: 2, lastSent: 9, pending: 0);
-        var figures = new SubscriptionFigures(
-            9, 3, [.. state.Members.Select((member, at) => new MemberFigures(member.Id, (ulong)(4 + at), at, IsStalled: at == 1))]);
+        var figures = new SubscriptionStats(
+            9, 3, [.. state.Members.Select((member, at) => new MemberStats(member.Id, (ulong)(4 + at), at, IsStalled: at == 1))]);
         var summary = SubscriptionSummary.Of(state, Group);
 
         Assert.Null(summary.ViewOffline());

@@ -66,7 +66,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
                 // The next try finds the next leader.
             }
 
-            Assert.True(begun.Elapsed < Patience.Long, "It did not happen.");
+            Assert.True(begun.Elapsed < Timeouts.Long, "It did not happen.");
         }
     }
 
@@ -160,13 +160,13 @@ internal sealed class MemoryCluster : IAsyncDisposable
     {
         private readonly MemoryCluster _cluster;
         private readonly SiloStore _store;
-        private readonly SerialTurns _incoming;
+        private readonly SerialExecutor _incoming;
         private volatile bool _isStarted;
 
         public Server(MemoryCluster cluster, string name, MemoryDisk disk)
         {
             (_cluster, Name) = (cluster, name);
-            _incoming = new SerialTurns(PoolScheduler.Instance, cluster.Failures.Enqueue);
+            _incoming = new SerialExecutor(PoolScheduler.Instance, cluster.Failures.Enqueue);
             _store = SiloStore.Open(disk, new StorageOptions { JournalFileBytes = 1 << 20, JournalFillBytes = 1 << 16 }, cluster.Failures.Enqueue);
             var settings = new ClusterSettings { Name = name, Peers = [.. cluster._disks.Keys.Where(peer => peer != name)] };
             Host = new ReplicaHost(
@@ -187,7 +187,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
         {
             Host.Start();
             _isStarted = true;
-            await Host.ReadyAsync(ConsumerFixture.Cancellation).WaitAsync(Patience.Long, ConsumerFixture.Cancellation);
+            await Host.ReadyAsync(ConsumerFixture.Cancellation).WaitAsync(Timeouts.Long, ConsumerFixture.Cancellation);
             Deliveries.Start();
         }
 

@@ -43,7 +43,7 @@ public sealed class WakingTests
             await cluster.CreateAsync(stream);
         }
 
-        await cluster.CreateAsync("copy", static stream => stream with { Sources = [new StreamOrigin { Name = "idle" }] });
+        await cluster.CreateAsync("copy", static stream => stream with { Sources = [new StreamSource { Name = "idle" }] });
         await cluster.PublishAsync("unsent");
         await cluster.PublishAsync("idle");
         await cluster.PutAsync("unsent", Puller with { Address = "unsent", Filters = ["subject"] });

@@ -13,7 +13,7 @@ public sealed class SegmentIndexTests : IDisposable
 {
     private const int Batches = 300;
 
-    private static readonly StreamOrigin Origin = new() { Name = "OTHER" };
+    private static readonly StreamSource Origin = new() { Name = "OTHER" };
 
     private static readonly StreamSettings Settings = new()
     {

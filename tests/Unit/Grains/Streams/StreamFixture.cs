@@ -117,7 +117,7 @@ internal sealed class StreamFixture : IDisposable
             builder.Add(NewRecord.Of(Encoding.UTF8.GetBytes(subject), [], Encoding.UTF8.GetBytes(id), Encoding.UTF8.GetBytes(headers), new byte[10]));
         }
 
-        return VerdictCodec.Decode(Append(builder.Build(origin: 1, batchNumber: ++_index), now).Verdicts.Span) ?? [];
+        return VerdictCodec.Decode(Append(builder.Build(producerId: 1, batchNumber: ++_index), now).Verdicts.Span) ?? [];
     }
 
     /// <summary>Publishes a message with each number as its id, in one batch; returns the refused ones with their reasons.</summary>
@@ -129,11 +129,11 @@ internal sealed class StreamFixture : IDisposable
             builder.Add(NewRecord.Of("orders.a"u8, [], BitConverter.GetBytes(id), [], []));
         }
 
-        return VerdictCodec.Decode(Append(builder.Build(origin: 1, batchNumber: ++_index), Second).Verdicts.Span) ?? [];
+        return VerdictCodec.Decode(Append(builder.Build(producerId: 1, batchNumber: ++_index), Second).Verdicts.Span) ?? [];
     }
 
     /// <summary>Brings messages of another stream in one batch, by their subjects and sequences there; returns the refused ones with their reasons.</summary>
-    public PublishVerdict[] Bring(StreamOrigin origin, string headers, params (string Subject, ulong Sequence)[] messages)
+    public PublishVerdict[] Bring(StreamSource origin, string headers, params (string Subject, ulong Sequence)[] messages)
     {
         var builder = new RecordBatchBuilder(RecordEncryption.None);
         foreach (var (subject, sequence) in messages)
@@ -143,7 +143,7 @@ internal sealed class StreamFixture : IDisposable
         }
 
         _index++;
-        return VerdictCodec.Decode(Append(builder.Build(origin: 0, batchNumber: 0), now: Second).Verdicts.Span) ?? [];
+        return VerdictCodec.Decode(Append(builder.Build(producerId: 0, batchNumber: 0), now: Second).Verdicts.Span) ?? [];
     }
 
     /// <summary>Stores a message unjudged, as a restore does.</summary>
@@ -152,7 +152,7 @@ internal sealed class StreamFixture : IDisposable
         var builder = new RecordBatchBuilder(RecordEncryption.None);
         StreamCopy.Add(builder, new StoredMessage(0, 0, subject, Encoding.UTF8.GetBytes(headers), []));
         _index++;
-        Append(builder.Build(origin: 0, batchNumber: 0), Second, isOwn: true);
+        Append(builder.Build(producerId: 0, batchNumber: 0), Second, isOwn: true);
     }
 
     /// <summary>Runs one turn of the timers, and returns the subjects of the messages that it has stored.</summary>

@@ -88,7 +88,7 @@ public sealed class StreamTableTests
             Name = name,
             Channel = "*" + name,
             Version = version,
-            Mirror = copies ? new StreamOrigin { Name = "origin" } : null,
+            Mirror = copies ? new StreamSource { Name = "origin" } : null,
         };
         _table.Put(stream);
         return stream;

@@ -27,7 +27,7 @@ public sealed class StreamTailTests : IDisposable
     [Fact]
     public void Copy_HasGapsWhereItsOriginalHasThem()
     {
-        var settings = Settings with { Mirror = new StreamOrigin { Name = "ORIGINAL" } };
+        var settings = Settings with { Mirror = new StreamSource { Name = "ORIGINAL" } };
         _stream.Lead(settings);
         _stream.Skip(1);
         Assert.Empty(_stream.Publish(["orders.a"], "NATS/1.0\r\nNats-Expected-Last-Sequence: 9\r\n\r\n"));
@@ -46,7 +46,7 @@ public sealed class StreamTailTests : IDisposable
     [InlineData(true, true)]
     public void MessagesOfOtherStreams_SayHowFarItIs(bool isLedByAnother, bool areGone)
     {
-        var origin = new StreamOrigin { Name = "OTHER", Mappings = [new SubjectMapping("a.*", "")] };
+        var origin = new StreamSource { Name = "OTHER", Mappings = [new SubjectMapping("a.*", "")] };
         var settings = Settings with { Sources = [origin] };
         _stream.Lead(settings);
         var headers = SourceHeader.Write("NATS/1.0\r\nK: v\r\nNats-Expected-Stream: OTHER\r\nNats-Stream-Source: X 1 > >\r\n\r\n"u8, origin, 7, "a.b");
@@ -69,7 +69,7 @@ public sealed class StreamTailTests : IDisposable
     [Fact]
     public void MessagesOfOtherStreams_AreTakenWhateverTheirHeadersSay()
     {
-        var (one, other) = (new StreamOrigin { Name = "ONE" }, new StreamOrigin { Name = "OTHER" });
+        var (one, other) = (new StreamSource { Name = "ONE" }, new StreamSource { Name = "OTHER" });
         _stream.Lead(Settings with { Sources = [one, other], DuplicateWindow = TimeSpan.Zero });
         Assert.Empty(_stream.Publish(["orders.a"], id: "1"));
         Assert.Empty(_stream.Bring(one, "Nats-Msg-Id: 1\r\nNats-Rollup: all", ("orders.a", 1), ("orders.a", 2)));
@@ -80,7 +80,7 @@ public sealed class StreamTailTests : IDisposable
     [Fact]
     public void MessagesOfOtherStreams_AreDuplicatesWithinTheWindowOfTheCopy()
     {
-        var (one, other) = (new StreamOrigin { Name = "ONE" }, new StreamOrigin { Name = "OTHER" });
+        var (one, other) = (new StreamSource { Name = "ONE" }, new StreamSource { Name = "OTHER" });
         _stream.Lead(Settings with { Sources = [one, other], DuplicateWindow = TimeSpan.FromMinutes(1) });
         _stream.Bring(one, "Nats-Msg-Id: 1", ("orders.a", 1));
         Assert.Equal([new PublishVerdict(0, PublishRefusal.Duplicate, 1)], _stream.Bring(other, "Nats-Msg-Id: 1", ("orders.a", 1)));
@@ -89,7 +89,7 @@ public sealed class StreamTailTests : IDisposable
     [Fact]
     public void SourceThatWasRemoved_BringsNothingMore_AndKeepsItsPosition()
     {
-        var origin = new StreamOrigin { Name = "OTHER" };
+        var origin = new StreamSource { Name = "OTHER" };
         _stream.Lead(Settings with { Sources = [origin] });
         _stream.Bring(origin, "X-Nats-Stream-Source: OTHER 1000 > >", ("orders.a", 4));
         _stream.Lead(Settings);
@@ -100,7 +100,7 @@ public sealed class StreamTailTests : IDisposable
     [Fact]
     public void ShortSourceHeader_IsAPositionInARestoredMessage_AndNoneFromAClient()
     {
-        var origin = new StreamOrigin { Name = "OTHER", Mappings = [new SubjectMapping("a.*", "")] };
+        var origin = new StreamSource { Name = "OTHER", Mappings = [new SubjectMapping("a.*", "")] };
         _stream.Restore("orders.a", "NATS/1.0\r\nNats-Stream-Source: OTHER 4\r\n\r\n");
         _stream.Publish(["orders.a"], "NATS/1.0\r\nNats-Stream-Source: OTHER 9\r\n\r\n");
         Assert.Equal((4ul, 1ul), _stream.Lead(Settings with { Sources = [origin] }).Stream!.Sources.Find(origin));
@@ -109,7 +109,7 @@ public sealed class StreamTailTests : IDisposable
     [Fact]
     public void PositionInAnEarlierIncarnation_DoesNotCount()
     {
-        var origin = new StreamOrigin { Name = "OTHER" };
+        var origin = new StreamSource { Name = "OTHER" };
         var settings = Settings with { Sources = [origin] };
         _stream.Lead(settings);
         _stream.Bring(origin, "", ("orders.a", 9));
@@ -127,7 +127,7 @@ public sealed class StreamTailTests : IDisposable
     [InlineData(true)]
     public void MessagesOfOtherStreams_AreTakenOnce(bool isLedByAnother)
     {
-        var origin = new StreamOrigin { Name = "OTHER" };
+        var origin = new StreamSource { Name = "OTHER" };
         var settings = Settings with { Sources = [origin] };
         _stream.Lead(settings);
         _stream.Bring(origin, "", ("orders.a", 5), ("orders.a", 6));
@@ -145,7 +145,7 @@ public sealed class StreamTailTests : IDisposable
     [Fact]
     public void BehindAMessageWithoutRoom_NothingOfItsStreamIsTaken()
     {
-        var origin = new StreamOrigin { Name = "OTHER" };
+        var origin = new StreamSource { Name = "OTHER" };
         _stream.Lead(Settings with { MaxMessagesPerSubject = 1, DiscardsNew = true, DiscardsNewPerSubject = true, Sources = [origin] });
         var verdicts = _stream.Bring(origin, "", ("orders.a", 1), ("orders.a", 2), ("orders.b", 3));
         Assert.Equal([new PublishVerdict(1, PublishRefusal.TooManyOfSubject), new PublishVerdict(2, PublishRefusal.TooManyOfSubject)], verdicts);
@@ -157,7 +157,7 @@ public sealed class StreamTailTests : IDisposable
     [InlineData(true)]
     public void AClientThatPublishesAMessageOfAnotherStream_DoesNotSayHowFarItIs(bool isLedByAnother)
     {
-        var origin = new StreamOrigin { Name = "OTHER" };
+        var origin = new StreamSource { Name = "OTHER" };
         var settings = Settings with { Sources = [origin] };
         _stream.Lead(settings);
         _stream.Bring(origin, "", ("orders.a", 1));

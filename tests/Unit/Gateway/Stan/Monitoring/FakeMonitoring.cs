@@ -9,11 +9,11 @@ internal sealed class FakeMonitoring : IMonitoringGrain
 {
     public StreamingTotals Totals { get; init; } = new(0, 0, 0, 0, 0);
 
-    public LimitFigures Limits { get; init; } = new(0, new ChannelLimits(), []);
+    public LimitStats Limits { get; init; } = new(0, new ChannelLimits(), []);
 
-    public IReadOnlyList<ChannelFigures> Channels { get; init; } = [];
+    public IReadOnlyList<ChannelStats> Channels { get; init; } = [];
 
-    public IReadOnlyList<ClientFigures> Clients { get; init; } = [];
+    public IReadOnlyList<ClientStats> Clients { get; init; } = [];
 
     /// <summary>Exception of every call; null for an answer.</summary>
     public Exception? Failure { get; init; }
@@ -23,27 +23,27 @@ internal sealed class FakeMonitoring : IMonitoringGrain
     public Task<AccountUsage[]> GetAccountUsageAsync(string account) =>
         Answer<AccountUsage[]>([new AccountUsage(Replicas: 1, Totals.Channels, Totals.Consumers, Totals.Bytes)]);
 
-    public Task<LimitFigures> GetLimitsAsync() => Answer(Limits);
+    public Task<LimitStats> GetLimitsAsync() => Answer(Limits);
 
     public Task<FigurePage<string>> GetChannelNamesAsync(int offset, int limit) =>
         Answer(Page([.. Channels.Select(channel => channel.Name)], offset, limit));
 
-    public Task<FigurePage<ChannelFigures>> GetChannelsAsync(int offset, int limit) => Answer(Page(Channels, offset, limit));
+    public Task<FigurePage<ChannelStats>> GetChannelsAsync(int offset, int limit) => Answer(Page(Channels, offset, limit));
 
-    public Task<FigurePage<ChannelFigures>> FindChannelsAsync(string pattern, int offset, int limit) =>
+    public Task<FigurePage<ChannelStats>> FindChannelsAsync(string pattern, int offset, int limit) =>
         Answer(Page([.. Channels.Where(channel => ChannelPattern.Matches(pattern, channel.Name))], offset, limit));
 
-    public Task<ChannelFigures?> GetChannelAsync(ChannelName channel, bool withSubscriptions) => Answer(Channels
+    public Task<ChannelStats?> GetChannelAsync(ChannelName channel, bool withSubscriptions) => Answer(Channels
         .Where(one => one.Name == channel.Value)
         .Select(one => withSubscriptions ? one : one with { Subscriptions = [] })
         .FirstOrDefault());
 
-    public Task<FigurePage<ClientFigures>> GetClientsAsync(int offset, int limit, bool withSubscriptions) =>
+    public Task<FigurePage<ClientStats>> GetClientsAsync(int offset, int limit, bool withSubscriptions) =>
         Answer(Page([.. Clients.Select(one => withSubscriptions ? one : one with { Subscriptions = [] })], offset, limit));
 
     public Task<Dictionary<string, string>> GetHeartbeatInboxesAsync() => throw new NotSupportedException();
 
-    public Task<ClientFigures?> GetClientAsync(ClientId client, bool withSubscriptions) => Answer(Clients
+    public Task<ClientStats?> GetClientAsync(ClientId client, bool withSubscriptions) => Answer(Clients
         .Where(one => one.Id == client.Value)
         .Select(one => withSubscriptions ? one : one with { Subscriptions = [] })
         .FirstOrDefault());

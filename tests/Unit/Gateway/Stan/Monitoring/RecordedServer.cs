@@ -34,7 +34,7 @@ internal sealed class RecordedServer
                 Role = TextOrNull(totals, "role"),
                 NodeId = TextOrNull(totals, "node_id"),
             },
-            Limits = new LimitFigures(Options.MaxChannels, Options.Limits, ChannelLimitsResolver.ResolveEntries(Options)),
+            Limits = new LimitStats(Options.MaxChannels, Options.Limits, ChannelLimitsResolver.ResolveEntries(Options)),
             Channels = [.. List(Read("channelsz-subs.json"), "channels").Select(ReadChannel)],
             Clients = [.. List(Read("clientsz-subs.json"), "clients").Select(ReadClient)],
         };
@@ -113,7 +113,7 @@ internal sealed class RecordedServer
         MaxInactivity = limits.MaxInactivity,
     };
 
-    private static ChannelFigures ReadChannel(JsonElement channel) => new(
+    private static ChannelStats ReadChannel(JsonElement channel) => new(
         Text(channel, "name"),
         channel.GetProperty("msgs").GetInt64(),
         channel.GetProperty("bytes").GetInt64(),
@@ -122,7 +122,7 @@ internal sealed class RecordedServer
         channel.GetProperty("subs_count").GetInt32(),
         [.. List(channel, "subscriptions").Select(ReadMember)]);
 
-    private static ClientFigures ReadClient(JsonElement client) => new(
+    private static ClientStats ReadClient(JsonElement client) => new(
         Text(client, "id"),
         Text(client, "hb_inbox"),
         client.GetProperty("subs_count").GetInt32(),

@@ -83,7 +83,7 @@ public sealed class StreamingPagesTests
     public async Task StorePage_TellsTimesInNanoseconds()
     {
         var limits = new ChannelLimits { MaxAge = TimeSpan.FromSeconds(2), MaxInactivity = TimeSpan.FromDays(1) };
-        var page = await GetPageAsync(new FakeMonitoring { Limits = new LimitFigures(7, limits, []) }, "/streaming/storez");
+        var page = await GetPageAsync(new FakeMonitoring { Limits = new LimitStats(7, limits, []) }, "/streaming/storez");
 
         var shown = page.GetProperty("limits");
         Assert.Equal(7, shown.GetProperty("max_channels").GetInt32());
@@ -121,7 +121,7 @@ public sealed class StreamingPagesTests
 
     private static FakeMonitoring FiveChannels() => new() { Channels = [Channel("a"), Channel("b"), Channel("c"), Channel("d"), Channel("e")] };
 
-    private static ChannelFigures Channel(string name, params MemberView[] members) => new(name, 0, 0, 0, 0, members.Length, members);
+    private static ChannelStats Channel(string name, params MemberView[] members) => new(name, 0, 0, 0, 0, members.Length, members);
 
     private static async Task<JsonElement> GetOnlyMemberAsync(MemberView member)
     {

@@ -1,0 +1,35 @@
+using Bayou.Gateway.Connections;
+using Bayou.Gateway.Listeners;
+using Bayou.Gateway.Routes;
+using Microsoft.Extensions.Hosting;
+
+namespace Bayou.Gateway;
+
+/// <summary>
+/// Disconnects clients while everything behind the gateway still works, so that no client waits in vain for an answer. The parts of the server that stop later
+/// have no clients left.
+/// </summary>
+internal sealed class ClientDrain(GatewayListeners listeners, InProcessClients inProcess, ConnectionRegistry registry, RouteMesh? mesh)
+    : IHostedLifecycleService
+{
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public async Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        // Stop accepting clients first, or the dismissed ones would reconnect.
+        inProcess.Close();
+        await listeners.CloseToClientsAsync(cancellationToken);
+        await Task.WhenAll(registry.Open.Select(SendAwayAsync)).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>Completes when the client is gone.</summary>
+    public Task SendAwayAsync(ClientConnection client) => client.Session!.DismissAsync(hasOthers: mesh is { Routes.Length: > 0 } && !client.IsInProcess);
+}

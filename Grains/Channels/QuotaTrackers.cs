@@ -1,0 +1,140 @@
+using System.Collections.Concurrent;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Grains.Channels;
+
+/// <summary>
+/// Tracks the storage room of each account. While an account with a limit stores messages here, its usage in the cluster is read every second, so it can exceed
+/// its limit by one second's worth of messages.
+/// </summary>
+/// <param name="grains">Looked up with each use, because the grain factory is created after the store.</param>
+/// <param name="quotas">Also looked up with each use; null if no service in this process knows the accounts.</param>
+/// <param name="counts">Counts refusals.</param>
+/// <param name="time">Provides the timer for reading the usage.</param>
+/// <param name="logger">Gets a warning when the accounts' usage cannot be read.</param>
+internal sealed partial class QuotaTrackers(
+    Func<IGrainFactory> grains, Func<IStorageQuotas?> quotas, LimitCounts counts, TimeProvider time, ILogger<QuotaTrackers> logger) : IDisposable
+{
+    private static readonly StorageQuota NoLimits = new();
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<(string Account, int Replicas, bool IsInMemory), QuotaTracker> _rooms = new();
+    private readonly Lock _gate = new();
+    private ITimer? _timer;
+    private int _isLooking;
+    private bool _isFailing;
+
+    /// <summary>The account's limits for a channel with this key and this number of replicas, existing or planned.</summary>
+    public StorageQuota QuotaOf(string channel, int replicas, bool isInMemory = false) =>
+        ChannelKey.Parse(channel).Account is not ChannelKey.Global and var account ? quotas()?.Find(account, replicas, isInMemory) ?? NoLimits : NoLimits;
+
+    /// <summary>The room for a channel; null for one that belongs to no account.</summary>
+    public QuotaTracker? Find(string channel, int replicas, bool isInMemory)
+    {
+        var account = ChannelKey.Parse(channel).Account;
+        if (account == ChannelKey.Global)
+        {
+            return null;
+        }
+
+        lock (_gate)
+        {
+            _timer ??= time.CreateTimer(static rooms => _ = ((QuotaTrackers)rooms!).LookAsync(), this, Interval, Interval);
+        }
+
+        return _rooms.GetOrAdd((account, replicas, isInMemory), _ => new QuotaTracker(account, () => QuotaOf(channel, replicas, isInMemory), counts));
+    }
+
+    /// <summary>Counts that an account was refused another channel.</summary>
+    public void CountRefusedChannel(string channel) => counts.Count(ChannelKey.Parse(channel).Account, "max_streams");
+
+    public void Dispose() => _timer?.Dispose();
+
+    private async Task LookAsync()
+    {
+        if (Interlocked.Exchange(ref _isLooking, 1) != 0)
+        {
+            return;
+        }
+
+        try
+        {
+            foreach (var account in _rooms.Where(static room => room.Value.TakeUse()).GroupBy(static room => room.Key.Account).ToList())
+            {
+                var usages = account.Any(static room => room.Value.Quota.MaxBytes is not null)
+                    ? await grains().GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(account.Key)
+                    : [];
+                foreach (var ((_, replicas, _), room) in account)
+                {
+                    room.Renew(room.Quota.LeftOf(replicas, usages));
+                }
+            }
+
+            _isFailing = false;
+        }
+        catch (Exception exception)
+        {
+            // The rooms keep their last values until the usage can be read again; only the first failure in a row is logged.
+            if (!_isFailing)
+            {
+                LogNotRead(exception);
+            }
+
+            _isFailing = true;
+        }
+        finally
+        {
+            Volatile.Write(ref _isLooking, 0);
+        }
+    }
+
+    [LoggerMessage(2219, LogLevel.Warning, "Reading how much the accounts have stored failed, retrying")]
+    private partial void LogNotRead(Exception exception);
+}
+
+/// <summary>
+/// Bytes that an account may still store, as this silo knows it: the rest in the whole cluster a moment ago, less the bytes stored here since. Any thread.
+/// </summary>
+internal sealed class QuotaTracker(string account, Func<StorageQuota> quota, LimitCounts counts)
+{
+    private const long Unlimited = long.MaxValue;
+
+    private long _left = quota().MaxBytes ?? Unlimited;
+    private int _isUsed;
+
+    public StorageQuota Quota => quota();
+
+    /// <summary>Takes bytes from the room; false if too few are left.</summary>
+    public bool TryTake(long bytes)
+    {
+        Volatile.Write(ref _isUsed, 1);
+        if (Interlocked.Read(ref _left) == Unlimited || Interlocked.Add(ref _left, -bytes) >= 0)
+        {
+            return true;
+        }
+
+        Interlocked.Add(ref _left, bytes);
+        counts.Count(account, Quota.IsOfMemory == true ? "max_mem" : "max_file");
+        return false;
+    }
+
+    /// <summary>Whether a channel with so many subscriptions, or consumers, may have one more.</summary>
+    public bool AllowsConsumer(int count)
+    {
+        if (Quota.MaxConsumers is not { } max || count < max)
+        {
+            return true;
+        }
+
+        counts.Count(account, "max_consumers");
+        return false;
+    }
+
+    /// <summary>Whether there was an attempt to store something since the last call.</summary>
+    public bool TakeUse() => Interlocked.Exchange(ref _isUsed, 0) != 0;
+
+    /// <summary>Sets the bytes that are left; null for no limit.</summary>
+    public void Renew(long? left) => Interlocked.Exchange(ref _left, left ?? Unlimited);
+}
