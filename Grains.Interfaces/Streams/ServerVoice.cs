@@ -1,9 +1,9 @@
 namespace Bayou.Grains.Interfaces.Streams;
 
 /// <summary>
-/// Headers and subjects that only the server may write; docs/COMPATIBILITY.md has the list. From a client it must mean nothing, also after the message has gone
-/// through a copy or a backup. So headers in which a stream keeps its own state are dropped, and a message that looks like an advisory, a republished message
-/// or a dead letter is marked as a client's.
+/// Headers and subjects that only the server may write; docs/reference/compatibility.md has the list. From a client it must mean nothing, also after the
+/// message has gone through a copy or a backup. So headers in which a stream keeps its own state are dropped, and a message that looks like an advisory, a
+/// republished message or a dead letter is marked as a client's.
 /// </summary>
 public static class ServerVoice
 {

@@ -1,6 +1,6 @@
 namespace Bayou.Fuzz.Answers;
 
-/// <param name="Row">The first cell of the row in <c>docs/COMPATIBILITY.md</c> that gives the reason.</param>
+/// <param name="Row">The first cell of the row in <c>docs/reference/compatibility.md</c> that gives the reason.</param>
 /// <param name="EndsScript">Whether the servers are in different states afterwards, so that nothing more can be compared.</param>
 internal sealed record AllowedDifference(string Row, Predicate<Difference> Covers, bool EndsScript = false);
 

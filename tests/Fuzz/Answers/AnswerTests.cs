@@ -25,7 +25,7 @@ public sealed class AnswerTests(ITestOutputHelper output)
     [Fact]
     public void AllowedDifference_HasItsRowInTheManual()
     {
-        var manual = File.ReadAllText(Path.Combine(Repository.Root, "docs", "COMPATIBILITY.md"));
+        var manual = File.ReadAllText(Path.Combine(Repository.Root, "docs", "reference", "compatibility.md"));
         Assert.All(AllowedDifferences.All, allowed => Assert.Contains($"\n| {allowed.Row} |", manual, StringComparison.Ordinal));
     }
 }
