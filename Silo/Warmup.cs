@@ -1,4 +1,4 @@
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.JetStream.Api;
 using Bayou.Grains.Sessions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;

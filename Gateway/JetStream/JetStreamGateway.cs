@@ -1,6 +1,12 @@
 using System.Runtime.CompilerServices;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream.Api;
+using Bayou.Gateway.JetStream.Events;
+using Bayou.Gateway.JetStream.Monitoring;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Publishing;
+using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;

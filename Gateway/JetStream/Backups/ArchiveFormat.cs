@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 
 namespace Bayou.Gateway.JetStream.Backups;
@@ -72,23 +71,3 @@ internal static class ArchiveFormat
 }
 
 internal sealed record ArchiveEntry(string Name, long Timestamp, ulong Sequence, byte[] Headers, byte[] Payload);
-
-/// <summary>The payload of a consumer's entry.</summary>
-internal sealed record ArchiveConsumer
-{
-    public ConsumerConfig Config { get; init => field = value ?? new(); } = new();
-
-    public ArchiveConsumerState State { get; init => field = value ?? new(); } = new();
-}
-
-internal sealed record ArchiveConsumerState
-{
-    public SequenceInfo AckFloor { get; init => field = value ?? new(); } = new();
-
-    /// <summary>Delivery counts by sequence. One below the floor of acks marks a message that was given up.</summary>
-    public Dictionary<string, ulong>? Redelivered { get; init; }
-
-    public ConsumerPosition ToPosition() => new(AckFloor.Consumer, AckFloor.Stream, (Redelivered?.Keys.AsEnumerable() ?? [])
-        .Select(static key => ulong.TryParse(key, CultureInfo.InvariantCulture, out var sequence) ? sequence : ulong.MaxValue)
-        .Where(sequence => sequence <= AckFloor.Stream).DefaultIfEmpty().Min());
-}

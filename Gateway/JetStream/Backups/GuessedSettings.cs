@@ -1,3 +1,5 @@
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Rules;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Gateway.JetStream.Backups;

@@ -1,7 +1,6 @@
 using System.Formats.Tar;
 using System.Text.Json;
-using System.Text.Json.Serialization;
-using Bayou.Grains.Interfaces.Messages;
+using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 
@@ -198,25 +197,5 @@ internal sealed class StreamBackupReader
     }
 }
 
-/// <summary>A NATS Streaming channel in the backup of its stream. nats-server ignores this file.</summary>
-internal sealed record ArchivedChannel
-{
-    public const string File = "channel.json";
-
-    public string Name { get; init => field = value ?? ""; } = "";
-
-    /// <inheritdoc cref="StreamSettings.IsCapturing"/>
-    public bool IsCapturing { get; init; }
-
-    public MirroredDurable[] Durables { get; init => field = value ?? []; } = [];
-}
-
 /// <summary>A consumer in a backup.</summary>
 internal sealed record ArchivedConsumer(ConsumerConfig Config, DateTimeOffset Created, ConsumerPosition Position);
-
-/// <summary>The creation time, which a <c>meta.inf</c> file holds beside the configuration.</summary>
-internal sealed record CreationTime
-{
-    [JsonPropertyName("Created")]
-    public DateTimeOffset Created { get; init; }
-}

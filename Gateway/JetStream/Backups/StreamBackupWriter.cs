@@ -2,6 +2,7 @@ using System.Formats.Tar;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.Backups;

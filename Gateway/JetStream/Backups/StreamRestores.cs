@@ -1,6 +1,11 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.JetStream.Events;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Rules;
+using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
@@ -71,7 +76,7 @@ internal sealed partial class StreamRestores(
         // If the account imports the subject, the restore may be one of another account, which answers itself.
         if (!message.ReplyTo.IsEmpty && streams.Account.TakeRequests(message.Subject))
         {
-            replies.SendWithHeaders(message.ReplyTo, Protocol.ServerWriter.NoRespondersOn(message.Subject), payload: []);
+            replies.SendWithHeaders(message.ReplyTo, ServerWriter.NoRespondersOn(message.Subject), payload: []);
         }
     }
 
@@ -406,13 +411,3 @@ internal sealed partial class StreamRestores(
         public bool HasBegun { get; set; }
     }
 }
-
-/// <summary><c>STREAM.RESTORE</c>: the configuration and state from the answer to the snapshot request.</summary>
-internal sealed record RestoreRequest
-{
-    public StreamConfig Config { get; init => field = value ?? new(); } = new();
-
-    public StreamState State { get; init => field = value ?? new(); } = new();
-}
-
-internal sealed record RestoreResult(string DeliverSubject);

@@ -1,8 +1,11 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
-using System.Text.Json.Serialization;
 using Bayou.Gateway.Connections;
+using Bayou.Gateway.JetStream.Consumers;
+using Bayou.Gateway.JetStream.Events;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
@@ -272,23 +275,3 @@ internal sealed class StreamSnapshots(
         }
     }
 }
-
-/// <summary><c>STREAM.SNAPSHOT</c>.</summary>
-internal sealed record SnapshotRequest
-{
-    public string DeliverSubject { get; init => field = value ?? ""; } = "";
-
-    public bool NoConsumers { get; init; }
-
-    /// <summary>Bytes of a chunk; 0 for the server's default.</summary>
-    public int ChunkSize { get; init; }
-
-    /// <summary>Bytes that may be sent and not yet acknowledged; 0 for the server's default.</summary>
-    public long WindowSize { get; init; }
-
-    /// <summary>Asks to verify all checksums first. Every message is verified when it is read anyway.</summary>
-    [JsonPropertyName("jsck")]
-    public bool ChecksMessages { get; init; }
-}
-
-internal sealed record SnapshotResult(StreamConfig Config, StreamState State);

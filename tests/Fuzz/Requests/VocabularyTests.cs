@@ -4,8 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
 using Bayou.Fuzz.Runs;
-using Bayou.Gateway.JetStream;
-using Bayou.Gateway.JetStream.Backups;
+using Bayou.Gateway.JetStream.Protocol;
 using Xunit;
 
 namespace Bayou.Fuzz.Requests;

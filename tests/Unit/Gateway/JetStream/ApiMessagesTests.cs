@@ -1,5 +1,6 @@
 using System.Text;
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Rules;
 using Bayou.Grains.Interfaces.Streams;
 using Xunit;
 using static Bayou.Unit.Gateway.JetStream.Configurations;

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.JetStream.Protocol;
 
 namespace Bayou.Unit.Gateway.JetStream;
 

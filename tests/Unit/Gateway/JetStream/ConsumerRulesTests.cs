@@ -1,5 +1,6 @@
 using Bayou.Gateway;
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Rules;
 using Xunit;
 using static Bayou.Unit.Gateway.JetStream.Configurations;
 

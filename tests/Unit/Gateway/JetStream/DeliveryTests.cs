@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.JetStream.Protocol;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.JetStream;

@@ -1,4 +1,5 @@
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.JetStream.Monitoring;
+using Bayou.Gateway.JetStream.Protocol;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.JetStream;

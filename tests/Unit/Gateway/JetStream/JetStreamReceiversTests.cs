@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.JetStream.Consumers;
+using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
@@ -88,7 +89,7 @@ public sealed class JetStreamReceiversTests
         var config = new ConsumerConfig { DeliverSubject = address, DeliverGroup = deliverGroup };
         var consumer = new ConsumerSettings
         {
-            Name = "d", Stream = "S", Protocol = JetStreamReceivers.Protocol, Address = address, HasFlowControl = hasFlowControl,
+            Name = "d", Stream = "S", Protocol = SettingsCodec.Protocol, Address = address, HasFlowControl = hasFlowControl,
             Config = ApiJson.Write(config),
         };
         return new JetStreamReceivers(_router, new StoredMessages(RecordEncryption.None), domain: null, TimeProvider.System)

@@ -1,5 +1,5 @@
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.JetStream.Consumers;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Unit.Gateway.Connections;

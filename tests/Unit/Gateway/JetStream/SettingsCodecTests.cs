@@ -1,4 +1,4 @@
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.JetStream.Protocol;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.JetStream;

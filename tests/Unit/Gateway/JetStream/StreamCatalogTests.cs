@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Threading.Channels;
 using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.JetStream;
+using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.Extensions.Logging.Abstractions;

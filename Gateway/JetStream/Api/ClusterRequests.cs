@@ -1,0 +1,123 @@
+using System.Text;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Connections;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.JetStream.Api;
+
+/// <summary>Answers the requests of the system account, which concern the cluster and the streams of any account.</summary>
+/// <param name="system">JetStream in the system account, which sends the answers and advisories.</param>
+/// <param name="find">Finds JetStream in another account.</param>
+/// <param name="grains">Reaches the cluster.</param>
+/// <param name="replicas">The replicas of this server; null on a gateway.</param>
+internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStreamApi> find, IGrainFactory grains, IServerReplicas? replicas)
+    : IInternalSubscriber
+{
+    private IStreamsGrain Cluster => grains.GetGrain<IStreamsGrain>(0);
+
+    private string? ClusterName => system.Streams.Limits.ClusterName;
+
+    /// <summary>Takes requests whenever the streaming side is available.</summary>
+    public void Offer(StreamingService service, SubjectRouter router, InterestScope scope)
+    {
+        foreach (var subject in (string[])["META.>", "SERVER.>", "ACCOUNT.>"])
+        {
+            service.Offer(ApiSubject.Prefix + subject, this, scope: scope, router: router);
+        }
+    }
+
+    public void OnMessage(in PublishedMessage message)
+    {
+        var (subject, body) = (Encoding.UTF8.GetString(message.Subject), message.Payload.ToArray());
+        (ApiOperation Operation, Func<Task<object>> Handle)? request = subject[ApiSubject.Prefix.Length..].Split('.') switch
+        {
+            ["ACCOUNT", "PURGE", var account] => (ApiOperation.AccountPurge, () => PurgeAsync(account)),
+            ["ACCOUNT", "STREAM", "MOVE", var account, var stream] =>
+                (ApiOperation.StreamUpdate, () => InClusterAsync(body, peer => MoveAsync(account, stream, peer))),
+            ["META", "LEADER", "STEPDOWN"] => (ApiOperation.MetaLeaderStepdown, () => StepDownAsync(body)),
+            ["SERVER", "REMOVE"] => (ApiOperation.MetaServerRemove, () => WithServerAsync(body, RemoveAsync)),
+            ["SERVER", "EVACUATE"] => (ApiOperation.MetaServerEvacuate, () => WithServerAsync(body, EvacuateAsync)),
+            _ => null,
+        };
+        system.Answer(message, request);
+    }
+
+    public void OnReadCompleted(Connection publisher)
+    {
+        // Nothing to flush: each request is started on arrival.
+    }
+
+    /// <summary>Deletes the streams of an account, also of one that is no longer configured. Channels of NATS Streaming stay.</summary>
+    private async Task<object> PurgeAsync(string account)
+    {
+        foreach (var stream in (await Cluster.ListAsync()).Where(stream => stream.IsCapturing && ChannelKey.Parse(stream.Name).Account == account))
+        {
+            if (await find(account).Streams.DeleteAsync(AccountStreams.Shown(stream)) is ApiError error)
+            {
+                return error;
+            }
+        }
+
+        return new AccountPurged();
+    }
+
+    private async Task<object> StepDownAsync(byte[] body) => system.Streams.Account.ServerCount == 1
+        ? ApiErrors.ClusterRequired
+        : await StepDownRequest.HandleAsync(
+            body, replicas is null ? null : await replicas.DescribeAsync(channel: null), ClusterName, successor => Cluster.StepDownAsync(null, successor));
+
+    private async Task<object> MoveAsync(string account, string name, PeerRequest request)
+    {
+        if (!ChannelKey.IsName(name) || await Cluster.FindAsync(ChannelKey.PrefixOf(account) + name) is not { } stream)
+        {
+            return ApiErrors.StreamNotFound;
+        }
+
+        var streams = find(account).Streams;
+        return request is not { Named: not null, Tags: null }
+            ? ApiErrors.BadRequest with { Description = "name the server to move away from; for tags, update the stream's placement" }
+            : await streams.Account.MoveAsync(name, request) ?? (object)await streams.DescribeAsync(AccountStreams.Shown(stream));
+    }
+
+    private async Task<object> RemoveAsync(string server)
+    {
+        if (await Cluster.RemoveServerAsync(server) is { } reason)
+        {
+            return ApiErrors.RaftGeneral with { Description = reason };
+        }
+
+        system.Advisories.TellRemoved(server, ClusterName);
+        return new Done();
+    }
+
+    /// <summary>Moves every replica that another server can take. The server stays in the cluster.</summary>
+    private async Task<object> EvacuateAsync(string server)
+    {
+        var staying = 0;
+        foreach (var stream in await Cluster.ListAsync())
+        {
+            var change = await Cluster.MoveReplicaAsync(stream.Name, server);
+            if (change.Outcome == StreamOutcome.Unavailable)
+            {
+                return StreamRequests.ErrorOf(change);
+            }
+
+            staying += change.Outcome == StreamOutcome.NoServers ? 1 : 0;
+        }
+
+        return staying == 0 ? new Done() : ApiErrors.PeerRemap with { Description = $"{ApiErrors.PeerRemap.Description} for {staying} streams" };
+    }
+
+    private Task<object> WithServerAsync(byte[] body, Func<string, Task<object>> handle) => InClusterAsync(body, async request =>
+        request.Named is null ? ApiErrors.BadRequest
+        : request.FindAmong(await Cluster.ListServersAsync()) is { } server ? await handle(server)
+        : ApiErrors.ClusterServerNotMember);
+
+    private async Task<object> InClusterAsync(byte[] body, Func<PeerRequest, Task<object>> handle) =>
+        system.Streams.Account.ServerCount == 1 ? ApiErrors.ClusterRequired
+        : RequestBodies.Check<PeerRequest>(body) ?? await handle(ApiJson.Read<PeerRequest>(body));
+}

@@ -1,0 +1,455 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Connections;
+using Bayou.Gateway.JetStream.Backups;
+using Bayou.Gateway.JetStream.Consumers;
+using Bayou.Gateway.JetStream.Events;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.JetStream.Api;
+
+/// <summary>
+/// JetStream for the clients of one account: answers <c>$JS.API</c>, takes the acks of consumers, and owns the receivers that deliver messages. Towards clients
+/// it behaves like nats-server; the channels and consumers behind it know nothing of that protocol.
+/// </summary>
+internal sealed partial class JetStreamApi
+{
+    private const string PullPrefix = ApiSubject.ConsumerPrefix + "MSG.NEXT.";
+
+    private static readonly string[] Deletions = [ApiSubject.Prefix + "STREAM.DELETE.", ApiSubject.Prefix + "ACCOUNT.PURGE."];
+
+    private readonly SubjectRouter _router;
+    private readonly ChannelClient _channels;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly string? _domain;
+    private readonly string _account;
+    private readonly string _serverName;
+    private readonly StreamingConnection _server = new();
+    private readonly bool _isStrict;
+    private readonly DirectGets _gets;
+    private readonly PullQueues _pulls;
+    private readonly StreamSnapshots _snapshots;
+    private readonly StreamRestores _restores;
+    private InternalSubscription[] _refusals = [];
+
+    public JetStreamApi(
+        Account account, StreamCatalog catalog, GatewayOptions options, ServerIdentity identity, IGrainFactory grains, ChannelClient channels,
+        StoredMessages stored, ApiCounts counts, CurrentSettings settings, TimeProvider time, ILogger logger, IServerReplicas? replicas = null,
+        Account? system = null)
+    {
+        _router = account.Router;
+        _channels = channels;
+        _time = time;
+        _logger = logger;
+        (_domain, _account, _serverName) = (options.JetStream.Domain, account.Name, identity.Name);
+        Counts = new ApiCounts(counts);
+        Replies = new InternalPublishers(_router);
+        _isStrict = options.JetStream.IsStrict;
+        Advisories = new Advisories(Replies, account.Name, _domain, time)
+        {
+            SystemAccount = system is null || system == account ? null : new(new InternalPublishers(system.Router), system.Name, _domain, time),
+        };
+        Receivers = new JetStreamReceivers(_router, stored, _domain, time)
+        {
+            Advisories = Advisories,
+            Place = options.JetStream.HasLongAckSubjects ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}." : "",
+            Acknowledge = AcknowledgeUpTo,
+        };
+        Streams = new StreamRequests(
+            new AccountStreams(account, catalog, grains, time), grains, channels, stored, settings, identity.Name, time, Advisories, Counts, replicas);
+        Consumers = new ConsumerRequests(Streams, grains, channels, time, Advisories);
+        _pulls = new PullQueues(time);
+        _gets = new DirectGets(new DirectReads(Streams.Account, channels, time), grains, stored, Replies, settings, time);
+        _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, Advisories, time);
+        _restores = new StreamRestores(Streams, grains, stored, Replies, Advisories, time, logger);
+    }
+
+    public StreamRequests Streams { get; }
+
+    public ConsumerRequests Consumers { get; }
+
+    /// <summary>Delivers the messages of consumers to the account's clients.</summary>
+    public JetStreamReceivers Receivers { get; }
+
+    public InternalPublishers Replies { get; }
+
+    public Advisories Advisories { get; }
+
+    /// <summary>Counts the account's API requests.</summary>
+    public ApiCounts Counts { get; }
+
+    private string[] Prefixes => _domain is null ? [ApiSubject.Prefix] : [ApiSubject.Prefix, $"$JS.{_domain}.API."];
+
+    /// <summary>Refuses requests as nats-server does while it has no cluster, until <see cref="Offer"/> is called.</summary>
+    /// <param name="hold">Holds a request of the given size until the server has started; false if the request is to be refused.</param>
+    public void Refuse(Func<int, Task<bool>> hold) => _refusals = Array.ConvertAll(Prefixes, prefix => _router.Subscribe(
+        Encoding.UTF8.GetBytes(prefix + ">"), new Requests(this, prefix.Length, hold), RequestsUnder(prefix), InterestScope.OwnClients));
+
+    /// <summary>Starts to take acks, and to take requests whenever the streaming side is available.</summary>
+    public void Offer(StreamingService service, InterestScope scope)
+    {
+        Array.ForEach(Interlocked.Exchange(ref _refusals, []), _router.Unsubscribe);
+        foreach (var prefix in Prefixes)
+        {
+            service.Offer(prefix + ">", new Requests(this, prefix.Length), RequestsUnder(prefix), scope, router: _router);
+        }
+
+        service.Keep("$JS.ACK.>", new Acks(this), scope: scope, router: _router);
+        service.Keep(StreamSnapshots.AckSubjects, _snapshots, scope: scope, router: _router);
+        service.Keep(StreamRestores.ChunkSubjects, _restores, scope: scope, router: _router);
+    }
+
+    /// <summary>Answers a request that is handled elsewhere; without a handler it gets no responders.</summary>
+    public void Answer(in PublishedMessage message, (ApiOperation Operation, Func<Task<object>> Handle)? request)
+    {
+        if (message.ReplyTo.IsEmpty)
+        {
+            return;
+        }
+
+        var call = CallOf(message, ApiSubject.Prefix.Length);
+        _ = AnswerAsync(ClientOf(message), call.Subject, Encoding.UTF8.GetString(message.ReplyTo), async () =>
+        {
+            if (request is not var (operation, handle))
+            {
+                return ApiReply.Status("503");
+            }
+
+            try
+            {
+                return Conclude(call, ApiAnswer.Write(operation, call.NeedsHigherLevel ? ApiErrors.RequiredApiLevel : await handle()));
+            }
+            catch (Exception exception)
+            {
+                return Fail(call, operation, exception);
+            }
+        });
+    }
+
+    /// <summary>Handles a request of the operator, of a kind that is answered in JSON.</summary>
+    public async Task<byte[]> RequestAsync(string subject, byte[] body)
+    {
+        // Pages are refreshed every few seconds, and may be open to all. Their reads must not fill the account's audit trail.
+        var isRead = subject.Split('.') is [_, "INFO" or "NAMES", ..];
+        return (await HandleAsync(new ApiCall(ApiSubject.Prefix + subject, body, static () => null) { IsAudited = !isRead }, replyTo: ""))!.Value.Body;
+    }
+
+    /// <summary>
+    /// The subjects that the API takes. An unknown one must not be answered here: an import of the whole API also brings what is meant for a stream, which
+    /// answers itself. Without another subscriber, its client gets "no responders" as for any subject.
+    /// </summary>
+    private SubjectPredicate RequestsUnder(string prefix) => subject => Streams.Account.TakeRequests(subject)
+        && (subject[prefix.Length..].StartsWith("DIRECT.GET."u8)
+            || ApiSubject.Parse(ApiSubject.Prefix + Encoding.UTF8.GetString(subject[prefix.Length..])) is not null);
+
+    private ApiCall CallOf(in PublishedMessage message, int prefixLength)
+    {
+        var client = message.Publisher as ClientConnection;
+        return new ApiCall(ApiSubject.Prefix + Encoding.UTF8.GetString(message.Subject[prefixLength..]), message.Payload.ToArray(), () => Describe(client))
+        {
+            NeedsHigherLevel = ApiLevels.AreTooLow(message.Headers),
+        };
+    }
+
+    /// <summary>Describes a client for this account. Of a client of another account it tells only that account.</summary>
+    private RequestInfo? Describe(ClientConnection? client) =>
+        client is null ? null
+        : RequestInfo.Of(client, _serverName, Streams.Limits.ClusterName) is var info && info.Acc == _account ? info
+        : new RequestInfo { Acc = info.Acc };
+
+    /// <summary>The state of the connection that sent a message; on its read loop. This server's own messages have a separate state.</summary>
+    private StreamingConnection ClientOf(in PublishedMessage message) => message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : _server;
+
+    /// <summary>Sends an answer when it is ready. If this server has sent the client away meanwhile, the answer follows it to its new server.</summary>
+    private async Task AnswerAsync(StreamingConnection client, string subject, string replyTo, Func<Task<ApiReply?>> find)
+    {
+        client.OnRequestIssued();
+        try
+        {
+            if (await find() is not { } answer)
+            {
+                return;
+            }
+
+            if (client.Departure is { } departure)
+            {
+                await Replies.FollowAsync(departure, replyTo, _time);
+            }
+
+            var isUnserved = answer.Headers.Span.SequenceEqual(ServerWriter.NoResponders);
+            Replies.SendWithHeaders(replyTo, isUnserved ? ServerWriter.NoRespondersOn(Encoding.UTF8.GetBytes(subject)) : answer.Headers.Span, answer.Body);
+        }
+        finally
+        {
+            client.OnRequestEnded();
+        }
+    }
+
+    /// <summary>Handles a client's request. Returns null if the reply is sent separately: by the consumer for a pull, or by the snapshot sender.</summary>
+    private async Task<ApiReply?> HandleAsync(ApiCall call, string replyTo)
+    {
+        if (ApiSubject.Parse(call.Subject) is not { } request)
+        {
+            return ApiReply.Status("503");
+        }
+
+        var body = call.Body;
+        try
+        {
+            switch (request.Operation)
+            {
+                case ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet when !Streams.Account.AreAllowed:
+                    return ApiReply.Status("503");
+                case ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet when call.NeedsHigherLevel:
+                    return ApiReply.Status("412 Required Api Level");
+                case var operation when Check(call, operation) is { } error:
+                    return Conclude(call, ApiAnswer.Refuse(operation, error));
+                case ApiOperation.ConsumerMsgNext:
+                    return await Consumers.PullAsync(request.Stream, request.Consumer, body, replyTo) is { } status ? new ApiReply(status, []) : null;
+                case ApiOperation.StreamSnapshot:
+                    await SendSnapshotAsync(request.Stream, call, replyTo);
+                    return null;
+                case ApiOperation.StreamMsgGet:
+                    return Conclude(call, await Streams.HandleAsync(request, body), hasMessage: true);
+                case ApiOperation.StreamRestore:
+                    return Conclude(call, await _restores.HandleAsync(request.Stream, call));
+                case ApiOperation.DirectGet:
+                    return await _gets.HandleAsync(request, body, replyTo);
+                case var _ when call.Subject.StartsWith(ApiSubject.ConsumerPrefix, StringComparison.Ordinal):
+                    return Conclude(call, await Consumers.HandleAsync(request, body));
+                default:
+                    return Conclude(call, await Streams.HandleAsync(request, body));
+            }
+        }
+        catch (Exception exception)
+        {
+            return Fail(call, request.Operation, exception);
+        }
+    }
+
+    private async Task SendSnapshotAsync(string stream, ApiCall call, string replyTo)
+    {
+        var isAnswered = false;
+        try
+        {
+            await _snapshots.HandleAsync(stream, call, answer =>
+            {
+                isAnswered = true;
+                Replies.SendWithHeaders(replyTo, headers: [], Conclude(call, answer).Body);
+            });
+        }
+        catch (Exception exception) when (isAnswered)
+        {
+            // The receiver of the backup has been told. The request gets no second answer.
+            LogRequestFailed(exception, call.Subject);
+        }
+    }
+
+    private ApiError? Check(ApiCall call, ApiOperation operation) =>
+        !Streams.Account.AreAllowed ? ApiErrors.NotEnabledForAccount
+        : call.NeedsHigherLevel ? ApiErrors.RequiredApiLevel
+        : RequestBodies.Check(operation, call.Body, _isStrict);
+
+    private async Task<ApiReply?> HandleEarlyAsync(Task<bool> held, ApiCall call, string replyTo) =>
+        await held ? await HandleAsync(call, replyTo)
+        : ApiSubject.Parse(call.Subject)?.Operation is { } operation and not (ApiOperation.ConsumerMsgNext or ApiOperation.DirectGet)
+            ? Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail))
+            : ApiReply.Status("503");
+
+    private void AcknowledgeUpTo(ConsumerSettings consumer, ulong sequence)
+    {
+        var collector = CollectAcks(consumer.Stream, consumer.Name);
+        collector.Add(new ConsumerAck(sequence), _server);
+        collector.Send();
+    }
+
+    private ConsumerAckCollector CollectAcks(string stream, string consumer) => new(() => Streams.FindAsync(stream), consumer, _channels, _logger);
+
+    /// <summary>
+    /// Counts and audits a request. An answer with a stored message gets no event, whose readers need not be allowed to read the stream. A deletion of streams
+    /// is logged too, since its audit event may have had no subscriber.
+    /// </summary>
+    private ApiReply Conclude(ApiCall call, byte[] answer, bool hasMessage = false)
+    {
+        if (call.IsAudited)
+        {
+            Counts.Count(answer);
+            if (!hasMessage || ApiAnswer.IsRefusal(answer))
+            {
+                Advisories.Audit(call, answer, _serverName);
+            }
+        }
+
+        if (!ApiAnswer.IsRefusal(answer) && Array.Exists(Deletions, prefix => call.Subject.StartsWith(prefix, StringComparison.Ordinal)))
+        {
+            LogDeleted(call.Subject, _account, call.DescribeClient() is { } client
+                ? $"user {GoQuote.Quote(Encoding.UTF8.GetBytes(client.User ?? ""))} at {client.Host} - cid:{client.Id}"
+                : "an operator");
+        }
+
+        return new(default, answer);
+    }
+
+    private ApiReply Fail(ApiCall call, ApiOperation operation, Exception exception)
+    {
+        if (exception is LeaderMovedException { IsStopped: true })
+        {
+            return Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.StreamStopped));
+        }
+
+        // The log has said which servers are down, and clients of an absent stream ask again and again.
+        if (!LeaderCalls.IsAbsent(exception))
+        {
+            LogRequestFailed(exception, call.Subject);
+        }
+
+        return Conclude(call, ApiAnswer.Refuse(operation, ApiErrors.ClusterNotAvail));
+    }
+
+    [LoggerMessage(3207, LogLevel.Information, "{Subject} in account {Account} done for {Client}")]
+    private partial void LogDeleted(string subject, string account, string client);
+
+    [LoggerMessage(3203, LogLevel.Warning, "JetStream request on {Subject} failed without an answer")]
+    private partial void LogRequestFailed(Exception exception, string subject);
+
+    /// <summary>Takes API requests, and answers each as soon as it can.</summary>
+    private sealed class Requests(JetStreamApi api, int prefixLength, Func<int, Task<bool>>? hold = null) : IInternalSubscriber
+    {
+        public void OnMessage(in PublishedMessage message)
+        {
+            if (!message.ReplyTo.IsEmpty)
+            {
+                var (call, replyTo) = (api.CallOf(message, prefixLength), Encoding.UTF8.GetString(message.ReplyTo));
+                var (sender, isPull) = (api.ClientOf(message), call.Subject.StartsWith(PullPrefix, StringComparison.Ordinal));
+                if (isPull && message.Publisher is ClientConnection client)
+                {
+                    client.NotePull(api._account, call.Subject.AsSpan(PullPrefix.Length), api._time);
+                }
+
+                var handle = () => hold is null ? api.HandleAsync(call, replyTo) : api.HandleEarlyAsync(hold(call.Body.Length), call, replyTo);
+                _ = api.AnswerAsync(sender, call.Subject, replyTo, isPull ? () => api._pulls.RunAsync(sender, call.Subject, handle) : handle);
+            }
+        }
+
+        public void OnReadCompleted(Connection publisher)
+        {
+            // Nothing to flush: each request is started on arrival.
+        }
+    }
+
+    /// <summary>Takes acks. A client that wants a reply gets an empty one once the ack is in the log, or a 503 status if no consumer takes the ack.</summary>
+    private sealed class Acks(JetStreamApi api) : IInternalSubscriber
+    {
+        private readonly RecentlyUsed<(string Stream, string Consumer), ConsumerAckCollector> _collectors = new(api._time);
+        private readonly ConcurrentQueue<ConsumerAckCollector> _touched = new();
+
+        /// <summary>The consumer of the last ack, until a read ends. Acks come in rows for one consumer, which then need no lookup.</summary>
+        private volatile Target? _last;
+
+        public void OnMessage(in PublishedMessage message)
+        {
+            var client = api.ClientOf(message);
+            var asked = message.ReplyTo.IsEmpty ? null : new Asked(Encoding.UTF8.GetString(message.Subject), Encoding.UTF8.GetString(message.ReplyTo));
+
+            // If the account imports the subject, the consumer may be one of another account, which answers itself.
+            var isOwn = asked is null || api.Streams.Account.TakeRequests(message.Subject);
+            if (!api.Streams.Account.AreAllowed || !AckSubject.TryParse(message.Subject, out var ack))
+            {
+                Confirm(client, asked, isOwn ? false : null);
+                return;
+            }
+
+            var body = AckBody.Parse(message.Payload);
+            if (body.Kind == AckKind.Unknown)
+            {
+                Confirm(client, asked, isOwn ? true : null);
+                return;
+            }
+
+            var meaning = body.Kind switch
+            {
+                AckKind.Refuse => AckMeaning.Again,
+                AckKind.Progress => AckMeaning.Progress,
+                AckKind.Terminate => AckMeaning.Ended,
+                _ => AckMeaning.Done,
+            };
+            var target = _last is { } last && ack.Consumer.SequenceEqual(last.Consumer) && ack.Stream.SequenceEqual(last.Stream)
+                ? last
+                : _last = Find(ack.Stream, ack.Consumer);
+            var said = new ConsumerAck(ack.Numbers.StreamSequence, meaning, body.Delay ?? default, ack.Numbers.DeliveryCount);
+            var advise = meaning is AckMeaning.Again or AckMeaning.Ended
+                ? api.Advisories.PrepareRefusal(
+                    Encoding.UTF8.GetString(ack.Stream), Encoding.UTF8.GetString(ack.Consumer), ack.Numbers, meaning == AckMeaning.Ended, body.Argument)
+                : null;
+            var isFirst = asked is null && advise is null ? target.Collector.Add(said, client)
+                : body.Kind == AckKind.Next ? AddAndPull(target, said, client, asked!, isOwn, body.Argument.ToArray())
+                : AddAndConfirm(target, said, client, asked, isOwn, advise);
+            if (isFirst)
+            {
+                _touched.Enqueue(target.Collector);
+            }
+        }
+
+        public void OnReadCompleted(Connection publisher)
+        {
+            _last = null;
+            while (_touched.TryDequeue(out var collector))
+            {
+                collector.Send();
+            }
+        }
+
+        private Target Find(ReadOnlySpan<byte> stream, ReadOnlySpan<byte> consumer) => new(stream.ToArray(), consumer.ToArray(), _collectors.GetOrAdd(
+            (Encoding.UTF8.GetString(stream), Encoding.UTF8.GetString(consumer)), static (key, api) => api.CollectAcks(key.Stream, key.Consumer), api));
+
+        /// <summary>The pull waits for the ack: if it overtook that, it would bring the same message again.</summary>
+        private bool AddAndPull(Target target, in ConsumerAck ack, StreamingConnection client, Asked asked, bool isOwn, byte[] request)
+        {
+            var subject = $"{PullPrefix}{Encoding.UTF8.GetString(target.Stream)}.{Encoding.UTF8.GetString(target.Consumer)}";
+            var call = new ApiCall(subject, request, static () => null);
+            var pull = () => api._pulls.RunAsync(client, subject, () => api.HandleAsync(call, asked.ReplyTo));
+            return target.Collector.Add(
+                ack, client, isTaken => _ = !isOwn && isTaken != true ? null : api.AnswerAsync(client, asked.Subject, asked.ReplyTo, pull));
+        }
+
+        private bool AddAndConfirm(Target target, in ConsumerAck ack, StreamingConnection client, Asked? asked, bool isOwn, Action? advise)
+        {
+            return target.Collector.Add(ack, client, OnTaken, isConfirmed: asked is not null);
+
+            void OnTaken(bool? isTaken)
+            {
+                if (isTaken == true)
+                {
+                    advise?.Invoke();
+                }
+
+                Confirm(client, asked, isOwn || isTaken == true ? isTaken : null);
+            }
+        }
+
+        /// <summary>Replies to an ack. If the outcome is unknown there is no reply, and the client times out.</summary>
+        private void Confirm(StreamingConnection client, Asked? asked, bool? isTaken)
+        {
+            if (asked is not null && isTaken is { } taken)
+            {
+                var answer = taken ? new ApiReply(default, []) : ApiReply.Status("503");
+                _ = api.AnswerAsync(client, asked.Subject, asked.ReplyTo, () => Task.FromResult<ApiReply?>(answer));
+            }
+        }
+
+        /// <summary>An ack that asks for a reply.</summary>
+        private sealed record Asked(string Subject, string ReplyTo);
+
+        /// <summary>A consumer by the names in its ack subjects, with the collector of its acks.</summary>
+        private sealed record Target(byte[] Stream, byte[] Consumer, ConsumerAckCollector Collector);
+    }
+}

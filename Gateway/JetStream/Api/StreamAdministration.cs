@@ -1,0 +1,61 @@
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Connections;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces;
+
+namespace Bayou.Gateway.JetStream.Api;
+
+/// <summary>Passes the operator's requests and messages to the JetStream of an account, so that they meet the same rules and audit as a client's.</summary>
+internal sealed class StreamAdministration(AccountTable accounts, Func<string, JetStreamApi> find, TimeProvider time) : IStreamAdministration
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    public Task<byte[]> RequestAsync(string account, string subject, byte[] body) => accounts.Find(account) is null
+        ? Task.FromResult(ApiAnswer.Refuse(ApiOperation.AccountInfo, ApiErrors.NotEnabledForAccount))
+        : find(account).RequestAsync(subject, body);
+
+    public async Task<byte[]?> PublishAsync(string account, string subject, ReadOnlyMemory<byte> headers, ReadOnlyMemory<byte> payload)
+    {
+        var (router, replies, ack) = (accounts.GetOrAdd(account).Router, find(account).Replies, new Ack());
+        var inbox = Encoding.ASCII.GetBytes($"_INBOX.{Guid.NewGuid():N}");
+        var subscription = router.Subscribe(inbox, ack, scope: InterestScope.ThisServer);
+        try
+        {
+            var publisher = replies.Rent();
+            var target = Encoding.UTF8.GetBytes(subject);
+            publisher.Publish(new PublishedMessage { Subject = target, ReplyTo = inbox, Headers = headers.Span, Payload = payload.Span });
+            publisher.Flush();
+            replies.Return(publisher);
+            return await ack.Received.Task.WaitAsync(Timeout, time);
+        }
+        catch (TimeoutException)
+        {
+            return null;
+        }
+        finally
+        {
+            router.Unsubscribe(subscription);
+        }
+    }
+
+    /// <summary>Takes the stream's ack, and not the reply of a subscriber to the same subject.</summary>
+    private sealed class Ack : IInternalSubscriber
+    {
+        public TaskCompletionSource<byte[]> Received { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public void OnMessage(in PublishedMessage message)
+        {
+            if (message.Publisher is null)
+            {
+                Received.TrySetResult(message.Payload.ToArray());
+            }
+        }
+
+        public void OnReadCompleted(Connection publisher)
+        {
+            // Nothing to flush: the ack is taken on arrival.
+        }
+    }
+}

@@ -1,0 +1,291 @@
+using System.Security.Cryptography;
+using Bayou.Gateway.JetStream.Events;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Rules;
+using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+
+namespace Bayou.Gateway.JetStream.Consumers;
+
+/// <summary>Answers API requests about consumers, and forwards pull requests.</summary>
+internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory grains, ChannelClient channels, TimeProvider time, Advisories advisories)
+{
+    private const int NameLength = 8;
+    private const string NameCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+
+    /// <summary>How long a consumer's configuration is cached for checking pull requests.</summary>
+    private static readonly TimeSpan ConfigLife = TimeSpan.FromSeconds(2);
+
+    private readonly RecentlyUsed<(string Stream, string Consumer), (ConsumerConfig Config, string Channel, long Read)> _configs = new(time);
+
+    public async Task<byte[]> HandleAsync(ApiSubject subject, ReadOnlyMemory<byte> body)
+    {
+        var answer = subject.Operation is ApiOperation.ConsumerCreate or ApiOperation.ConsumerDurableCreate
+            ? await PutAsync(subject, body)
+            : await OnStreamAsync(subject.Stream, stream => HandleAsync(subject, stream, body));
+        return ApiAnswer.Write(subject.Operation, answer);
+    }
+
+    /// <summary>Forwards a pull request. Returns the status headers to reply with at once, or null if the consumer will reply.</summary>
+    public async Task<ReadOnlyMemory<byte>?> PullAsync(string stream, string consumer, ReadOnlyMemory<byte> body, string inbox)
+    {
+        if (await ReadConfigAsync(stream, consumer) is not var (config, channel))
+        {
+            return ServerWriter.NoResponders.ToArray();
+        }
+
+        if (PullRequest.Read(body.Span, config, out var request) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var isTaken = await channels.PullAsync(new ChannelName(channel), consumer, request.ToOrder(inbox));
+        return isTaken ? default(ReadOnlyMemory<byte>?) : ServerWriter.NoResponders.ToArray();
+    }
+
+    private async Task<object> OnStreamAsync(string name, Func<StreamSettings, Task<object>> handle) =>
+        await streams.FindAsync(name) is { } stream ? await streams.UnlessAbsentAsync(stream, () => handle(stream)) : ApiErrors.StreamNotFound;
+
+    private async Task<object> HandleAsync(ApiSubject subject, StreamSettings stream, ReadOnlyMemory<byte> body)
+    {
+        var grain = () => grains.GetStream(stream.Channel);
+        switch (subject.Operation)
+        {
+            case ApiOperation.ConsumerNames or ApiOperation.ConsumerList:
+                return await ListAsync(subject.Operation, stream, body);
+            case ApiOperation.ConsumerInfo:
+                return await LeaderCalls.RetryAsync(time, () => grain().InspectConsumersAsync(subject.Consumer)) is [var found, ..]
+                    ? Describe(found)
+                    : ApiErrors.ConsumerNotFound;
+            case ApiOperation.ConsumerDelete:
+                _configs.Remove((stream.Name, subject.Consumer));
+                if (await LeaderCalls.RetryAsync(time, () => grain().DeleteConsumerAsync(subject.Consumer)) != true)
+                {
+                    return ApiErrors.ConsumerNotFound;
+                }
+
+                advisories.Tell(AdvisoryAction.Delete, stream.Name, subject.Consumer);
+                return new Done();
+            default:
+                return await LeaderCalls.RetryAsync(time, () => grain().InspectConsumersAsync(subject.Consumer)) is [var consumer, ..]
+                    ? await SteerAsync(subject.Operation, stream, consumer.Settings, body)
+                    : ApiErrors.ConsumerNotFound;
+        }
+    }
+
+    private Task<object> SteerAsync(ApiOperation operation, StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body) => operation switch
+    {
+        ApiOperation.ConsumerPause => PauseAsync(stream, consumer, body),
+        ApiOperation.ConsumerUnpin => UnpinAsync(stream, consumer, body),
+        ApiOperation.ConsumerReset => ResetAsync(stream, consumer, body),
+        ApiOperation.ConsumerLeaderStepdown => streams.StepDownAsync(stream, body),
+        _ => throw new NotSupportedException($"{operation} is no request about a consumer."),
+    };
+
+    private async Task<object> PauseAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body)
+    {
+        var request = ApiJson.Read<PauseRequest>(body.Span);
+        var config = SettingsCodec.ConfigOf(consumer) with { PauseUntil = request.PauseUntil };
+        if (await RequireLevelAsync(config) is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        var settings = SettingsCodec.ToSettings(config, consumer.Name, consumer.Stream, consumer.Created) with { IsVolatile = consumer.IsVolatile };
+        var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, ConsumerIntent.Update));
+        var remaining = PauseLeftOf(settings);
+        return change?.Outcome == ConsumerOutcome.Done
+            ? new PauseResult(remaining > TimeSpan.Zero, config.PauseUntil ?? default, remaining)
+            : ApiErrors.ConsumerNotFound;
+    }
+
+    private async Task<object> UnpinAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body) =>
+        SettingsCodec.ConfigOf(consumer).PriorityGroups?.Contains(ApiJson.Read<UnpinRequest>(body.Span).Group) != true ? ApiErrors.ConsumerInvalidPriorityGroup
+        : await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).UnpinAsync(consumer.Name)) == true ? new Done()
+        : ApiErrors.ConsumerNotFound;
+
+    private async Task<object> ResetAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body)
+    {
+        var request = ApiJson.Read<ResetRequest>(body.Span);
+        if (request.Sequence > 0 && await FindWrongResetAsync(stream, SettingsCodec.ConfigOf(consumer), request.Sequence) is { } reason)
+        {
+            return ApiErrors.ConsumerInvalidReset(reason);
+        }
+
+        if (await streams.Account.RequireCurrentLevelAsync() is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ResetConsumerAsync(consumer.Name, request.Sequence));
+        return change?.Consumer is { } reset ? Describe(reset) with { ResetSequence = reset.LastDelivered + 1 } : ApiErrors.ConsumerNotFound;
+    }
+
+    /// <summary>A reset must not bring a consumer messages that its deliver policy leaves out.</summary>
+    private async Task<string?> FindWrongResetAsync(StreamSettings stream, ConsumerConfig config, ulong sequence) => config.DeliverPolicy switch
+    {
+        DeliverPolicy.All => null,
+        DeliverPolicy.ByStartSequence => sequence < config.StartSequence ? "below start seq" : null,
+        DeliverPolicy.ByStartTime => (await streams.ReadAsync(stream, new MessageGetRequest { Sequence = sequence, NextOf = ChannelPattern.All }))?.Timestamp
+            < UnixTime.ToNanoseconds(config.StartTime!.Value.Time) ? "below start time" : null,
+        _ => "not allowed",
+    };
+
+    private async Task<ApiError?> RequireLevelAsync(ConsumerConfig config) => config.ApiLevel > 0 ? await streams.Account.RequireCurrentLevelAsync() : null;
+
+    private TimeSpan PauseLeftOf(ConsumerSettings consumer) =>
+        TimeSpan.FromTicks(Math.Max(0, consumer.PausedUntil - UnixTime.ToNanoseconds(time.GetUtcNow())) / TimeSpan.NanosecondsPerTick);
+
+    private async Task<object> PutAsync(ApiSubject subject, ReadOnlyMemory<byte> body) =>
+        ConsumerCreateRequest.Read(subject, body.Span, out var request)
+        ?? (request.Config.Replicas > 1 && streams.Account.ServerCount == 1 ? ApiErrors.StreamReplicasNotSupported : null)
+        ?? await OnStreamAsync(subject.Stream, stream => PutAsync(request, stream));
+
+    private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream)
+    {
+        var known = request.Config.GivenName is { } name ? await streams.ReadConsumersAsync(stream, name) : [];
+        var dependsOnOthers = stream.Retention == StreamRetention.WorkQueue && !FitsWorkQueue(request.Config, known.Values.FirstOrDefault());
+        return await PutAsync(request, stream, dependsOnOthers ? await streams.ReadConsumersAsync(stream, name: null) : known);
+    }
+
+    /// <summary>
+    /// Whether a work queue's other consumers need not be read, of which there may be thousands: the consumer keeps its filters, or it is new and can only be
+    /// refused by the leader, for their number or their filters.
+    /// </summary>
+    private static bool FitsWorkQueue(ConsumerConfig config, ConsumerConfig? current) =>
+        current?.Filters.SequenceEqual(config.Filters) ?? config is { Filters.Count: > 0, AckPolicy: AckPolicy.Explicit, DeliverPolicy: DeliverPolicy.All };
+
+    private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream, Dictionary<string, ConsumerConfig> known)
+    {
+        var limits = streams.Account.Narrow(streams.Limits, stream.Replicas);
+        if ((ConsumerRules.Settle(request, SettingsCodec.ConfigOf(stream), known, limits, out var config) ?? await RequireLevelAsync(config)) is { } refusal)
+        {
+            return refusal;
+        }
+
+        var name = config.GivenName ?? RandomNumberGenerator.GetString(NameCharacters, NameLength);
+        var settings = SettingsCodec.ToSettings(config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(time.GetUtcNow()));
+        var intent = known.ContainsKey(name) ? (ConsumerIntent)request.Action : ConsumerIntent.Create;
+        var change = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).PutConsumerAsync(settings, intent));
+        if (change is { Outcome: ConsumerOutcome.Exists, Consumer.Settings: { } other } && intent != (ConsumerIntent)request.Action)
+        {
+            // Another request has created the consumer meanwhile. Try again against its config, because only some settings may change.
+            known = stream.Retention == StreamRetention.WorkQueue ? await streams.ReadConsumersAsync(stream, name: null) : known;
+            known[name] = SettingsCodec.ConfigOf(other);
+            return await PutAsync(request, stream, known);
+        }
+
+        _configs.Remove((stream.Name, name));
+        if (change is { Outcome: ConsumerOutcome.Done, Consumer.Settings.Created: var created } && created == settings.Created)
+        {
+            advisories.Tell(AdvisoryAction.Create, stream.Name, name);
+        }
+
+        return change switch
+        {
+            null => ApiErrors.StreamNotFound,
+            { Consumer: { } consumer, Outcome: ConsumerOutcome.Done } => Describe(consumer),
+            { Outcome: ConsumerOutcome.Exists } => request.Action == ConsumerAction.Create ? ApiErrors.ConsumerAlreadyExists : ApiErrors.ConsumerNameExist,
+            { Outcome: ConsumerOutcome.NotFound } => ApiErrors.ConsumerDoesNotExist,
+            { Outcome: ConsumerOutcome.TooMany } => ApiErrors.MaximumConsumersLimit,
+            { Outcome: ConsumerOutcome.FiltersTaken } => ApiErrors.ConsumerWQConsumerNotUnique,
+            _ => ApiErrors.ConsumerCreate(change.Reason),
+        };
+    }
+
+    /// <summary>All consumers of a stream, by name.</summary>
+    public async Task<IReadOnlyList<ConsumerInfo>> DescribeAllAsync(StreamSettings stream) =>
+        [.. (await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectConsumersAsync(null)) ?? [])
+            .OrderBy(static consumer => consumer.Settings.Name, StringComparer.Ordinal).Select(Describe)];
+
+    private async Task<object> ListAsync(ApiOperation operation, StreamSettings stream, ReadOnlyMemory<byte> body)
+    {
+        var page = ApiJson.Read<PageRequest>(body.Span);
+        var limit = operation == ApiOperation.ConsumerNames ? PageRequest.MaxNames : PageRequest.MaxDetails;
+        var (count, shown) = await ReadPageAsync(stream, page.Offset, limit);
+        return operation == ApiOperation.ConsumerNames
+            ? new ConsumerNames(count, page.OffsetIn(count), limit, [.. shown.Select(static consumer => consumer.Settings.Name)])
+            : new ConsumerList(count, page.OffsetIn(count), limit, [.. shown.Select(Describe)]);
+    }
+
+    private async Task<(int Count, ConsumerStats[] Shown)> ReadPageAsync(StreamSettings stream, int offset, int limit)
+    {
+        var grain = () => grains.GetStream(stream.Channel);
+        var question = new StreamQuestion(ConsumerOffset: offset, ConsumerLimit: limit);
+        if (await LeaderCalls.RetryAsync(time, () => grain().InspectAsync(question)) is { Consumers: { } shown } figures)
+        {
+            return (figures.ConsumerCount, shown);
+        }
+
+        // A server of an older version cannot page: it describes all consumers or none.
+        var all = await LeaderCalls.RetryAsync(time, () => grain().InspectConsumersAsync(null)) ?? [];
+        return (all.Length, [.. all.OrderBy(static consumer => consumer.Settings.Name, StringComparer.Ordinal).Skip(offset).Take(limit)]);
+    }
+
+    private ConsumerInfo Describe(ConsumerStats consumer) => new()
+    {
+        Stream = ChannelKey.Parse(consumer.Settings.Stream).Name,
+        Name = consumer.Settings.Name,
+        Created = UnixTime.FromNanoseconds(consumer.Settings.Created),
+        Config = SettingsCodec.ConfigOf(consumer.Settings) is { GivenName: null } unnamed
+            ? unnamed with { Name = consumer.Settings.Name, IsShown = true }
+            : SettingsCodec.ConfigOf(consumer.Settings) with { IsShown = true },
+        Delivered = SequenceOf(consumer.DeliveryCount, consumer.LastDelivered, consumer.LastDeliveryTime),
+        AckFloor = SequenceOf(consumer.AckFloorCount, consumer.IsBeforeFirstAck ? 0 : consumer.AckFloor, consumer.LastAckTime),
+        Position = new(consumer.AckFloorCount, consumer.AckFloor, consumer.FirstGivenUp <= consumer.AckFloor ? consumer.FirstGivenUp : 0),
+        AckPendingCount = consumer.AckPendingCount,
+        RedeliveredCount = consumer.RedeliveredCount,
+        WaitingCount = consumer.WaitingCount,
+        PendingCount = consumer.PendingCount,
+        PushBound = consumer.IsBound,
+        Cluster = streams.DescribeCluster(consumer.Group ?? GroupStats.Of(consumer.Leader, consumer.Followers)),
+        Paused = PauseLeftOf(consumer.Settings) > TimeSpan.Zero,
+        PauseRemaining = PauseLeftOf(consumer.Settings),
+        Time = time.GetUtcNow(),
+        PriorityGroups = SettingsCodec.ConfigOf(consumer.Settings).PriorityGroups?.Select(group => consumer.Pin is { } pin && pin.Group == group
+            ? new PriorityGroupInfo(group, pin.Id, UnixTime.FromNanoseconds(pin.Since))
+            : new PriorityGroupInfo(group, PinnedClientId: null, PinnedTime: null)).ToList(),
+    };
+
+    private static SequenceInfo SequenceOf(ulong consumer, ulong stream, long lastActive) => new()
+    {
+        Consumer = consumer,
+        Stream = stream,
+        LastActive = lastActive == 0 ? null : UnixTime.FromNanoseconds(lastActive),
+    };
+
+    private async ValueTask<(ConsumerConfig Config, string Channel)?> ReadConfigAsync(string stream, string consumer)
+    {
+        if (_configs.TryGetValue((stream, consumer), out var known) && time.GetElapsedTime(known.Read) < ConfigLife)
+        {
+            return (known.Config, known.Channel);
+        }
+
+        var found = await streams.FindAsync(stream);
+        ConsumerStats[]? consumers;
+        try
+        {
+            var read = () => grains.GetStream(found!.Channel).InspectConsumersAsync(consumer);
+            consumers = found is null ? null : await streams.UnlessAbsentAsync(found, known.Config is null ? () => LeaderCalls.RetryAsync(time, read) : read);
+        }
+        catch (Exception exception) when (known.Config is not null && LeaderCalls.IsPassing(exception) && !LeaderCalls.IsAbsent(exception))
+        {
+            // A silo is being replaced. The pull does not wait for that, and goes by the limits that were read last.
+            return (known.Config, found!.Channel);
+        }
+
+        if (found is null || consumers is not [var figures, ..])
+        {
+            _configs.Remove((stream, consumer));
+            return null;
+        }
+
+        var config = SettingsCodec.ConfigOf(figures.Settings);
+        _configs.Set((stream, consumer), (config, found.Channel, time.GetTimestamp()));
+        return (config, found.Channel);
+    }
+}

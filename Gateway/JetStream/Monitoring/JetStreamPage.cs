@@ -1,0 +1,198 @@
+using System.Text.Json;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.JetStream.Api;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Rules;
+using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.Monitoring;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Microsoft.AspNetCore.Http;
+
+namespace Bayou.Gateway.JetStream.Monitoring;
+
+/// <summary>
+/// <c>/jsz</c> of a server with JetStream. It shows the streams that have a replica on this server, so that sums over servers are those of nats-server; only
+/// the page of metrics shows the whole cluster.
+/// </summary>
+internal sealed class JetStreamPage(
+    Func<string, JetStreamApi> find, StreamCatalog catalog, IGrainFactory grains, IServerReplicas? replicas, JetStreamHealth health, CurrentSettings settings,
+    StreamingOptions streaming, ApiCounts counts, ServerIdentity identity, TimeProvider time) : IJetStreamReports
+{
+    private const int DefaultLimit = 1024;
+
+    private static readonly TimeSpan SummaryTimeout = TimeSpan.FromSeconds(1);
+
+    private JetStreamOptions Own => settings.Options.JetStream;
+
+    private JetStreamLimitsReport Config => new(Own.MaxMemoryBytes ?? -1, Own.MaxFileBytes ?? -1, Own.StoreDirectory ?? Store, Own.IsStrict);
+
+    /// <summary>Where the streams are without <c>store_dir</c>. Tools take a server that names no place for one without JetStream.</summary>
+    private string Store => replicas is null ? "none" : streaming.Store switch
+    {
+        StoreKind.Memory => "memory",
+        StoreKind.Sql => "database",
+        _ => Path.GetFullPath(streaming.Directory),
+    };
+
+    private ServerLimits Limits => new(Own.Limits.MaxAckPending, Own.Limits.MaxRequestBatch, Own.Limits.DuplicateWindow);
+
+    public Task<IReadOnlyList<HealthProblem>> CheckAsync(HealthQuestion question) => health.CheckAsync(question);
+
+    public async Task<JsonElement> SummarizeAsync()
+    {
+        // Probes read this page, so it does not wait long for workers that wait for a disk or a database.
+        var (listing, meta) = (ListAsync(), DescribeMetaAsync());
+        await Task.WhenAll(listing, meta).WaitAsync(SummaryTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var totals = Sum(listing.IsCompleted ? await listing : []);
+        return JsonElement.Parse(ApiJson.Write(new JetStreamSummary(RoomOf(totals), totals, meta.IsCompleted ? await meta : null, Limits)));
+    }
+
+    public async Task<byte[]?> BuildAsync(IQueryCollection query)
+    {
+        var (wishes, isForLeader) = (JszOptions.Of(query), query.GetBool("leader-only"));
+        var (offset, limit) = (Math.Max(0, query.GetInt("offset")), query.GetInt("limit") is > 0 and var given ? given : DefaultLimit);
+        var hasAccounts = query.GetBool("accounts") || wishes.HasStreams;
+        var meta = await DescribeMetaAsync();
+        if (isForLeader && (replicas is null || meta is { Replicas: null }))
+        {
+            return null;
+        }
+
+        var here = await ListAsync();
+        var byAccount = here.ToLookup(static replica => ChannelKey.Parse(replica.Stream.Name).Account, StringComparer.Ordinal);
+        var names = catalog.Accounts.Union(byAccount.Select(static account => account.Key), StringComparer.Ordinal).Order(StringComparer.Ordinal).ToList();
+        string[]? shown = query["acc"].ToString() is { Length: > 0 } one ? catalog.HasJetStream(one) || names.Contains(one) ? [one] : []
+            : hasAccounts ? [.. names.Skip(offset).Take(limit)]
+            : null;
+        var led = wishes.HasGroups ? here.Where(static replica => replica.IsLeading).ToList() : null;
+        var totals = Sum(here);
+        return ApiJson.Write(Report(totals) with
+        {
+            Config = RoomOf(totals),
+            Streams = here.Count,
+            StreamsLeader = led?.Count,
+            Consumers = here.Sum(static replica => replica.Figures.ConsumerCount),
+            ConsumersLeader = led?.Sum(static replica => replica.Figures.ConsumerCount),
+            Messages = here.Sum(static replica => replica.Figures.Messages),
+            MetaCluster = meta,
+            AccountDetails = shown is null ? null : await Task.WhenAll(shown.Select(name => DescribeAsync(name, [.. byAccount[name]], wishes))),
+            Total = names.Count,
+        });
+    }
+
+    public async Task<byte[]> BuildAsync(Account account, IQueryCollection query) => ApiJson.Write(await DescribeAsync(
+        account.Name, [.. (await ListAsync()).Where(replica => ChannelKey.Parse(replica.Stream.Name).Account == account.Name)], JszOptions.Of(query)));
+
+    public async Task<string> BuildMetricsAsync()
+    {
+        var sums = await grains.GetGrain<IMonitoringGrain>(0).GetTotalsAsync();
+        var everything = new JszOptions(HasStreams: true, HasConsumers: true, HasConfig: true, HasGroups: false, IsLedOnly: false);
+        var accounts = (await grains.GetGrain<IStreamsGrain>(0).ListAsync())
+            .GroupBy(static stream => ChannelKey.Parse(stream.Name).Account, StringComparer.Ordinal);
+        return JetStreamMetrics.Write(
+            Report(new JetStreamTotals { Storage = sums.Bytes }) with
+            {
+                Streams = sums.Channels,
+                Consumers = sums.Consumers,
+                Messages = sums.Messages,
+                AccountDetails = await Task.WhenAll(accounts.Select(async account => new JetStreamAccount
+                {
+                    Name = account.Key,
+                    StreamDetail = await Task.WhenAll(account.Select(stream => AskLeaderAsync(find(account.Key), AccountStreams.Shown(stream), everything))),
+                })),
+            },
+            identity.Name);
+    }
+
+    private static async Task<StreamDetail> AskLeaderAsync(JetStreamApi account, StreamSettings stream, JszOptions wishes) =>
+        StreamDetail.Of(await account.Streams.DescribeAsync(stream), wishes.HasConsumers ? await account.Consumers.DescribeAllAsync(stream) : null, wishes);
+
+    private static long BytesOf(IEnumerable<StreamReplica> here, bool isInMemory) =>
+        here.Where(replica => replica.Stream.IsInMemory() == isInMemory).Sum(static replica => (long)replica.Figures.Bytes);
+
+    private static long ReservedBy(IEnumerable<StreamReplica> here, bool isInMemory) => StorageRules.Sum(
+        here.Where(replica => replica.Stream.IsCapturing && replica.Stream.IsInMemory() == isInMemory).Select(static replica => replica.Stream.MaxBytes));
+
+    private JetStreamReport Report(JetStreamTotals totals) => new(totals) { ServerId = identity.Id, Now = time.GetUtcNow(), Config = Config, Limits = Limits };
+
+    /// <summary>The limits, or the machine's room where none is set: dashboards divide by these numbers.</summary>
+    private JetStreamLimitsReport RoomOf(JetStreamTotals totals) => Config with
+    {
+        MaxMemory = Own.MaxMemoryBytes ?? GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
+        MaxStorage = Own.MaxFileBytes ?? (replicas?.FreeBytes is { } free ? Math.Min(free, long.MaxValue - totals.Storage) + totals.Storage : -1),
+    };
+
+    private async Task<IReadOnlyList<StreamReplica>> ListAsync() => replicas is null ? [] : await replicas.ListAsync();
+
+    private JetStreamTotals Sum(IReadOnlyList<StreamReplica> here) => new()
+    {
+        Memory = BytesOf(here, isInMemory: true),
+        Storage = BytesOf(here, isInMemory: false),
+        ReservedMemory = ReservedBy(here, isInMemory: true),
+        ReservedStorage = ReservedBy(here, isInMemory: false),
+        Accounts = catalog.Accounts.Count(),
+        HaAssets = here.Count(static replica => replica.Stream.Replicas > 1),
+        Api = counts.Current,
+    };
+
+    /// <summary>Describes the group of the metadata; null for a gateway or a server alone.</summary>
+    private async Task<MetaClusterInfo?> DescribeMetaAsync()
+    {
+        var group = replicas is null ? null : await replicas.DescribeAsync(channel: null);
+        var size = group is null ? 0 : group.Followers.Length + (group.Leader is null ? 0 : 1);
+
+        // Tools find the leader by comparing this name with the server's, which may differ from its node id.
+        var leader = group?.Leader is { } name && name == replicas!.Name ? identity.Name : group?.Leader;
+        return size < 2 ? null : new MetaClusterInfo(settings.Options.Cluster?.Name, leader, group!.Reign is null ? null : PeerInfo.Of(group), size);
+    }
+
+    private async Task<JetStreamAccount> DescribeAsync(string name, IReadOnlyList<StreamReplica> here, JszOptions wishes)
+    {
+        var account = find(name);
+        var details = wishes.HasStreams
+            ? Task.WhenAll(here.Where(replica => replica.IsLeading || !wishes.IsLedOnly).Select(replica => DescribeAsync(account, replica, wishes)))
+            : null;
+        var info = await TryAsync(account.Streams.DescribeAccountAsync);
+        return new JetStreamAccount
+        {
+            Name = name,
+            Memory = info?.Memory ?? BytesOf(here, isInMemory: true),
+            Storage = info?.Storage ?? BytesOf(here, isInMemory: false),
+            ReservedMemory = info?.ReservedMemory ?? ReservedBy(here, isInMemory: true),
+            ReservedStorage = info?.ReservedStorage ?? ReservedBy(here, isInMemory: false),
+            Api = account.Counts.Current,
+            Limits = info?.Tiers is null ? info?.Limits : null,
+            Tiers = info?.Tiers,
+            StreamDetail = details is null ? null : await details,
+        };
+    }
+
+    private async Task<StreamDetail> DescribeAsync(JetStreamApi account, StreamReplica replica, JszOptions wishes)
+    {
+        var stream = AccountStreams.Shown(replica.Stream);
+        var detail = await TryAsync(() => AskLeaderAsync(account, stream, wishes)) ?? StreamDetail.Of(
+            account.Streams.Describe(stream, replica.Figures with { Group = await replicas!.DescribeAsync(stream.Channel) }), consumers: null, wishes);
+
+        // As with nats-server, only the leader counts what is still to be delivered: dashboards add it up over all servers.
+        return detail.Cluster?.Replicas?.Any(follower => follower.Name == replicas!.Name) != true ? detail : detail with
+        {
+            ConsumerDetail = detail.ConsumerDetail?.Select(static consumer => consumer with { PendingCount = 0, WaitingCount = 0 }).ToList(),
+        };
+    }
+
+    /// <summary>Asks the cluster; null if it cannot answer now. An operator needs the page most when leaders are missing.</summary>
+    private static async Task<T?> TryAsync<T>(Func<Task<T>> ask)
+        where T : class
+    {
+        try
+        {
+            return await ask();
+        }
+        catch (Exception exception) when (LeaderCalls.IsPassing(exception))
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,38 @@
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.JetStream.Protocol;
+
+/// <summary>Metadata keys of streams and consumers that concern a channel shared with NATS Streaming clients.</summary>
+internal static class ChannelMetadataKeys
+{
+    /// <summary>Set on a new stream: NATS Streaming clients can use it as a channel named after its subject.</summary>
+    public const string Stan = "bayou.stan";
+
+    /// <summary>Shown on the stream of a NATS Streaming channel: the channel's name.</summary>
+    public const string Channel = "bayou.channel";
+
+    /// <summary>Set on a NATS Streaming channel: core NATS messages on its name are stored, and JetStream clients may change the stream.</summary>
+    public const string Capture = "bayou.capture";
+
+    /// <summary>Set on a new consumer: it starts at the position of the named durable.</summary>
+    public const string TakesOver = "bayou.takes_over";
+
+    public static bool Captures(StreamConfig config) => IsOn(config, Capture);
+
+    /// <summary>The channel's name for NATS Streaming clients; empty if the stream is not shared with them.</summary>
+    public static string ChannelOf(StreamConfig config) => IsOn(config, Stan) ? config.Subjects[0] : string.Empty;
+
+    /// <summary>Whether NATS Streaming clients can use a stream. The channel of any other stream has a name that is invalid for them.</summary>
+    public static bool HasChannel(StreamSettings stream) => ChannelKey.Parse(stream.Channel).Name is not ['*', ..];
+
+    /// <summary>Why a new stream cannot be shared as its metadata ask; null if it can.</summary>
+    public static string? Check(StreamConfig config) =>
+        IsOn(config, Stan) && (config.Subjects is not [var subject] || subject.Contains('*', StringComparison.Ordinal) || subject == ChannelPattern.All
+            || subject.EndsWith(".>", StringComparison.Ordinal) || !ChannelKey.IsName(subject))
+            ? $"{Stan} needs one subject without wildcards"
+            : null;
+
+    private static bool IsOn(StreamConfig config, string wish) => config.Metadata?.GetValueOrDefault(wish) is "on" or "true";
+}

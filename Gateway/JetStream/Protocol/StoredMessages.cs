@@ -1,0 +1,55 @@
+using System.Buffers;
+using Bayou.Gateway.Channels;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+using Bayou.Records.Encryption;
+
+namespace Bayou.Gateway.JetStream.Protocol;
+
+/// <summary>Converts messages of streams between what clients see and what is stored, which differ where the store is encrypted. Any thread.</summary>
+internal sealed class StoredMessages(RecordEncryption encryption)
+{
+    private readonly PayloadCipher? _cipher = encryption.Cipher;
+    private readonly StoredPayloads _payloads = new(encryption.Cipher);
+
+    /// <inheritdoc cref="StoredPayloads.Open(in Record)"/>
+    public StoredPayloads.Payload OpenPayload(in Record message) => _payloads.Open(message);
+
+    /// <summary>Returns the headers in plain text. Dispose of the result after reading.</summary>
+    public StoredPayloads.Payload OpenHeaders(ReadOnlySpan<byte> stored)
+    {
+        if (_cipher is null || stored.IsEmpty)
+        {
+            return new(stored, rented: null, isReadable: true);
+        }
+
+        var plain = ArrayPool<byte>.Shared.Rent(stored.Length);
+        return new(EncryptedHeaders.TryDecrypt(stored, _cipher, plain, out var length) ? plain.AsSpan(0, length) : stored, plain, isReadable: true);
+    }
+
+    /// <summary>Decrypts a message if it is encrypted.</summary>
+    public StoredMessage Open(StoredMessage message)
+    {
+        if (!message.IsEncrypted)
+        {
+            return message;
+        }
+
+        using var headers = OpenHeaders(message.Headers);
+        using var payload = _payloads.Open(message.Payload, isEncrypted: true);
+        return message with { Headers = headers.Bytes.ToArray(), Payload = payload.Bytes.ToArray(), IsEncrypted = false };
+    }
+
+    /// <summary>Encrypts a message if the store is encrypted.</summary>
+    public StoredMessage Seal(StoredMessage message)
+    {
+        if (_cipher is null)
+        {
+            return message;
+        }
+
+        var payload = new byte[message.Payload.Length + PayloadCipher.OverheadBytes];
+        _cipher.Encrypt(message.Payload, payload);
+        return message with { Headers = encryption.SealHeaders(message.Headers).ToArray(), Payload = payload, IsEncrypted = true };
+    }
+}

@@ -1,0 +1,215 @@
+using System.Text;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Connections;
+using Bayou.Gateway.JetStream.Events;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+
+namespace Bayou.Gateway.JetStream.Publishing;
+
+/// <summary>Stores the messages published on one stream's subjects, and sends the pub acks.</summary>
+internal sealed class StreamPublisher(
+    StreamSettings stream, string? domain, Func<IPubAckWriter, ChannelPublisher> open, Func<int, bool> isKnownToAll, PublishBacklog backlog,
+    InternalPublishers replies, BatchQuota room, Advisories advisories) : IInternalSubscriber, IPubAckWriter
+{
+    private readonly ChannelName _channel = new(stream.Channel);
+    private readonly StreamingConnection _server = new();
+
+    /// <summary>The sender of this server's own events. Their refusal is not announced: the stream may be the one that would store the advisory.</summary>
+    private readonly StreamingConnection _events = new();
+    private readonly SetAsideLimit _announcements = new();
+    private readonly Lock _gate = new();
+    private volatile PublishRules _rules = RulesOf(stream.Name, stream, isKnownToAll);
+    private ChannelPublisher? _publisher;
+    private AtomicBatches? _atomic;
+    private FastBatches? _fast;
+
+    public bool IsReceiver => true;
+
+    /// <summary>Whether the stream's account has a limit for what it stores.</summary>
+    public Func<bool> HasQuota { get; init; } = static () => false;
+
+    public PubAck Ack { get; } = new(stream.Name, domain);
+
+    /// <summary>Applies the stream's new settings in place, because a new publisher could overtake the messages that this one still holds.</summary>
+    public void Change(StreamSettings settings) => _rules = RulesOf(stream.Name, settings, isKnownToAll);
+
+    public void OnMessage(in PublishedMessage message)
+    {
+        var rules = _rules;
+        var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
+        if (headers.Features.HasFlag(PublishFeatures.Requester))
+        {
+            // Before all checks: the header is neither stored nor counted against a limit.
+            OnMessage(message with { Headers = ServerVoice.WithoutRequester(message.Headers) });
+        }
+        else if (headers.Features.HasFlag(PublishFeatures.Batch))
+        {
+            Atomic.OnMessage(message, headers, rules);
+        }
+        else if (FastReply.IsOne(message.ReplyTo))
+        {
+            Fast.OnMessage(message, headers, rules);
+        }
+        else if (rules.Prepare(message, headers, out var stored) is { } refusal)
+        {
+            Refuse(message, refusal);
+        }
+        else if (!TryStore(message.Publisher, stored, rules.Config.NoAck ? [] : message.ReplyTo))
+        {
+            Reply(message.ReplyTo, Ack.Refuse(ApiErrors.InsufficientResources));
+            TellUnheard(message, PublishBacklog.IsFull);
+        }
+    }
+
+    public void OnReadCompleted(Connection publisher) => StreamingConnection.Of(publisher).SendTouched(backlog);
+
+    /// <inheritdoc/>
+    public TracedStore? Trace(in PublishedMessage message)
+    {
+        var sent = message with { Headers = ServerVoice.WithoutRequester(message.Headers) };
+        var refusal = _rules.Prepare(sent, PublishHeaders.Read(sent.Headers), out var stored);
+        return new TracedStore(stream.Name, refusal is null ? Encoding.UTF8.GetString(stored.Subject) : null, refusal?.Description);
+    }
+
+    public void Write(
+        InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, PublishVerdict? verdict)
+    {
+        if (FastReply.IsOne(ackInbox))
+        {
+            Fast.OnAnswered(ackInbox, sequence, verdict);
+        }
+        else if (verdict is { IsInDoubt: true })
+        {
+            // An error would tell the client that the message is not stored. It times out instead, as with nats-server.
+        }
+        else if (verdict is { Reason: not PublishRefusal.Duplicate } given)
+        {
+            publisher.Publish(ackInbox, replyTo: [], given.IsStored ? Ack.Describe(sequence, given.Detail) : Ack.Refuse(PubAck.ErrorOf(given)));
+        }
+        else
+        {
+            Span<byte> ack = stackalloc byte[512];
+            var target = Ack.MaxBytes <= ack.Length ? ack : new byte[Ack.MaxBytes];
+            publisher.Publish(ackInbox, replyTo: [], target[..Ack.Write(target, verdict?.Sequence ?? sequence, isDuplicate: verdict is not null)]);
+        }
+    }
+
+    public void OnUnheard(StreamingConnection sender, in PublishVerdict verdict, int count)
+    {
+        if (sender != _events)
+        {
+            Announce(PubAck.ErrorOf(verdict).Description, count);
+        }
+    }
+
+    /// <summary>Sends a message on its way to the stream; false if too much waits already. On the read loop of <paramref name="sender"/>, if any.</summary>
+    public bool TryStore(Connection? sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
+    {
+        var (connection, channel) = (sender is not null ? StreamingConnection.Of(sender) : ServerVoice.IsEvent(message.Subject) ? _events : _server, Open());
+        connection.OnPublishIssued(message.Cost);
+        if (channel.TryAdd(connection, message, ackInbox))
+        {
+            SendLater(connection, channel);
+            return true;
+        }
+
+        backlog.CountRefused(_channel, 1, PublishBacklog.IsFull);
+        connection.OnPublishRefused(message.Cost);
+        return false;
+    }
+
+    /// <summary>The same for messages that the leader is to judge together. Their acks go to <paramref name="acks"/>; null for this publisher.</summary>
+    public bool TryStore(Connection? sender, List<WaitingPublish> publishes, IPubAckWriter? acks, bool isSeries = false)
+    {
+        var (connection, channel) = (sender is null ? _server : StreamingConnection.Of(sender), Open());
+        publishes.ForEach(publish => connection.OnPublishIssued(publish.Held.Message.Cost));
+        if (channel.TryAddAlone(connection, publishes, acks, isSeries))
+        {
+            SendLater(connection, channel);
+            return true;
+        }
+
+        backlog.CountRefused(_channel, publishes.Count, PublishBacklog.IsFull);
+        publishes.ForEach(publish => connection.OnPublishRefused(publish.Held.Message.Cost));
+        return false;
+    }
+
+    /// <summary>The same for the messages of an atomic batch.</summary>
+    public bool TryStore(Connection? sender, List<HeldRecord> batch, ReadOnlySpan<byte> ackInbox, IPubAckWriter acks)
+    {
+        var inbox = _rules.Config.NoAck ? [] : ackInbox.ToArray();
+        return TryStore(sender, batch.ConvertAll(held => new WaitingPublish(held, inbox)), acks);
+    }
+
+    /// <summary>Answers a publish with an error. A refusal that the publisher does not hear is counted and announced.</summary>
+    public void Refuse(in PublishedMessage message, ApiError error)
+    {
+        if (_rules.Config.NoAck || message.ReplyTo.IsEmpty)
+        {
+            backlog.CountRefused(_channel, 1, error.Description);
+        }
+
+        Reply(message.ReplyTo, Ack.Refuse(error));
+        TellUnheard(message, error.Description);
+    }
+
+    /// <summary>Answers a publish, unless the stream sends no acks.</summary>
+    public void Reply(ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> payload)
+    {
+        if (!_rules.Config.NoAck)
+        {
+            replies.Send(replyTo, replyTo: [], payload);
+        }
+    }
+
+    private static PublishRules RulesOf(string name, StreamSettings settings, Func<int, bool> isKnownToAll) =>
+        new(name, SettingsCodec.ConfigOf(settings), SubjectTransform.Of(settings.Transform), isKnownToAll);
+
+    private AtomicBatches Atomic => _atomic
+        ?? LazyInitializer.EnsureInitialized(ref _atomic, () => new(this, room, (batch, reason) => advisories.TellAbandoned(stream.Name, batch, reason)));
+
+    private FastBatches Fast => _fast ?? LazyInitializer.EnsureInitialized(ref _fast, () => new(this, room));
+
+    private void TellUnheard(in PublishedMessage message, string reason)
+    {
+        if ((_rules.Config.NoAck || message.ReplyTo.IsEmpty) && (message.Publisher is not null || !ServerVoice.IsEvent(message.ShownSubject)))
+        {
+            Announce(reason, count: 1);
+        }
+    }
+
+    private void Announce(string reason, int count)
+    {
+        if (_announcements.TryTake(room.Time.GetElapsedTime(0)))
+        {
+            advisories.Tell(StreamEvent.SetAside(stream.Name, origin: null, sequence: 0, reason, count));
+        }
+    }
+
+    /// <summary>A client's publishes leave at the end of its read; this server's own have no read that ends.</summary>
+    private void SendLater(StreamingConnection connection, ChannelPublisher channel)
+    {
+        if (connection == _server || connection == _events)
+        {
+            channel.SendSoon();
+        }
+        else if (!connection.TouchedChannels.Contains(channel))
+        {
+            connection.TouchedChannels.Add(channel);
+        }
+    }
+
+    /// <summary>Creates the channel publisher with the first message: most gateways publish to few of the streams.</summary>
+    private ChannelPublisher Open()
+    {
+        lock (_gate)
+        {
+            return _publisher ??= open(this);
+        }
+    }
+}

@@ -1,0 +1,122 @@
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using static Bayou.Gateway.JetStream.Protocol.ApiErrors;
+
+namespace Bayou.Gateway.JetStream.Rules;
+
+/// <summary>Rules for mirrors and sources, in the order and the words of nats-server.</summary>
+internal static class SourceRules
+{
+    /// <summary>Checks the origins of a request, also against the configurations of those that exist.</summary>
+    public static ApiError? Check(StreamConfig config, StreamLookup find)
+    {
+        var stored = find(config.Name);
+        HashSet<TransformConfig> known = [.. (stored?.Origins ?? []).SelectMany(static origin => origin.SubjectTransforms ?? [])];
+        return (config.Mirror is { } mirror ? CheckMirror(config, mirror, find(mirror.Name), known) : CheckSources(config, find, known))
+            ?? CheckCycle(config, find);
+    }
+
+    /// <summary>The first filter that is no subject, which nats-server notices only when it sets the stream up; null for none.</summary>
+    public static string? FindWrongFilter(StreamConfig config) =>
+        config.Origins.Select(static origin => origin.FilterSubject).OfType<string>().FirstOrDefault(static one => !SubjectNames.IsSubject(one)) is { } filter
+            ? $"subject filter '{filter}' for the {(config.Mirror is null ? "source:" : "mirror")} invalid subject"
+            : null;
+
+    private static ApiError? CheckMirror(StreamConfig config, SourceConfig mirror, StreamConfig? origin, HashSet<TransformConfig> known) => config switch
+    {
+        { FirstSequence: > 0 } => MirrorWithFirstSeq,
+        { Subjects.Count: > 0 } => MirrorWithSubjects,
+        { Sources: not null } => MirrorWithSources,
+        { IsCounter: true } => MirrorWithCounters,
+        { AllowAtomic: true } => MirrorWithAtomicPublish,
+        { AllowBatched: true } => MirrorWithBatchPublish,
+        { AllowSchedules: true } => MirrorWithMsgSchedules,
+        _ when HasWrongConsumer(mirror) => MirrorDurableConsumerCfgInvalid,
+        { Mirror: { FilterSubject: not null, SubjectTransforms: not null } } => MirrorMultipleFiltersNotAllowed,
+        { MarkerTtl.Ticks: > 0 } => StreamInvalidConfig("subject delete markers forbidden on mirrors"),
+        _ when CheckMirrorTransforms(mirror.SubjectTransforms ?? [], known) is { } error => error,
+        { Mirror.External: not null } => ExternalNotSupported,
+        _ when !IsStream(mirror.Name) => MirrorInvalidStreamName,
+        _ when IsTooSmallFor(config, origin) => MirrorMaxMessageSizeTooBig,
+        { Pedantic: true } when origin is not null && config.MirrorDirect != origin.AllowDirect =>
+            Pedantic("origin stream has direct get set, mirror has it disabled"),
+        _ => null,
+    };
+
+    private static ApiError? CheckMirrorTransforms(IReadOnlyList<TransformConfig> transforms, HashSet<TransformConfig> known) => transforms
+        .Select((one, index) => StreamSubjectRules.CheckTransform(one, known.Contains(one), MirrorInvalidSubjectFilter, MirrorInvalidTransformDestination)
+            ?? (transforms.Skip(index + 1).Any(other => ChannelPattern.Overlap(one.Source, other.Source)) ? MirrorOverlappingSubjectFilters : null))
+        .FirstOrDefault(static error => error is not null);
+
+    private static ApiError? CheckSources(StreamConfig config, StreamLookup find, HashSet<TransformConfig> known)
+    {
+        var keys = new HashSet<string>(StringComparer.Ordinal);
+        HashSet<(string Stream, string Consumer)> consumers = [];
+        return config.Sources?.Select(source => source switch
+        {
+            _ when config.AllowSchedules => SourceWithMsgSchedules,
+            _ when !IsStream(source.Name) => SourceInvalidStreamName,
+            { External: null } when !keys.Add(source.ToOrigin().Key) => SourceDuplicateDetected,
+            { FilterSubject: not null, SubjectTransforms: not null } => SourceMultipleFiltersNotAllowed,
+            _ when CheckSourceTransforms(source.SubjectTransforms ?? [], known) is { } error => error,
+            _ when HasWrongConsumer(source) => SourceDurableConsumerCfgInvalid,
+            { External: not null } => ExternalNotSupported,
+            { Consumer.Name: var consumer } when !consumers.Add((source.Name, consumer)) => SourceDurableConsumerDuplicateDetected,
+            _ => IsTooSmallFor(config, find(source.Name)) ? SourceMaxMessageSizeTooBig : null,
+        }).FirstOrDefault(static error => error is not null);
+    }
+
+    /// <summary>Filters of a source may overlap in part, unlike those of a mirror. The first transform that matches is applied.</summary>
+    private static ApiError? CheckSourceTransforms(IReadOnlyList<TransformConfig> transforms, HashSet<TransformConfig> known)
+    {
+        List<string> filters = [.. transforms.Select(static transform => transform.Source)];
+        return transforms
+            .Select(one => StreamSubjectRules.CheckTransform(one, known.Contains(one), SourceInvalidSubjectFilter, SourceInvalidTransformDestination))
+            .FirstOrDefault(static error => error is not null)
+            ?? (filters.Where((_, index) => SubjectNames.IsCovered(filters, index)).Any() ? SourceOverlappingSubjectFilters : null);
+    }
+
+    private static bool IsTooSmallFor(StreamConfig config, StreamConfig? origin) =>
+        config.MaxMessageBytes > 0 && config.MaxMessageBytes < origin?.MaxMessageBytes;
+
+    /// <summary>Refuses cycles of mirrors and sources, in which messages would go round for ever.</summary>
+    private static ApiError? CheckCycle(StreamConfig config, StreamLookup find)
+    {
+        var visited = new HashSet<string>(StringComparer.Ordinal);
+        var due = new Queue<StreamConfig>([config]);
+        while (due.TryDequeue(out var next))
+        {
+            visited.Add(next.Name);
+            foreach (var origin in next.Origins)
+            {
+                if (!visited.Contains(origin.Name))
+                {
+                    due.EnqueueIfThere(find(origin.Name));
+                }
+                else if (next.Mirror is not null || origin.FilterSubject is not { } filter || SubjectNames.Overlap(next.Subjects, [filter]))
+                {
+                    return StreamInvalidConfig("detected cycle");
+                }
+            }
+        }
+
+        return null;
+    }
+
+    private static void EnqueueIfThere(this Queue<StreamConfig> due, StreamConfig? config)
+    {
+        if (config is not null)
+        {
+            due.Enqueue(config);
+        }
+    }
+
+    /// <summary>A prepared consumer decides alone where copying begins and which messages it takes.</summary>
+    private static bool HasWrongConsumer(SourceConfig origin) => origin.Consumer is { } consumer
+        && !(SubjectNames.IsName(consumer.Name) && SubjectNames.IsSubject(consumer.DeliverSubject) && SubjectNames.IsLiteral(consumer.DeliverSubject)
+            && origin is { StartSequence: 0, StartTime: null, FilterSubject: null });
+
+    /// <summary>Whether the name is valid for a stream in this account.</summary>
+    private static bool IsStream(string name) => SubjectNames.IsName(name) && ChannelKey.IsName(name);
+}

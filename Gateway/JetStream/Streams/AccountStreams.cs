@@ -1,0 +1,110 @@
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.JetStream.Streams;
+
+/// <summary>
+/// The streams of one account, under the names that its clients use. The cluster's names have the account in front, and so has every
+/// <see cref="StreamSettings.Channel"/>.
+/// </summary>
+internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGrainFactory grains, TimeProvider time)
+{
+    private readonly string _prefix = ChannelKey.PrefixOf(account.Name);
+
+    private IStreamsGrain Streams => grains.GetGrain<IStreamsGrain>(0);
+
+    /// <inheritdoc cref="Account.HasJetStream"/>
+    public bool AreAllowed => account.HasJetStream;
+
+    /// <summary>Whether a request is for this account's streams: the account may import another account's JetStream under the same subjects.</summary>
+    public bool TakeRequests(ReadOnlySpan<byte> subject) => !account.HasImported(subject);
+
+    /// <inheritdoc cref="StreamCatalog.ServerCount"/>
+    public int ServerCount => catalog.ServerCount;
+
+    /// <summary>Limits of the account: one entry for all streams, or one for each number of replicas.</summary>
+    public IReadOnlyList<StorageLimits> Limits => account.Options?.Storage ?? [];
+
+    /// <summary>Whether the bytes of some streams of the account are limited.</summary>
+    public bool HasByteLimit => Limits is [var only] ? only is not { MaxFileBytes: null, MaxMemoryBytes: null } : Limits.Count > 1;
+
+    /// <inheritdoc cref="Account.FindStorage"/>
+    public StorageLimits? FindLimits(int replicas) => account.FindStorage(replicas);
+
+    /// <summary>Limits for the consumers of a stream: those of the server, or those of the account where they are narrower.</summary>
+    public JetStreamLimits Narrow(JetStreamLimits limits, int replicas) =>
+        FindLimits(replicas)?.MaxAckPending is { } max && (limits.MaxAckPending == 0 || max < limits.MaxAckPending)
+            ? limits with { MaxAckPending = max }
+            : limits;
+
+    /// <summary>The cluster's name of a stream.</summary>
+    public string KeyOf(string name) => _prefix + name;
+
+    /// <summary>Removes the account from a stream's name, as clients see it.</summary>
+    public static StreamSettings Shown(StreamSettings stream) =>
+        ChannelKey.Parse(stream.Name) is { Account: not ChannelKey.Global } key ? stream with { Name = key.Name } : stream;
+
+    /// <summary>Finds a stream, which may be a NATS Streaming channel, by name; null if there is none.</summary>
+    public async ValueTask<StreamSettings?> FindAsync(string name) =>
+        ChannelKey.IsName(name) && (catalog.Find(KeyOf(name)) ?? await AskAsync(KeyOf(name))) is { } stream ? Shown(stream) : null;
+
+    /// <summary>Finds a stream without a call; null also for one that is too new for this gateway's catalog.</summary>
+    public StreamSettings? FindInCatalog(string name) => ChannelKey.IsName(name) && catalog.Find(KeyOf(name)) is { } stream ? Shown(stream) : null;
+
+    public async Task<IReadOnlyList<StreamSettings>> ListAsync() =>
+        [.. (await Streams.ListAsync()).Where(stream => ChannelKey.Parse(stream.Name).Account == account.Name).Select(Shown)];
+
+    /// <summary>The streams of all accounts, under the names that the cluster has for them.</summary>
+    public Task<StreamSettings[]> ListAllAsync() => Streams.ListAsync();
+
+    /// <summary>Usage totals of the account, obtained without asking each stream.</summary>
+    public Task<AccountUsage[]> SumAsync() => grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync(account.Name);
+
+    /// <summary>Bytes that all accounts with streams store together, without the streams with memory storage.</summary>
+    public async Task<long> SumAllAsync() => (await Task.WhenAll(catalog.Accounts.Select(grains.GetGrain<IMonitoringGrain>(0).GetAccountUsageAsync)))
+        .SelectMany(static usages => usages).Where(static usage => !usage.IsInMemory).Sum(static usage => usage.Bytes);
+
+    /// <summary>Creates a stream. If it names a channel for NATS Streaming clients, that channel is in the same account.</summary>
+    public async Task<StreamChange> CreateAsync(StreamSettings stream) => Shown(await LeaderCalls.RetryAsync(time, () => Streams.CreateAsync(stream with
+    {
+        Name = KeyOf(stream.Name),
+        Channel = stream.Channel.Length > 0 ? KeyOf(stream.Channel) : stream.Channel,
+    })));
+
+    public async Task<StreamChange> UpdateAsync(StreamSettings stream) => Shown(await Streams.UpdateAsync(stream with { Name = KeyOf(stream.Name) }));
+
+    public Task<StreamChange> DeleteAsync(string name) => LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name)));
+
+    /// <summary>Makes sure that every server knows the features of current clients; returns the error if one does not.</summary>
+    public async Task<ApiError?> RequireCurrentLevelAsync() => catalog.Level < FormatLevels.CurrentJetStream
+        && await LeaderCalls.RetryAsync(time, () => Streams.RequireLevelAsync(FormatLevels.CurrentJetStream)) is { } obstacle
+        ? ApiErrors.ClusterNotAvail with { Description = obstacle }
+        : null;
+
+    /// <inheritdoc cref="IStreamsGrain.StepDownAsync"/>
+    public Task<string?> StepDownAsync(StreamSettings stream, string? successor) => Streams.StepDownAsync(stream.Channel, successor);
+
+    /// <summary>Begins to move the replica that the request's server has of a stream to another server; returns the error if it cannot.</summary>
+    public async Task<ApiError?> MoveAsync(string name, PeerRequest request) => request.FindAmong(await Streams.ListServersAsync()) is not { } server
+        ? ApiErrors.ClusterPeerNotMember
+        : await Streams.MoveReplicaAsync(KeyOf(name), server) switch
+        {
+            { Outcome: StreamOutcome.Done } => null,
+            { Outcome: StreamOutcome.NoServers } => ApiErrors.PeerRemap,
+            var refused => StreamRequests.ErrorOf(refused),
+        };
+
+    /// <inheritdoc cref="StreamCatalog.FindMirrors"/>
+    public IEnumerable<string> FindMirrors(string name) => catalog.FindMirrors(KeyOf(name));
+
+    /// <inheritdoc cref="StreamCatalog.ReachAsync"/>
+    public Task ReachAsync(string name, ulong? version, TimeSpan limit) => catalog.ReachAsync(KeyOf(name), version, limit);
+
+    private Task<StreamSettings?> AskAsync(string key) => LeaderCalls.RetryAsync(time, () => Streams.FindAsync(key));
+
+    private static StreamChange Shown(StreamChange change) => change.Stream is { } stream ? change with { Stream = Shown(stream) } : change;
+}

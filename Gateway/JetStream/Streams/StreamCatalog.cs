@@ -1,0 +1,205 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.JetStream.Publishing;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.JetStream.Streams;
+
+/// <summary>
+/// This gateway's view of the streams that store core messages, under the cluster's names. Their subjects are subscribed in their accounts like any client's,
+/// so that a publish finds its stream in the usual subject match, and a server without streams pays nothing.
+/// </summary>
+internal sealed partial class StreamCatalog(
+    AccountTable accounts, IGrainFactory grains, Func<StreamSettings, StreamPublisher> listen, InterestScope scope, ClientGate gate, TimeProvider time,
+    ILogger logger) : IDisposable
+{
+    /// <summary>Pause before the next attempt after a call to the streams grain has failed.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Failures are not logged for this long, which is enough for a failover.</summary>
+    private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(30);
+
+    private readonly ConcurrentDictionary<string, Entry> _streams = new(StringComparer.Ordinal);
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly TaskCompletionSource _known = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private ILookup<string, string> _mirrors = Array.Empty<string>().ToLookup(static name => name);
+    private ulong _version;
+    private volatile int _level;
+    private volatile int _knownLevel;
+    private volatile int _wantedLevel;
+
+    /// <summary>The accounts that have such streams, and the global account.</summary>
+    public IEnumerable<string> Accounts => _streams.Keys.Select(static stream => ChannelKey.Parse(stream).Account).Append(ChannelKey.Global).Distinct();
+
+    /// <summary>Servers that can have replicas; 1 for a server alone.</summary>
+    public int ServerCount { get; private set; } = 1;
+
+    /// <summary>The format level that is in force, as of a moment ago.</summary>
+    public int Level => _level;
+
+    /// <summary>Completes when the cluster has told its streams.</summary>
+    public Task Known => _known.Task;
+
+    public bool HasJetStream(string account) => accounts.Find(account) is { HasJetStream: true };
+
+    /// <summary>The mirrors of a stream, under the names that they have in its account.</summary>
+    public IEnumerable<string> FindMirrors(string name) => Volatile.Read(ref _mirrors)[name];
+
+    /// <summary>Finds a stream by name; null if this gateway does not know it.</summary>
+    public StreamSettings? Find(string name) => _streams.TryGetValue(name, out var entry) ? entry.Stream : null;
+
+    /// <summary>
+    /// Returns whether a format level is in force, and requests it if not. It comes into force within a second of all servers supporting it. Any thread.
+    /// </summary>
+    public bool WantLevel(int level)
+    {
+        if (_level < level)
+        {
+            _wantedLevel = level;
+        }
+
+        return _level >= level;
+    }
+
+    /// <summary>Whether no server of the cluster is known to be older than a format level, as of a second ago. Any thread.</summary>
+    public bool IsKnownToAll(int level) => _knownLevel == 0 || _knownLevel >= level;
+
+    /// <summary>Keeps the catalog up to date with the cluster's streams, until the catalog is disposed of.</summary>
+    public async Task FollowAsync()
+    {
+        var (hasWarned, takesRemoved, answered, known, stopping) = (false, true, time.GetTimestamp(), -1, _stopping.Token);
+        while (!stopping.IsCancellationRequested)
+        {
+            try
+            {
+                var news = await grains.GetGrain<IStreamsGrain>(0).WatchAsync(_version, known, _wantedLevel, takesRemoved).WaitAsync(stopping);
+                Take(news);
+                gate.Open();
+                known = _streams.Count;
+
+                // The last deletions may be others than those that this gateway has missed. Then only the full list helps.
+                takesRemoved = news.Removed is null || known == news.Count;
+                (hasWarned, answered) = (false, time.GetTimestamp());
+            }
+            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (Exception exception)
+            {
+                // Keep trying whatever failed, or publishers to new streams would wait for ever. One warning per outage is enough.
+                if (!hasWarned && time.GetElapsedTime(answered) > QuietTime)
+                {
+                    hasWarned = true;
+                    LogNotFollowed(exception);
+                }
+
+                await Task.Delay(Pause, time);
+            }
+        }
+    }
+
+    /// <summary>Waits, up to the limit, until this gateway knows the given version of a stream or, for a null version, has dropped the stream.</summary>
+    public async Task ReachAsync(string stream, ulong? version, TimeSpan limit)
+    {
+        using var deadline = new CancellationTokenSource(limit, time);
+        while (version is { } wanted ? !(Find(stream)?.Version >= wanted) : Find(stream) is not null)
+        {
+            var changed = Volatile.Read(ref _changed).Task;
+            if (version is { } still ? Find(stream)?.Version >= still : Find(stream) is null)
+            {
+                return;
+            }
+
+            try
+            {
+                await changed.WaitAsync(deadline.Token);
+            }
+            catch (OperationCanceledException)
+            {
+                return;
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        if (!_stopping.IsCancellationRequested)
+        {
+            _stopping.Cancel();
+        }
+
+        _stopping.Dispose();
+    }
+
+    private void Take(StreamNews news)
+    {
+        (_level, _knownLevel) = (Math.Max(_level, news.Level), news.KnownLevel);
+        List<string> gone = news.IsComplete
+            ? [.. _streams.Keys.Except(news.Changed.Select(static stream => stream.Name))]
+            : [.. (news.Removed ?? []).Where(stream => Find(stream.Name)?.Version <= stream.Version).Select(static stream => stream.Name)];
+        var concernsMirrors = gone.Exists(name => Find(name)?.Mirror is not null)
+            || news.Changed.Any(stream => (stream.Mirror ?? Find(stream.Name)?.Mirror) is not null);
+        gone.ForEach(Forget);
+
+        foreach (var stream in news.Changed.Where(stream => Find(stream.Name)?.Version != stream.Version))
+        {
+            Follow(stream);
+        }
+
+        if (concernsMirrors)
+        {
+            Volatile.Write(ref _mirrors, _streams.Select(static entry => entry.Value.Stream).Where(static stream => stream.Mirror is not null).ToLookup(
+                static stream => ChannelKey.PrefixOf(ChannelKey.Parse(stream.Name).Account) + stream.Mirror!.Name,
+                static stream => ChannelKey.Parse(stream.Name).Name,
+                StringComparer.Ordinal));
+        }
+
+        _version = news.Version;
+        ServerCount = Math.Max(1, news.ServerCount);
+        _known.TrySetResult();
+        Interlocked.Exchange(ref _changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+    }
+
+    /// <summary>
+    /// Subscribes to the subjects of a new or updated stream. An updated stream keeps its publisher, which preserves the order of its messages.
+    /// </summary>
+    private void Follow(StreamSettings stream)
+    {
+        var router = accounts.GetOrAdd(ChannelKey.Parse(stream.Name).Account).Router;
+        var known = _streams.GetValueOrDefault(stream.Name);
+        if (known is not null && known.Router != router)
+        {
+            // The stream's account was deleted and created again.
+            Array.ForEach(known.Subscriptions, known.Router.Unsubscribe);
+            known = null;
+        }
+
+        var kept = known is not null && (known.Stream.Created, known.Stream.Channel) == (stream.Created, stream.Channel) ? known : null;
+        kept?.Publisher.Change(stream);
+        var publisher = kept?.Publisher ?? listen(stream);
+        var staying = (kept?.Subscriptions ?? []).ToDictionary(static old => Encoding.UTF8.GetString(old.Subject), StringComparer.Ordinal);
+        InternalSubscription[] subscriptions = [.. stream.Subjects.Distinct(StringComparer.Ordinal).Select(subject =>
+            staying.GetValueOrDefault(subject) ?? new InternalSubscription(Encoding.UTF8.GetBytes(subject), publisher, predicate: null, scope))];
+        router.Replace([.. (known?.Subscriptions ?? []).Except(subscriptions)], [.. subscriptions.Except(staying.Values)]);
+        _streams[stream.Name] = new Entry(stream, router, publisher, subscriptions);
+    }
+
+    private void Forget(string stream)
+    {
+        if (_streams.TryRemove(stream, out var entry))
+        {
+            Array.ForEach(entry.Subscriptions, entry.Router.Unsubscribe);
+        }
+    }
+
+    [LoggerMessage(3201, LogLevel.Warning, "Reading the JetStream streams of the cluster failed, retrying")]
+    private partial void LogNotFollowed(Exception exception);
+
+    private sealed record Entry(StreamSettings Stream, SubjectRouter Router, StreamPublisher Publisher, InternalSubscription[] Subscriptions);
+}
