@@ -10,7 +10,7 @@ internal static class StoredBatches
     {
         while (!bytes.IsEmpty)
         {
-            var batch = ChannelReplica.Read(bytes);
+            var batch = LoggedBatch.Read(bytes);
             bytes = bytes[batch.Bytes.Length..];
             yield return batch;
         }

@@ -3,7 +3,6 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Storage.Subjects;
 using Google.Protobuf;

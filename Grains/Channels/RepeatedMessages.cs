@@ -17,7 +17,7 @@ internal sealed class RepeatedMessages(RecentMessages recent, TimeSpan window)
     /// <summary>The batch without its repetitions, to be stored at <paramref name="timestamp"/>; the same bytes if there are none.</summary>
     public Memory<byte> LeaveOut(Memory<byte> bytes, long timestamp)
     {
-        var batch = ChannelReplica.Read(bytes);
+        var batch = LoggedBatch.Read(bytes);
         HashSet<int>? repeated = null;
         var place = 0;
         foreach (var record in batch)

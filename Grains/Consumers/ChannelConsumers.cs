@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Identity;

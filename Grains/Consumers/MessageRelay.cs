@@ -1,4 +1,4 @@
-using Bayou.Grains.Channels;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels.Wire;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Replication;

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;

@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;

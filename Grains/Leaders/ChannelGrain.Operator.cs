@@ -1,3 +1,4 @@
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Administration;

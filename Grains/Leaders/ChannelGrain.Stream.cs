@@ -1,6 +1,8 @@
 using System.Text;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Consumers;
+using Bayou.Grains.Feeds;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Bayou.Grains.Channels;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels.Wire;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces.Identity;

@@ -53,7 +53,7 @@ internal static class ImportedBatches
             var count = (int)Math.Min(next - first, int.MaxValue);
             var bytes = RecordBatchBuilder.BuildGap(count);
             RecordBatchStamp.Apply(bytes, first, timestamp, term, accountedBytes: 0);
-            yield return ChannelReplica.Read(bytes);
+            yield return LoggedBatch.Read(bytes);
             first += (ulong)count;
         }
     }
@@ -63,7 +63,7 @@ internal static class ImportedBatches
         var (sequence, timestamp) = (first.Message.Sequence, first.Message.Timestamp);
         var bytes = builder.Build(producerId: 0, batchNumber: 0);
         RecordBatchStamp.Apply(bytes, sequence, timestamp, term, accountedBytes: 0);
-        RecordBatchStamp.Apply(bytes, sequence, timestamp, term, Accounting.SizeOf(ChannelReplica.Read(bytes), nameBytes));
-        return ChannelReplica.Read(bytes);
+        RecordBatchStamp.Apply(bytes, sequence, timestamp, term, Accounting.SizeOf(LoggedBatch.Read(bytes), nameBytes));
+        return LoggedBatch.Read(bytes);
     }
 }

@@ -1,4 +1,4 @@
-using Bayou.Grains.Channels;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Metadata;
 using Bayou.Raft;
 using Bayou.Records;

@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Grains.Channels;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Migration;
 using Bayou.Import;
 using Bayou.Import.Live;

@@ -1,3 +1,4 @@
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Wire;
 using Bayou.Grains.Consumers;

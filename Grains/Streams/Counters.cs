@@ -3,6 +3,7 @@ using System.Numerics;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 using Bayou.Storage;
@@ -94,7 +95,7 @@ internal sealed class Counters(StreamTail stream)
         _totals[KeyOf(subject)] = new Total(sequence, value, sources);
         Builder.Add(record);
         var offset = 0;
-        Channels.ChannelReplica.Read(Builder.Build(producerId: 0, batchNumber: 0)).TryReadAt(ref offset, sequence, out stored);
+        LoggedBatch.Read(Builder.Build(producerId: 0, batchNumber: 0)).TryReadAt(ref offset, sequence, out stored);
         return text;
     }
 

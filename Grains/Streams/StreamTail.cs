@@ -105,7 +105,7 @@ internal sealed partial class StreamTail
     /// </summary>
     public Memory<byte> Admit(Memory<byte> bytes, ulong next, long now, ulong count, ulong size, bool isCopy = false, RepeatedMessages? repeated = null)
     {
-        var batch = ChannelReplica.Read(bytes);
+        var batch = LoggedBatch.Read(bytes);
         _verdicts.Clear();
         _newSchedules.Clear();
         _repeated = repeated;
@@ -337,7 +337,7 @@ internal sealed partial class StreamTail
         var verdicts = VerdictCodec.Encode(_verdicts, _scheduleTimes);
         _scheduleTimes.Clear();
         return counted is { Count: > 0 }
-            ? ChannelReplica.Read(counted.Build(batch.ProducerId, batch.BatchNumber, batch.Ahead)).Without(FrozenSet<int>.Empty, verdicts)
+            ? LoggedBatch.Read(counted.Build(batch.ProducerId, batch.BatchNumber, batch.Ahead)).Without(FrozenSet<int>.Empty, verdicts)
             : batch.Without(_verdicts.Select(static verdict => verdict.Place).ToHashSet(), verdicts);
     }
 

@@ -1,11 +1,10 @@
-using Bayou.Grains.Channels;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
-using Bayou.Grains.Streams;
 using Bayou.Replication;
 using Bayou.Simulation.Run;
 using Bayou.Storage;

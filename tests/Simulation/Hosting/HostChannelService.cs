@@ -1,4 +1,4 @@
-using Bayou.Grains.Channels;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;

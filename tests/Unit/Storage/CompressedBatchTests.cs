@@ -1,4 +1,4 @@
-using Bayou.Grains.Channels;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 using Bayou.Storage;

@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
@@ -177,7 +178,7 @@ public sealed class DeduplicationTests : IDisposable
             builder.Add(NewRecord.Of([], [], Encoding.UTF8.GetBytes(id), [], "payload"u8));
         }
 
-        var batch = ChannelReplica.Read(_tail.Stamp(builder.Build(producerId: 1, ++_number), term: 1, now * Second));
+        var batch = LoggedBatch.Read(_tail.Stamp(builder.Build(producerId: 1, ++_number), term: 1, now * Second));
         _proposed.Enqueue(batch);
         var left = new List<string>();
         foreach (var record in batch)

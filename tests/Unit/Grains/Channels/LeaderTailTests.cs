@@ -1,3 +1,4 @@
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
@@ -299,7 +300,7 @@ public sealed class LeaderTailTests : IDisposable
 
         var bytes = builder.Build(producerId: 1, batchNumber: ++_batch);
         _tail.Stamp(bytes, term: 1, now);
-        var batch = ChannelReplica.Read(bytes);
+        var batch = LoggedBatch.Read(bytes);
         Assert.Equal(RecordBatchError.None, batch.Verify());
         _proposed.Enqueue(batch);
         return batch;

@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Grains.Channels;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;

@@ -94,7 +94,7 @@ public sealed class MemberPushTests
         var bytes = batch.Build(producerId: 1, batchNumber: 1);
         RecordBatchStamp.Apply(bytes, baseSequence: 1, timestamp: 1, term: 1, accountedBytes: 0);
         var log = store.OpenLog(Orders);
-        log.Append(ChannelReplica.Read(bytes), 1);
+        log.Append(LoggedBatch.Read(bytes), 1);
         return log;
     }
 }

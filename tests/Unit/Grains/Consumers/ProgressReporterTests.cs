@@ -1,4 +1,4 @@
-using Bayou.Grains.Channels;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;

@@ -1,9 +1,9 @@
 using System.Text;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Feeds;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
-using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Unit.Grains.Consumers;
 using Xunit;
@@ -84,7 +84,7 @@ public sealed class RepublisherTests
         builder.Add(NewRecord.Of("s.held"u8, [], [], [], []));
         var bytes = builder.Build(producerId: 0, batchNumber: 0);
         RecordBatchStamp.Apply(bytes, sequence, 1, term, accountedBytes: 0);
-        return ChannelReplica.Read(bytes);
+        return LoggedBatch.Read(bytes);
     }
 
     private sealed class Listener : IReceiverProtocol

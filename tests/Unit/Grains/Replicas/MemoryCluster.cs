@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Bayou.Grains.Channels;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;

@@ -1,4 +1,4 @@
-using Bayou.Grains.Channels;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;

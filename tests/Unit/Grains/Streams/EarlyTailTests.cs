@@ -49,7 +49,7 @@ public sealed class EarlyTailTests : IDisposable
         _stream.LeadEarly(Kinds[kind]);
         var builder = new RecordBatchBuilder(RecordEncryption.None);
         builder.Add(NewRecord.Of("orders.a"u8, [], [], Encoding.UTF8.GetBytes($"NATS/1.0\r\n{header}\r\n\r\n"), []));
-        Assert.Equal(isAdmitted, _stream.Early.CanAdmit(ChannelReplica.Read(builder.Build(producerId: 1, batchNumber: 1))));
+        Assert.Equal(isAdmitted, _stream.Early.CanAdmit(LoggedBatch.Read(builder.Build(producerId: 1, batchNumber: 1))));
     }
 
     [Fact]

@@ -16,7 +16,7 @@ public sealed class MessageSubjectsTests
     {
         var builder = new RecordBatchBuilder(RecordEncryption.None);
         builder.Add(NewRecord.Of(Encoding.UTF8.GetBytes(subject), [], [], [], []));
-        foreach (var record in ChannelReplica.Read(builder.Build(producerId: 1, batchNumber: 1)))
+        foreach (var record in LoggedBatch.Read(builder.Build(producerId: 1, batchNumber: 1)))
         {
             Assert.Equal(expected, Encoding.UTF8.GetString(new MessageSubjects(channel).Of(record)));
         }

@@ -1,6 +1,8 @@
 using System.Text;
+using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Feeds;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -209,7 +211,7 @@ internal sealed class StreamFixture : IDisposable
 
     private RecordBatch Append(Memory<byte> bytes, long now, bool isOwn = false)
     {
-        var batch = ChannelReplica.Read(_tail.Stamp(bytes, term: 1, now, isOwn));
+        var batch = LoggedBatch.Read(_tail.Stamp(bytes, term: 1, now, isOwn));
         if (Machine.Apply(batch) && batch.Count > 0)
         {
             _log.Append(batch, _index);

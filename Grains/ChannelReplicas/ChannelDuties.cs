@@ -1,0 +1,51 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Streams;
+
+namespace Bayou.Grains.ChannelReplicas;
+
+/// <summary>
+/// The work that only a channel's leader does, and for which no client asks. A channel that has some gets a leader after a start and after the loss of one; any
+/// other sleeps until its next request. Pure: the time, in Unix nanoseconds, is an argument.
+/// </summary>
+internal static class ChannelDuties
+{
+    /// <summary>Whether a channel in this state has such work.</summary>
+    public static bool AreOwed(ChannelStateMachine machine, StreamSettings? stream, ChannelLimits limits, Retention retention, long now) =>
+        limits.MaxInactivity > TimeSpan.Zero
+        || machine.IsEnded
+        || machine.HasActiveSubscription
+        || machine.Mirror == MirrorStage.Copying
+        || !machine.Erasing.IsEmpty
+        || StreamCopiers.Copies(stream)
+        || (machine.MessageCount > 0 && MayRemove(machine, stream, limits, retention))
+        || machine.Consumers.Any(consumer => IsOwed(consumer, machine.LastSequence, now));
+
+    /// <summary>Whether a consumer is owed something although its client sends nothing.</summary>
+    public static bool IsOwed(SubscriptionState state, ulong lastSequence, long now) => state.Consumer is { } consumer
+        && (consumer.InactiveThreshold > 0
+            || consumer.PausedUntil > now
+            || MayGiveUp(state)
+            || (consumer.Address.Length > 0 && (consumer.IsVolatile || consumer.Heartbeat > 0 || state.FirstUnacknowledged <= lastSequence)));
+
+    /// <summary>Whether a consumer's delivery must run on every leader: it is owed something, or will be with the next message.</summary>
+    public static bool RunsUnasked(SubscriptionState state) =>
+        state.Consumer is { Address.Length: > 0 } or { InactiveThreshold: > 0 } or { PausedUntil: > 0 } || MayGiveUp(state);
+
+    /// <summary>A message that uses up its last ack wait is announced, whether or not a client pulls.</summary>
+    private static bool MayGiveUp(SubscriptionState state) => state is { Consumer.MaxDeliveries: > 0, Pending.IsEmpty: false };
+
+    /// <summary>Whether messages may fall due by time, or a leader was lost before it had removed those that are too many, or acknowledged.</summary>
+    private static bool MayRemove(ChannelStateMachine machine, StreamSettings? stream, ChannelLimits limits, Retention retention) =>
+        limits.MaxAge > TimeSpan.Zero
+        || stream is { AllowsTtl: true } or { AllowsSchedules: true }
+        || (machine.MessageCount > 1 && limits.AreExceededBy(machine.MessageCount, machine.Bytes))
+        || (retention == Retention.Acknowledged && machine.FirstUnacknowledged > machine.FirstSequence)
+        || (stream is { Retention: not StreamRetention.Limits } && machine.Consumers.Any(consumer => HasAcknowledgedHeld(consumer, machine)));
+
+    /// <summary>Whether a consumer is past a message that is still there, and does not wait for its ack.</summary>
+    private static bool HasAcknowledgedHeld(SubscriptionState consumer, ChannelStateMachine machine) =>
+        machine.CountMessages(machine.FirstSequence, consumer.LastSent) > consumer.Pending.Count;
+}

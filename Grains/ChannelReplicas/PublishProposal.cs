@@ -1,0 +1,105 @@
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Streams;
+using Bayou.Records;
+using Bayou.Replication;
+
+namespace Bayou.Grains.ChannelReplicas;
+
+/// <summary>A record batch on its way into a channel's log.</summary>
+internal sealed class PublishProposal(Replica replica, ChannelReplica channel, RecordBatch header, Memory<byte> batch) : Proposal(replica)
+{
+    /// <summary>Full batches come from a client that sends without waiting. Its thread goes on reading, while another one stamps and compresses.</summary>
+    private const int LargeBatchBytes = 32 << 10;
+
+    // Continuations run inline to save a thread switch: an in-process gateway continues on the worker, a grain on its own scheduler.
+    private readonly TaskCompletionSource<PublishResult> _applied = new();
+    private PublishProposal? _attached;
+
+    /// <summary>Whether the batch is in the log, or repeats one that is on its way there.</summary>
+    private bool _isTaken;
+
+    public Task<PublishResult> Applied => _applied.Task;
+
+    public override bool MayBlock => batch.Length >= LargeBatchBytes;
+
+    /// <summary>The batch's header: gateway, batch number and count of batches ahead. The leader's fields are not stamped yet.</summary>
+    public RecordBatch Header { get; } = header;
+
+    /// <summary>Attaches a repetition of this batch, which gets the same result.</summary>
+    public void Attach(PublishProposal copy)
+    {
+        var last = this;
+        while (last._attached is { } next)
+        {
+            last = next;
+        }
+
+        last._attached = copy;
+        copy._isTaken = true;
+    }
+
+    public override void Release(List<Proposal> due) => channel.Sequence(this, due);
+
+    public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
+    {
+        if (channel.Refuse(this) is { } reason)
+        {
+            Fail(new ReplicaUnavailableException($"The channel takes no messages of clients: {reason}.") { Reason = reason });
+            return false;
+        }
+
+        _isTaken = true;
+        channel.Prepare(batch, term, commands);
+        return true;
+    }
+
+    public override void Complete(object? result)
+    {
+        switch (result)
+        {
+            case ulong firstSequence:
+                _applied.TrySetResult(new PublishResult(firstSequence, Error: null));
+                break;
+            case StoredBatch batch:
+                _applied.TrySetResult(new PublishResult(batch.FirstSequence, Error: null) { Verdicts = Open(VerdictCodec.Decode(batch.Verdicts.Span)) });
+                break;
+            default:
+                Fail(ReplicaUnavailableException.Ended(channel.Name.Value));
+                return;
+        }
+
+        _attached?.Complete(result);
+    }
+
+    /// <summary>Decrypts the totals of a counter.</summary>
+    private PublishVerdict[]? Open(PublishVerdict[]? verdicts) => verdicts is null || channel.Encryption.Cipher is null
+        ? verdicts
+        : Array.ConvertAll(verdicts, verdict => verdict.IsStored ? verdict with { Detail = channel.Encryption.OpenTotal(verdict.Detail) } : verdict);
+
+    private static PublishRetry RetryOf(ReplicaUnavailableException reason) => reason.Reason switch
+    {
+        ReplicaUnavailability.NoQuorum => PublishRetry.NoQuorum,
+        ReplicaUnavailability.DiskNearlyFull or ReplicaUnavailability.AccountFull or ReplicaUnavailability.OutOfOrder or ReplicaUnavailability.Mirror
+            or ReplicaUnavailability.NoDelays or ReplicaUnavailability.Stopped => PublishRetry.No,
+        _ => PublishRetry.Elsewhere,
+    };
+
+    public override void Fail(ReplicaUnavailableException reason)
+    {
+        var error = ErrorOf(reason);
+        _applied.TrySetResult(new PublishResult(0, error, RetryOf(reason)) { IsUntaken = !_isTaken && error == Refusals.LeadershipLost });
+        _attached?.Fail(reason);
+    }
+
+    private static string ErrorOf(ReplicaUnavailableException reason) => reason.Reason switch
+    {
+        ReplicaUnavailability.DiskNearlyFull => Refusals.DiskNearlyFull,
+        ReplicaUnavailability.Ended => Refusals.ChannelEnded,
+        ReplicaUnavailability.Mirror => Refusals.Mirror,
+        ReplicaUnavailability.AccountFull => Refusals.AccountFull,
+        ReplicaUnavailability.NoDelays => Refusals.NoDelays,
+        ReplicaUnavailability.Stopped => Refusals.Stopped,
+        _ => Refusals.LeadershipLost,
+    };
+}
