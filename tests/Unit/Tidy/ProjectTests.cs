@@ -45,6 +45,8 @@ public sealed partial class ProjectTests
 
     public static TheoryData<string> ServerProjects => [.. Allowed.Keys];
 
+    public static IEnumerable<string> Names => Allowed.Keys;
+
     /// <summary>Projects of the program.</summary>
     public static IEnumerable<string> Program => Allowed["Silo"].Append("Silo");
 
