@@ -32,7 +32,7 @@ check() {
 archive() {
   local name="bayou-$VERSION-$1"
   dotnet publish Silo -p:PublishProfile="$1" -p:RunAnalyzers=false -o "$WORK/$name" -v quiet
-  cp -r LICENSE README.md CHANGELOG.md docs deploy "$WORK/$name"
+  cp -r LICENSE README.md CHANGELOG.md SECURITY.md docs deploy "$WORK/$name"
   case $1 in
     win-*) (cd "$WORK" && zip -qr "$OUT/$name.zip" "$name") ;;
     *) tar -C "$WORK" -czf "$OUT/$name.tar.gz" "$name" ;;

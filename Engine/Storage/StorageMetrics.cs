@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 
 namespace Bayou.Storage;
 
-/// <summary>Metrics of the journal, which are read only when a collector asks, and the duration of its syncs. docs/TELEMETRY.md lists them.</summary>
+/// <summary>Metrics of the journal, which are read only when a collector asks, and the duration of its syncs. docs/reference/metrics.md lists them.</summary>
 public sealed class StorageMetrics
 {
     /// <summary>Name of the meter of these metrics.</summary>

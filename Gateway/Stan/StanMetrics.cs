@@ -4,7 +4,7 @@ using Bayou.Gateway.Monitoring;
 
 namespace Bayou.Gateway.Stan;
 
-/// <summary>Metrics of the messages that pass this gateway on their way to and from channels. docs/TELEMETRY.md lists them.</summary>
+/// <summary>Metrics of the messages that pass this gateway on their way to and from channels. docs/reference/metrics.md lists them.</summary>
 public sealed class StanMetrics
 {
     internal StanMetrics(IMeterFactory meters, StreamingTraffic traffic, PublishBacklog backlog)

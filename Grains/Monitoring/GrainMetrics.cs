@@ -6,8 +6,8 @@ using Bayou.Replication.Peers;
 namespace Bayou.Grains.Monitoring;
 
 /// <summary>
-/// Metrics of the streaming side on this silo, which are read only when a collector asks. docs/TELEMETRY.md lists them. Nothing is asked of other silos: each
-/// channel is reported by one of its silos, so that the sum over all silos is the cluster's.
+/// Metrics of the streaming side on this silo, which are read only when a collector asks. docs/reference/metrics.md lists them. Nothing is asked of other
+/// silos: each channel is reported by one of its silos, so that the sum over all silos is the cluster's.
 /// </summary>
 public sealed class GrainMetrics
 {

@@ -18,8 +18,8 @@ namespace Bayou.Telemetry;
 
 /// <summary>
 /// Exports metrics: a page for Prometheus beside the other monitoring pages, and OTLP to a collector that was named, which gets spans and the
-/// log as well. docs/TELEMETRY.md is for operators. The page is OpenTelemetry's own. Its package is a pre-release, since OpenTelemetry's mapping to Prometheus'
-/// names is not final; a test holds the names to the document.
+/// log as well. docs/operate/monitoring.md is for operators. The page is OpenTelemetry's own. Its package is a pre-release, since OpenTelemetry's mapping to
+/// Prometheus' names is not final; a test holds the names to the document.
 /// </summary>
 internal static class TelemetryServices
 {

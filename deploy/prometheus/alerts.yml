@@ -1,4 +1,4 @@
-# Alerts for Bayou. docs/OPERATIONS.md says what to do when one fires. A failover takes less than the times after "for".
+# Alerts for Bayou. docs/operate/alerts.md says what to do when one fires. A failover takes less than the times after "for".
 groups:
   - name: bayou
     rules:

@@ -5,7 +5,7 @@ using Bayou.Gateway.Routes;
 
 namespace Bayou.Gateway.Monitoring;
 
-/// <summary>Metrics of the gateway, which are read only when a collector asks for them. docs/TELEMETRY.md lists them.</summary>
+/// <summary>Metrics of the gateway, which are read only when a collector asks for them. docs/reference/metrics.md lists them.</summary>
 public sealed class GatewayMetrics
 {
     /// <summary>The name of the meter that holds these metrics.</summary>

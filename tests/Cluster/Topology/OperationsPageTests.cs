@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Bayou.ClusterTests.Topology;
 
-/// <summary>Runs the commands of docs/OPERATIONS.md, from the first to the last, in a network where all of its ports are free.</summary>
+/// <summary>Runs the examples of the manual that build on each other, from the installation on, in a network where all of their ports are free.</summary>
 public sealed partial class OperationsPageTests
 {
     /// <summary>Beginning of the script: the build under test takes the place of what <c>dotnet publish</c> would make.</summary>
@@ -16,9 +16,16 @@ public sealed partial class OperationsPageTests
 
         """;
 
+    /// <summary>The first pages, then those that docs/start/three-servers.md lists, in its order.</summary>
+    private static readonly string[] Pages =
+    [
+        "start/install", "start/one-server", "start/three-servers", "operate/dashboard", "operate/tls", "operate/gateways", "operate/postgresql",
+        "operate/monitoring", "operate/backups", "operate/upgrades", "operate/change-cluster", "operate/lost-servers",
+    ];
+
     [Fact]
     [Trait("Stage", "long")]
-    public async Task Commands_WorkInTheOrderOfThePage()
+    public async Task Commands_WorkInTheOrderOfThePages()
     {
         (var network, var reason) = await NetworkNamespace.TryCreateAsync("page");
         Assert.SkipWhen(network is null, reason);
@@ -27,8 +34,8 @@ public sealed partial class OperationsPageTests
         await using var database = await PostgresServer.StartAsync(port: 5432, network.Wrapper);
         using var home = new TemporaryDirectory();
 
-        var page = await File.ReadAllTextAsync(Page(), TestContext.Current.CancellationToken);
-        var commands = Commands().Matches(page).Select(static match => match.Groups["text"].Value);
+        var pages = await Task.WhenAll(Pages.Select(static name => File.ReadAllTextAsync(Page(name), TestContext.Current.CancellationToken)));
+        var commands = pages.SelectMany(static page => Commands().Matches(page)).Select(static match => match.Groups["text"].Value).Append("stop a b c\n");
         var script = home.File("page.sh");
         await File.WriteAllTextAsync(script, Beginning + string.Concat(commands), TestContext.Current.CancellationToken);
         (var exitCode, var output) = await Programs.TryAsync(
@@ -39,7 +46,7 @@ public sealed partial class OperationsPageTests
         Assert.True(exitCode == 0, $"{output}\n{string.Join('\n', logs)}");
     }
 
-    private static string Page()
+    private static string Page(string name)
     {
         var folder = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(folder, "Solution.sln")))
@@ -47,7 +54,7 @@ public sealed partial class OperationsPageTests
             folder = Path.GetDirectoryName(folder) ?? throw new DirectoryNotFoundException("No Solution.sln above the tests.");
         }
 
-        return Path.Combine(folder, "docs", "OPERATIONS.md");
+        return Path.Combine(folder, "docs", $"{name}.md");
     }
 
     [GeneratedRegex("^```sh\n(?<text>.*?)^```", RegexOptions.Singleline | RegexOptions.Multiline | RegexOptions.ExplicitCapture, 1000)]

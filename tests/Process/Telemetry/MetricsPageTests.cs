@@ -79,7 +79,7 @@ public sealed partial class MetricsPageTests(RunningServer shared) : IClassFixtu
         using var http = new HttpClient();
         var page = await ReadAsync(http, await shared.GetAsync());
 
-        var documented = DocumentedRow().Matches(ReadSource("docs", "TELEMETRY.md"))
+        var documented = DocumentedRow().Matches(ReadSource("docs", "reference", "metrics.md"))
             .Select(static row => KeyValuePair.Create(row.Groups["name"].Value, row.Groups["type"].Value)).ToDictionary();
         Assert.Equal(
             documented.OrderBy(static pair => pair.Key, StringComparer.Ordinal),

@@ -91,7 +91,7 @@ public sealed partial class PageExampleTests
     public void EveryRequest_HasAnEndpoint()
     {
         var endpoints = new AdministrationPort().Endpoints().SelectMany(static one => one.Methods.Select(method => $"{method} {one.Path}")).ToHashSet();
-        var requests = Request().Matches(SourceTree.Read("docs/OPERATIONS.md")).SelectMany(static match =>
+        var requests = Request().Matches(SourceTree.Read("docs/reference/http.md")).SelectMany(static match =>
         {
             var path = match.Groups["path"].Value;
             return match.Groups["more"].Captures.Select(more => more.Value.StartsWith('/') ? more.Value : path[..(path.LastIndexOf('/') + 1)] + more.Value)
@@ -106,7 +106,7 @@ public sealed partial class PageExampleTests
     public void EveryScenarioOfTheFigures_IsOneOfTheLoadTool()
     {
         var scenarios = ScenarioCatalog.All().Select(static scenario => scenario.Name).ToHashSet();
-        var lines = CodeSpan().Matches(SourceTree.Read("docs/PERFORMANCE.md")).Select(static match => match.Value.Trim('`'))
+        var lines = CodeSpan().Matches(SourceTree.Read("docs/reference/performance.md")).Select(static match => match.Value.Trim('`'))
             .Where(code => scenarios.Contains(code.Split(' ')[0])).ToList();
         Assert.True(lines.Count > 20, $"{lines.Count} scenarios");
         Assert.All(lines, static line => Comparison.Parse(line));

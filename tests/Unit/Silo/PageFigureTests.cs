@@ -8,18 +8,18 @@ namespace Bayou.Unit.Silo;
 /// <summary>Figures of the README and the pages in <c>docs</c>: measured ones have one home, and limits are those of the code.</summary>
 public sealed partial class PageFigureTests
 {
-    private const string Measured = "docs/PERFORMANCE.md";
+    private const string Measured = "docs/reference/performance.md";
 
     /// <summary>Sentences with a limit, each with the constant that sets it.</summary>
     public static TheoryData<string, string, string, string> Limits => new()
     {
-        { "docs/FEATURES.md", "{0} channels for a subscription", "Grains/Sessions/WildcardChannels.cs", "MaxCount" },
-        { "docs/FEATURES.md", "{0} wildcard subscriptions for a client", "Grains/Sessions/ClientGrain.Wildcards.cs", "MaxWildcards" },
-        { "docs/FEATURES.md", "{0} wildcard durables in a cluster", "Grains/Sessions/WildcardDurables.cs", "MaxCount" },
-        { "docs/FEATURES.md", "the last {0} guids", "Grains/Channels/RecentMessages.cs", "MaxCount" },
-        { "docs/FEATURES.md", "With {0} messages waiting", "Grains/Consumers/FailedDeliveries.cs", "MaxWaiting" },
-        { "docs/OPERATIONS.md", "{0} such gaps", "Grains/Leaders/ChannelGrain.Operator.cs", "MaxDeletedRanges" },
-        { "docs/MIGRATION.md", "more than {0} in a row", "Grains/Mirroring/ChannelCopy.cs", "MaxSkipped" },
+        { "docs/programs/wildcards.md", "{0} channels for a subscription", "Grains/Sessions/WildcardChannels.cs", "MaxCount" },
+        { "docs/programs/wildcards.md", "{0} wildcard subscriptions for a client", "Grains/Sessions/ClientGrain.Wildcards.cs", "MaxWildcards" },
+        { "docs/programs/wildcards.md", "{0} wildcard durables in a cluster", "Grains/Sessions/WildcardDurables.cs", "MaxCount" },
+        { "docs/programs/delivery.md", "the last {0} guids", "Grains/Channels/RecentMessages.cs", "MaxCount" },
+        { "docs/programs/delivery.md", "With {0} messages waiting", "Grains/Consumers/FailedDeliveries.cs", "MaxWaiting" },
+        { "docs/reference/commands.md", "{0} such gaps", "Grains/Leaders/ChannelGrain.Operator.cs", "MaxDeletedRanges" },
+        { "docs/migrate/live-copy.md", "more than {0} in a row", "Grains/Mirroring/ChannelCopy.cs", "MaxSkipped" },
     };
 
     [Theory]
@@ -44,7 +44,7 @@ public sealed partial class PageFigureTests
         Assert.All(figures.Select(static figure => figure.Value), figure => Assert.Matches($@"(?<![\d.,]){Regex.Escape(figure)}(?![\d.,])", page));
     }
 
-    /// <summary>The README repeats four of them, which the test above compares.</summary>
+    /// <summary>The README repeats a few of them, which the test above compares.</summary>
     [Fact]
     public void MeasuredRatesAndTimes_AreOnOnePage() => Assert.Empty(
         SourceTree.Find(Pages.All.Where(static page => page is not ("README.md" or Measured)), static line => Rate().IsMatch(line)));

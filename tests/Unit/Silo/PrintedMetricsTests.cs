@@ -23,13 +23,13 @@ using Xunit;
 
 namespace Bayou.Unit.Silo;
 
-/// <summary>docs/TELEMETRY.md and the dashboard have all metrics, and no others.</summary>
+/// <summary>docs/reference/metrics.md and the dashboard have all metrics, and no others.</summary>
 public sealed partial class PrintedMetricsTests : IAsyncDisposable
 {
     /// <summary>Units of UCUM, words in braces, or none for a yes or no.</summary>
     private static readonly string[] Units = ["s", "By", ""];
 
-    private const string Page = "docs/TELEMETRY.md";
+    private const string Page = "docs/reference/metrics.md";
 
     private readonly ServiceProvider _services = new ServiceCollection().AddMetrics().BuildServiceProvider();
     private readonly SiloStore _store = SiloStore.Open(new MemoryDisk(), new StorageOptions(), static exception => Assert.Fail($"{exception}"));
@@ -80,7 +80,7 @@ public sealed partial class PrintedMetricsTests : IAsyncDisposable
 
         Assert.NotEmpty(rules);
         Assert.Subset(Series(), Named(rules.Select(static rule => rule["expr"].Text)));
-        Assert.All(rules, static rule => Assert.Contains($"`{rule["alert"].Text}`", SourceTree.Read("docs/OPERATIONS.md"), StringComparison.Ordinal));
+        Assert.All(rules, static rule => Assert.Contains($"`{rule["alert"].Text}`", SourceTree.Read("docs/operate/alerts.md"), StringComparison.Ordinal));
     }
 
     public async ValueTask DisposeAsync()

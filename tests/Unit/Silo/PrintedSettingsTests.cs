@@ -8,16 +8,14 @@ using Xunit;
 
 namespace Bayou.Unit.Silo;
 
-/// <summary>docs/CONFIGURATION.md has the tables of the schema, and the schema has the defaults of the options.</summary>
+/// <summary>The reference in docs has the tables of the schema and of the flags, and the schema has the defaults of the options.</summary>
 public sealed class PrintedSettingsTests
 {
-    private const string Page = "docs/CONFIGURATION.md";
+    [Fact]
+    public void Settings_AreThoseOfTheSchema() => PrintedText.Check("docs/reference/settings.md", "settings", SettingsTables.Settings());
 
     [Fact]
-    public void Settings_AreThoseOfTheSchema() => PrintedText.Check(Page, "settings", SettingsTables.Settings());
-
-    [Fact]
-    public void Flags_AreThoseOfTheCommandLine() => PrintedText.Check(Page, "flags", SettingsTables.Flags());
+    public void Flags_AreThoseOfTheCommandLine() => PrintedText.Check("docs/reference/flags.md", "flags", SettingsTables.Flags());
 
     [Fact]
     public void EveryOptionWithAnEffect_SaysWhatItMeans() => Assert.Empty(

@@ -4,7 +4,7 @@ using Bayou.Hosting.Configuration.Schema;
 
 namespace Bayou.Unit.Silo;
 
-/// <summary>The tables of docs/CONFIGURATION.md: one for each block of the schema, and one of the flags.</summary>
+/// <summary>The tables of the reference in docs: one for each block of the schema, and one of the flags.</summary>
 internal static class SettingsTables
 {
     private const string TopLevel = "Top level";

@@ -27,6 +27,11 @@ public sealed partial class DocumentTests
     }
 
     [Fact]
+    public void EveryPageOfTheManual_IsInItsIndex() => Assert.Empty(
+        SourceTree.Files(".md").Where(static path => path.StartsWith("docs/", StringComparison.Ordinal) && path != "docs/README.md")
+            .Except(Links("docs/README.md").Select(static link => $"docs/{link}")));
+
+    [Fact]
     public void CommandsOfTheReadme_AreThere()
     {
         var readme = SourceTree.Read("README.md");

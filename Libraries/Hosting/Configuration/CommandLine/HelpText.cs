@@ -48,7 +48,7 @@ internal static class HelpText
               timeout: 2
             }
 
-        The server accepts TLS 1.2 and 1.3, or 1.3 alone with min_version: "1.3". docs/CONFIGURATION.md has all settings.
+        The server accepts TLS 1.2 and 1.3, or 1.3 alone with min_version: "1.3". docs/reference/settings.md has all settings.
 
         """;
 

@@ -46,7 +46,7 @@ internal static class AccountSchema
         Part("mappings", MappingSchema.Keys, (o, entry, reader) => o with { Mappings = MappingSchema.Read(entry, reader) }).Or("maps")
             .Means(MappingSchema.Meaning),
         Part("jetstream", StorageSchema.Keys, (o, entry, reader) => o with { Storage = StorageSchema.Read(entry, reader) })
-            .Means("Let the account have [JetStream](FEATURES.md#jetstream): `true`, `enabled`, or a block of limits."),
+            .Means("Let the account have [JetStream](../programs/jetstream.md): `true`, `enabled`, or a block of limits."),
         Part("msg_trace", AccountSharingSchema.Trace, (o, entry, reader) => o with { Trace = AccountSharingSchema.ReadTrace(entry, reader) }).Or("trace_dest")
             .Means("Trace the messages that have a sampled `traceparent` header: the subject for the events, or a block."));
 

@@ -47,7 +47,7 @@ internal static class AuthorizationSchema
             .Means("Permissions of the `users` that have none of their own.").Reloads("Gateway.Users", "authorization users"),
         Option.Block<Credentials>("auth_callout", CalloutSchema.Keys, static (c, entry, reader) => c with { Callout = CalloutSchema.Read(entry, reader) })
             .Or("auth_hook")
-            .Means("[Service](FEATURES.md#accounts) that decides who may log in."),
+            .Means("[Service](../operate/users.md#let-a-service-decide) that decides who may log in."),
         Option.Boolean<Credentials>("proxy_required", (c, value) => c with { IsProxyRequired = value })
             .Means("All clients must come through one of the `proxies`.", "false"));
 

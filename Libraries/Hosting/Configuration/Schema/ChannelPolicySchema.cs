@@ -9,12 +9,12 @@ internal static class ChannelPolicySchema
 {
     public static readonly OptionSchema<ChannelPolicy> Channel = new(
         Option.Checked<ChannelPolicy>("deduplication_window", OptionType.Duration, SetDeduplicationWindow)
-            .Means("Time in which a [repeated publish](FEATURES.md#repeated-publishes) is acknowledged and not stored again: whole seconds, up to "
+            .Means("Time in which a [repeated publish](../programs/delivery.md#repeated-publishes) is acknowledged and not stored again: whole seconds, up to "
                 + "18 hours.", "0s"),
         Option.Checked<ChannelPolicy>("delivery_delay", OptionType.Duration, SetDeliveryDelay)
             .Means("Time between the storing of a message and its first delivery, up to a year.", "0s"),
         Option.Checked<ChannelPolicy>("retention", OptionType.String, SetRetention)
-            .Means("`acknowledged` removes messages [once every subscription has acknowledged them](FEATURES.md#work-queues); `limits` leaves that "
+            .Means("`acknowledged` removes messages [once every subscription has acknowledged them](../programs/delivery.md#work-queues); `limits` leaves that "
                 + "to the limits.", "limits"),
         Option.Checked<ChannelPolicy>("redelivery_waits", OptionType.Strings, SetWaits)
             .Means("Ack waits before the first redelivery, the second and so on; the last one repeats. The ack wait of the subscriber holds where "
@@ -23,7 +23,8 @@ internal static class ChannelPolicySchema
             .Means("Deliver everything to the oldest member of a queue group; the next one takes over when it leaves, fails its heartbeats or "
                 + "cannot be reached for an ack wait.", "false"),
         Option.Int32<ChannelPolicy>("max_deliveries", (policy, value) => policy with { MaxDeliveries = value }).Within(0, int.MaxValue)
-            .Means("Deliveries of a message to a subscription or queue group before it is [given up](FEATURES.md#dead-letters); 0 is no limit.", "0"),
+            .Means(
+                "Deliveries of a message to a subscription or queue group before it is [given up](../programs/delivery.md#dead-letters); 0 is no limit.", "0"),
         Option.String<ChannelPolicy>("dead_letters", (policy, value) => policy with { DeadLetters = value.Length == 0 ? null : new ChannelName(value) })
             .Means("Channel that receives a copy of each message that is given up. Needs `max_deliveries`."));
 

@@ -41,7 +41,7 @@ internal sealed record ConfigOption<T> : IOptionName
     /// <summary>The same option with a range.</summary>
     public ConfigOption<T> Within(long minimum, long maximum) => this with { Minimum = minimum, Maximum = maximum };
 
-    /// <summary>The same option with its text in docs/CONFIGURATION.md, and its default value.</summary>
+    /// <summary>The same option with its text in docs/reference/settings.md, and its default value.</summary>
     public ConfigOption<T> Means(string meaning, string byDefault = "") => this with { Meaning = meaning, Default = byDefault };
 
     /// <summary>The same option, marked as reloadable. <paramref name="shownAs"/> is its name in the log, if that differs.</summary>

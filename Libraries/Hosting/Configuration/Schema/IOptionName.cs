@@ -24,7 +24,7 @@ internal interface IOptionName
     /// <summary>Largest number it takes.</summary>
     long Maximum { get; }
 
-    /// <summary>The text of docs/CONFIGURATION.md; empty for an option without effect.</summary>
+    /// <summary>The text of docs/reference/settings.md; empty for an option without effect.</summary>
     string Meaning { get; }
 
     /// <summary>The default value as a configuration file would write it; empty if there is none.</summary>

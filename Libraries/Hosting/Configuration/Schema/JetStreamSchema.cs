@@ -42,7 +42,7 @@ internal static class JetStreamSchema
             .Means("Longest `duplicate_window` of a stream; 0 is no limit.", "0s"),
         Option.NotYet<JetStreamLimits>("max_ha_assets", OptionType.Integer),
         Option.Block<JetStreamLimits>("batch", Batch, (l, entry, reader) => l with { Batch = reader.ReadBlock(Batch, entry, "batch", l.Batch) })
-            .Means("Limits for [batches](FEATURES.md#batches)."));
+            .Means("Limits for [batches](../programs/batches.md)."));
 
     private static readonly OptionSchema<JetStreamOptions> Block = new(
     [
@@ -85,8 +85,8 @@ internal static class JetStreamSchema
             Name = "jetstream", Type = OptionType.Any, Children = Block,
             Apply = (o, entry, reader) => With(o, j => ReadJetStream(j, entry, reader)),
         }
-            .Means("Serve JetStream clients: `true`, `enabled`, or a block. See [JetStream](FEATURES.md#jetstream). A [reload](#reload) can turn it on "
-                + "and off.", "false"),
+            .Means("Serve JetStream clients: `true`, `enabled`, or a block. See [JetStream](../programs/jetstream.md). "
+                + "A [reload](../operate/reload.md) can turn it on and off.", "false"),
         Option.String<ServerOptions>("store_dir", (o, value) => With(o, j => SetDirectory(j, value))).Or("storedir")
             .Means("The same as `jetstream.store_dir`."),
         Option.Checked<ServerOptions>("feature_flags", OptionType.Block, (o, _, entry, _) => With(o, j => ReadFlags(j, entry)))

@@ -70,7 +70,7 @@ internal static partial class OperatorSchema
             Name = "operator", Aliases = ["operators", "roots", "root", "root_operators", "root_operator"], Type = OptionType.Any,
             Apply = (o, entry, reader) => Set(o, operators => operators with { Operators = ReadOperators(entry, reader) }),
         }
-            .Means("[Operator](FEATURES.md#operators) who signs the accounts: the JWT or its file, or a list of them. Excludes `accounts` and users."),
+            .Means("[Operator](../operate/operators.md) who signs the accounts: the JWT or its file, or a list of them. Excludes `accounts` and users."),
         new ConfigOption<ServerOptions>
         {
             Name = "trusted_keys", Aliases = ["trusted"], Type = OptionType.Any,

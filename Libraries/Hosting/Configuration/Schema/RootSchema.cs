@@ -14,10 +14,10 @@ internal static class RootSchema
         Option.Boolean<ServerOptions>("allow_unprotected", (o, value) => o with { AllowUnprotected = value })
             .Means("Start although the configuration has a setting that Bayou refuses. The setting has no effect.", "false").Reloads("AllowUnprotected"),
         Option.Block<ServerOptions>("channels", ChannelPolicySchema.Channel, ChannelPolicySchema.ReadChannels)
-            .Means("[Delivery by channel](FEATURES.md#delivery-by-channel), by name or pattern (`orders.*`, `orders.>`), a block each. The "
+            .Means("[Delivery by channel](../programs/delivery.md), by name or pattern (`orders.*`, `orders.>`), a block each. The "
                 + "narrowest entry that matches holds as a whole."),
         Option.Checked<ServerOptions>("dashboard", OptionType.Address, SetDashboard)
-            .Means("Address of the [dashboard](OPERATIONS.md#dashboard): a port on this machine, or `host:port`."),
+            .Means("Address of the [dashboard](../operate/dashboard.md): a port on this machine, or `host:port`."),
         Option.Checked<ServerOptions>("duplicate_clients", OptionType.String, SetDuplicateClients)
             .Means("For a client whose id is taken: `ask` refuses it if the other client answers, as NATS Streaming does; `replace` closes the "
                 + "other client.", "ask"),
@@ -26,18 +26,19 @@ internal static class RootSchema
         Option.Int32<ServerOptions>("peer_port", (o, value) => o with { PeerPort = value }).Within(0, 65535)
             .Means("Port for the replicas on other servers; 0 is the port of the routes.", "0"),
         Option.Int32<ServerOptions>("gateway_port", (o, value) => o with { GatewayPort = value }).Within(0, 65535)
-            .Means("Port for [gateways](FEATURES.md#gateways); 0 is the port of the routes.", "0"),
+            .Means("Port for [gateways](../operate/gateways.md); 0 is the port of the routes.", "0"),
         Option.Int32<ServerOptions>("silo_port", (o, value) => o with { SiloPort = value }).Within(0, 65535)
             .Means("Port for the Orleans silos of other servers; 0 is the port of the routes.", "0"),
         Option.Int32<ServerOptions>("max_silent_callers", (o, value) => o with { Gateway = o.Gateway with { MaxSilentCallers = value } })
             .Within(0, int.MaxValue)
             .Means(
-                "[Callers that say nothing](OPERATIONS.md#three-servers) which may wait on one port; 0 is 1,024, or fewer under a low limit on open files.",
+                "[Callers that say nothing](../operate/network.md#callers-that-say-nothing) which may wait on one port; 0 is 1,024, or fewer "
+                + "under a low limit on open files.",
                 "0"),
         Option.Checked<ServerOptions>("role", OptionType.String, SetRole)
-            .Means("`gateway` makes this process a [gateway](FEATURES.md#gateways), which serves clients and stores nothing.", "server"),
+            .Means("`gateway` makes this process a [gateway](../operate/gateways.md), which serves clients and stores nothing.", "server"),
         Option.Boolean<ServerOptions>("remote_admin", (o, value) => o with { Gateway = o.Gateway with { AllowRemoteAdministration = value } })
-            .Means("Let [administrators](OPERATIONS.md#administrators) change the cluster from other machines.", "false")
+            .Means("Let [administrators](http.md#administrators) change the cluster from other machines.", "false")
             .Reloads("Gateway.AllowRemoteAdministration", "remote_admin"),
         Option.Duration<ServerOptions>("request_timeout", (o, value) => o with { Streaming = o.Streaming with { RequestTimeout = value } })
             .Means("Time that a client request may wait for the cluster.", "10s"),
@@ -54,25 +55,25 @@ internal static class RootSchema
         Option.Integer<ServerOptions>("write_once", (o, value) => o with { WriteOnceBytes = value })
             .Within(0, long.MaxValue)
             .Means(
-                "Bytes of one channel in one sync from which they [bypass the journal](../Engine/Storage/README.md#bursts), for the price of a second sync. "
+                "Bytes of one channel in one sync from which they [bypass the journal](../../Engine/Storage/README.md#bursts), for the price of a second sync. "
                     + "From format level 3 on. 0 turns it off, for disks with slow syncs.",
                 "128KiB"),
         Option.Boolean<ServerOptions>("compress_streams", (o, value) => o with { CompressesStreams = value })
             .Means(
-                "Compress bursts of messages without `compression: s2` too, from [format level 3](OPERATIONS.md#upgrades) on. Not in streams that delete "
-                    + "single messages: work queues, interest, limits per subject, rollups, TTLs. The leader's setting counts.",
+                "Compress bursts of messages without `compression: s2` too, from [format level 3](../operate/upgrades.md#format-levels) on. "
+                    + "Not in streams that delete single messages: work queues, interest, limits per subject, rollups, TTLs. The leader's setting counts.",
                 "true"),
         Option.Block<ServerOptions>("mirror", MirrorSchema.Keys, MirrorSchema.Read)
-            .Means("[Copy the channels](MIGRATION.md#without-stopping-the-old-server) of a running streaming server."),
+            .Means("[Copy the channels](../migrate/live-copy.md) of a running streaming server."),
         Option.Block("telemetry", TelemetrySchema.Keys)
-            .Means("Export of [metrics, logs and traces](TELEMETRY.md). The environment variables of OpenTelemetry override it."),
+            .Means("Export of [metrics, logs and traces](../operate/monitoring.md). The environment variables of OpenTelemetry override it."),
         Option.Boolean<ServerOptions>(
             "wildcard_subscriptions", (o, value) => o with { Streaming = o.Streaming with { WildcardSubscriptions = value } })
-            .Means("Let streaming clients subscribe to [many channels at once](FEATURES.md#wildcard-subscriptions).", "false"),
+            .Means("Let streaming clients subscribe to [many channels at once](../programs/wildcards.md).", "false"),
         Option.String<ServerOptions>("postgres", (o, value) => o with { Postgres = value })
             .Means("Connection string of PostgreSQL for `metadata`. `BAYOU_POSTGRES` in the environment overrides it.").Secret("Postgres"),
         Option.Checked<ServerOptions>("metadata", OptionType.String, SetMetadata)
-            .Means("`postgres` keeps cluster membership and client sessions [in PostgreSQL](FEATURES.md#metadata-in-postgresql).", "embedded"));
+            .Means("`postgres` keeps cluster membership and client sessions [in PostgreSQL](../operate/postgresql.md#metadata-in-postgresql).", "embedded"));
 
     private static readonly OptionSchema<ServerOptions> Blocks = new(
         Option.Block<ServerOptions>(Streaming, StreamingSchema.Root, ReadStreaming)

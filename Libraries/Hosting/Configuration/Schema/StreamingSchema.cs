@@ -51,7 +51,7 @@ internal static class StreamingSchema
         NotYet("slice_max_bytes", OptionType.Integer).Or("slice_max_size", "slice_bytes", "slice_size"),
         NotYet("slice_max_age", OptionType.Duration).Or("slice_age", "slice_max_time", "slice_time_limit"),
         Option.Checked<ServerOptions>("slice_archive_script", OptionType.String, RefuseScript).Or("slice_archive", "slice_script")
-            .Means("Not run; use [`bayou backup`](OPERATIONS.md#backups)."),
+            .Means("Not run; use [`bayou backup`](../operate/backups.md)."),
         NotYet("fds_limit", OptionType.Integer).Or("file_descriptors_limit"),
         NotYet("parallel_recovery", OptionType.Integer),
         NotYet("read_buffer_size", OptionType.Integer).Or("file_read_buffer_size"),
@@ -75,7 +75,7 @@ internal static class StreamingSchema
         Set<string>("discover_prefix", Option.String, (s, value) => s with { DiscoverPrefix = value })
             .Means("Prefix of the subject on which clients find the server.", "_STAN.discover"),
         Option.Checked<ServerOptions>("store", OptionType.String, SetStore).Or("st", "store_type", "storetype")
-            .Means("`FILE`, `MEMORY`, or `SQL` for [PostgreSQL](FEATURES.md#channels-in-postgresql).", "FILE"),
+            .Means("`FILE`, `MEMORY`, or `SQL` for [PostgreSQL](../operate/postgresql.md#channels-in-postgresql).", "FILE"),
         Set<string>("dir", Option.String, (s, value) => s with { Directory = value }).Or("datastore")
             .Means("Directory of the file store.", "bayou-data"),
         Option.Boolean<ServerOptions>("sd", SetDebug).Or("stan_debug")
@@ -106,13 +106,13 @@ internal static class StreamingSchema
             .Within(0, int.MaxValue)
             .Means("Heartbeats in a row that may fail; one more closes the client.", "10"),
         Set<string>("ft_group", Option.String, (s, value) => s with { FaultToleranceGroup = value }).Or("ft_group_name")
-            .Means("Group of servers that share a data directory or a database: one serves, the others [stand by](FEATURES.md#standby-servers)."),
+            .Means("Group of servers that share a data directory or a database: one serves, the others [stand by](../operate/standby.md)."),
         Set<bool>("partitioning", Option.Boolean, (s, value) => s with { IsPartitioned = value })
-            .Means("Serve only the channels that `store_limits.channels` names. See [partitioning](FEATURES.md#partitioning).", "false"),
+            .Means("Serve only the channels that `store_limits.channels` names. See [partitioning](../operate/partitioning.md).", "false"),
         Option.Block<ServerOptions>("cluster", Cluster, ReadCluster)
             .Means("Replicate channels between several servers. The block makes the server part of a cluster, even if it is empty."),
         Set<bool>("encrypt", Option.Boolean, (s, value) => s with { Encrypt = value })
-            .Means("[Encrypt](FEATURES.md#encryption-at-rest) stored messages. An `encryption_key` does so by itself.", "false"),
+            .Means("[Encrypt](../operate/encryption.md) stored messages. An `encryption_key` does so by itself.", "false"),
         Option.Checked<ServerOptions>("encryption_cipher", OptionType.String, SetCipher)
             .Means("`AES` (AES-256-GCM) or `CHACHA` (ChaCha20-Poly1305). Default: `AES` where the processor has it. Both are read."),
         Set<string>("encryption_key", Option.String, (s, value) => s with { EncryptionKey = value })

@@ -60,7 +60,7 @@ internal static class TlsSchema
 
     /// <summary>The block for connections between servers.</summary>
     public static readonly ConfigOption<ServerOptions> Routes = MakeBlock(RouteKeys, ChangeRoutes)
-        .Means("[TLS between servers](FEATURES.md#tls-between-servers): routes, replication and Orleans.");
+        .Means("[TLS between servers](../operate/tls.md#tls-between-servers): routes, replication and Orleans.");
 
     /// <summary>The block for clients that speak WebSocket.</summary>
     public static readonly ConfigOption<ServerOptions> WebSockets = MakeBlock(WebSocketKeys, ChangeWebSockets)

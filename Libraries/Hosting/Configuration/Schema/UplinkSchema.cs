@@ -9,7 +9,7 @@ internal static class UplinkSchema
 {
     public static readonly ConfigOption<ServerOptions> Url = Option.Checked<ServerOptions>("nats_server_url", OptionType.String, SetUrls)
         .Or("ns", "nats_server")
-        .Means("URLs of [an existing NATS system](FEATURES.md#an-existing-nats-system) whose streaming clients this server serves, separated by commas.");
+        .Means("URLs of [an existing NATS system](../operate/existing-nats.md) whose streaming clients this server serves, separated by commas.");
 
     public static readonly ConfigOption<ServerOptions> User = Set("username", (u, value) => u with { User = value }).Or("user")
         .Means("User name for that system. Default: that of `authorization`.");

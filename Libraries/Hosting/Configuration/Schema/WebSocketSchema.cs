@@ -47,7 +47,7 @@ internal static class WebSocketSchema
         Set<string>("token_cookie", Option.String, (w, value) => w with { TokenCookie = NullIfEmpty(value) })
             .Means("Cookie with the token, for clients that send none."),
         Set<string>("jwt_cookie", Option.String, (w, value) => w with { JwtCookie = NullIfEmpty(value) })
-            .Means("Cookie with the JWT of a user of an [operator](FEATURES.md#operators), for clients that send none."),
+            .Means("Cookie with the JWT of a user of an [operator](../operate/operators.md), for clients that send none."),
         Option.Block("authorization", LoginKeys).Or("authentication")
             .Means("Credentials of WebSocket clients, instead of the single user or token of `authorization` at the top."),
         Set<string>("no_auth_user", Option.String, (w, value) => w with { NoAuthUser = NullIfEmpty(value) })
