@@ -1,6 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
-using Bayou.Gateway;
 using Bayou.Gateway.Pages.Streaming;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Replicas;
 using Bayou.Hosting;

@@ -1,5 +1,5 @@
-using Bayou.Gateway.Monitoring;
 using Bayou.Gateway.Pages.Streaming;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Logging;

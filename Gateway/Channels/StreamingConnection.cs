@@ -1,4 +1,5 @@
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Clients;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Identity;
 
 namespace Bayou.Gateway.Channels;
@@ -12,7 +13,7 @@ public sealed class StreamingConnection : IOpenRequests
     /// <summary>A client that has sent nothing for this long and still lacks an answer is taken to be waiting for that answer.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(20);
 
-    private readonly ConnectionReader? _reader;
+    private readonly IReadControl? _reader;
     private readonly Lock _gate = new();
     private readonly List<(long Target, TaskCompletionSource Reached)> _waiting = [];
     private OwnSubscriptions? _subscriptions;
@@ -28,7 +29,7 @@ public sealed class StreamingConnection : IOpenRequests
     private Action? _issuing;
 
     /// <summary>Pass a <paramref name="reader"/> for a client that has a connection of its own, and so can be held back.</summary>
-    public StreamingConnection(ConnectionReader? reader = null)
+    public StreamingConnection(IReadControl? reader = null)
     {
         _reader = reader;
         OpenPublishes = reader is null ? null : new OpenPublishes();
@@ -47,25 +48,26 @@ public sealed class StreamingConnection : IOpenRequests
     /// <summary>Publishes that are not stored yet; null for a shared connection, which cannot be held back.</summary>
     internal OpenPublishes? OpenPublishes { get; }
 
-    /// <inheritdoc cref="ConnectionReader.Departure"/>
+    /// <inheritdoc cref="IReadControl.Departure"/>
     public Task? Departure => _reader?.Departure;
 
     /// <summary>Channel publishers that got a publish during the current read of the connection.</summary>
     public List<ChannelPublisher> TouchedChannels { get; } = [];
 
     /// <summary>The state of a connection, created when the connection first sends something for a channel. On its read loop only.</summary>
-    public static StreamingConnection Of(Connection connection)
+    public static StreamingConnection Of(IPublisher publisher)
     {
-        if (connection.StreamingState is StreamingConnection state)
+        // This runs for every message. Nearly all come from NATS clients, whose sealed class needs no call through the interface.
+        if ((publisher is ClientConnection client ? client.StreamingState : publisher.StreamingState) is StreamingConnection state)
         {
             return state;
         }
 
-        state = new StreamingConnection((connection as ClientConnection)?.Reader);
-        connection.StreamingState = state;
+        state = new StreamingConnection(publisher.ReadControl);
+        publisher.StreamingState = state;
 
         // Recent senders to the connection keep a reference to it for a while, which would keep all this state alive.
-        connection.RegisterClosed(static closed => closed.StreamingState = null);
+        publisher.RegisterClosed(static closed => closed.StreamingState = null);
         return state;
     }
 

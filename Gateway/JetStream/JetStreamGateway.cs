@@ -8,6 +8,8 @@ using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Publishing;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;

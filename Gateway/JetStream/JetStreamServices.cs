@@ -1,6 +1,8 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.SystemServices.Monitoring;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records.Encryption;

@@ -1,6 +1,7 @@
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Clients;
 using Bayou.Gateway.Listeners;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Transports.Sockets;
 using Microsoft.Extensions.Hosting;
 
 namespace Bayou.Gateway;
@@ -31,5 +32,6 @@ internal sealed class ClientDrain(GatewayListeners listeners, InProcessClients i
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>Completes when the client is gone.</summary>
-    public Task SendAwayAsync(ClientConnection client) => client.Session!.DismissAsync(hasOthers: mesh is { Routes.Length: > 0 } && !client.IsInProcess);
+    public Task SendAwayAsync(ClientConnection client) =>
+        client.Session!.DismissAsync(hasOthers: mesh is { Routes.Length: > 0 } && !client.Transport.IsInProcess);
 }

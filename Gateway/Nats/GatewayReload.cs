@@ -1,18 +1,21 @@
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Monitoring;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Clients;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.SystemServices.Claims;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway;
 
 /// <summary>Applies new options while clients stay connected. The addresses of the listeners do not change.</summary>
-public sealed partial class GatewayReload
+public sealed partial class GatewayReload : IAccountReload
 {
     private readonly Lock _gate = new();
-    private readonly CurrentSettings _current;
+    private readonly ReloadableSettings _current;
     private readonly ConnectionRegistry _registry;
     private readonly AccountTable _accounts;
     private readonly SystemService _system;
@@ -22,7 +25,7 @@ public sealed partial class GatewayReload
     private readonly ILogger<GatewayReload> _logger;
 
     internal GatewayReload(
-        CurrentSettings current,
+        ReloadableSettings current,
         ConnectionRegistry registry,
         AccountTable accounts,
         SystemService system,
@@ -57,8 +60,7 @@ public sealed partial class GatewayReload
         }
     }
 
-    /// <summary>Applies a change to the operator's accounts only.</summary>
-    internal void Apply(Func<OperatorAccounts, OperatorAccounts> change)
+    void IAccountReload.Apply(Func<OperatorAccounts, OperatorAccounts> change)
     {
         lock (_gate)
         {
@@ -69,8 +71,9 @@ public sealed partial class GatewayReload
         }
     }
 
-    /// <summary>Logs which accounts and imports are left out.</summary>
-    internal void Report(IEnumerable<string> problems)
+    void IAccountReload.Report(IEnumerable<string> problems) => Report(problems);
+
+    private void Report(IEnumerable<string> problems)
     {
         foreach (var problem in problems)
         {
@@ -97,7 +100,7 @@ public sealed partial class GatewayReload
 
         var others = isOfAccounts && settings.Accounts is { Changes: { } changes } accounts
             ? _accounts.Apply(changes, accounts.FindOptions)
-            : _accounts.Apply(settings);
+            : _accounts.Apply(settings.Options, settings.Accounts?.Options);
         _system.Follow();
         foreach (var client in _registry.Open.Where(client => others.Contains(client.Account)))
         {

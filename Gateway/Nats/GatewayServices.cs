@@ -1,16 +1,19 @@
 using System.Net;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Callouts;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Clients;
 using Bayou.Gateway.Listeners;
-using Bayou.Gateway.Monitoring;
-using Bayou.Gateway.Operators;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Routing;
-using Bayou.Gateway.Tls;
-using Bayou.Gateway.Uplinks;
-using Bayou.Gateway.WebSockets;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.SystemServices.Callouts;
+using Bayou.Gateway.SystemServices.Claims;
+using Bayou.Gateway.SystemServices.Monitoring;
+using Bayou.Gateway.Transports;
+using Bayou.Gateway.Transports.Sockets;
+using Bayou.Gateway.Transports.WebSockets;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
@@ -35,18 +38,24 @@ public static class GatewayServices
     {
         services.TryAddSingleton(TimeProvider.System);
         services.TryAddSingleton(options);
-        services.TryAddSingleton<CurrentSettings>();
+        services.TryAddSingleton<ReloadableSettings>();
+        services.TryAddSingleton<CurrentSettings>(static provider => provider.GetRequiredService<ReloadableSettings>());
+        GatewayLoggers.Add(services);
         services.TryAddSingleton(provider => new ServerIdentity(
             options.ServerName,
             Moment.Now(provider.GetRequiredService<TimeProvider>()),
             options.Callout is not null || options.Operator.IsUsed ? KeyPair.CreatePair(PrefixByte.Server) : null));
         services.TryAddSingleton(new ConnectionRegistry(options.MaxClosedClients));
+        services.TryAddSingleton(static provider => provider.GetRequiredService<ConnectionRegistry>().Refusals);
         services.TryAddSingleton<PasswordChecks>();
         services.TryAddSingleton<CalloutMessages>();
         services.TryAddSingleton<CalloutClient>();
         services.TryAddSingleton(provider => CreateUrls(provider.GetRequiredService<AdvertisedAddresses>(), options));
         services.TryAddSingleton(CreateDescription);
         services.TryAddSingleton(CreateConnectionServices);
+        services.TryAddSingleton(CreateLoginServices);
+        services.TryAddSingleton<ClientServices>();
+        services.TryAddSingleton<PeerServices>();
         services.TryAddSingleton<ClientConnectionHandler>();
         services.TryAddSingleton(static provider => new InProcessClients(provider.GetRequiredService<ClientConnectionHandler>()));
         services.TryAddSingleton(static provider => new ClientDrain(
@@ -66,6 +75,7 @@ public static class GatewayServices
 
         if (options.Operator.IsUsed)
         {
+            services.TryAddSingleton<IAccountReload>(static provider => provider.GetRequiredService<GatewayReload>());
             services.TryAddSingleton<AccountStore>();
             services.AddHostedService<ClaimsService>();
             services.AddHostedService<SignatureCheck>();
@@ -95,7 +105,7 @@ public static class GatewayServices
         services.TryAddSingleton(
             static provider => new GatewayEndpoints(provider.GetRequiredService<GatewayListeners>(), provider.GetRequiredService<ConfiguredEndpoints>()));
         services.TryAddSingleton(
-            static provider => new AdvertisedAddresses(provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<GatewayEndpoints>()));
+            static provider => CreateAddresses(provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<GatewayEndpoints>()));
         services.AddSingleton<ReceiveBufferPool>();
         services.AddSingleton<IMemoryPoolFactory<byte>>(static provider => provider.GetRequiredService<ReceiveBufferPool>());
         services.AddSingleton<IStartupFilter, LobbyExit>();
@@ -124,7 +134,7 @@ public static class GatewayServices
             options,
             provider.GetRequiredService<Uplink>(),
             new UplinkConnector(options, provider.GetRequiredService<ServerIdentity>().Name, provider.GetRequiredService<TimeProvider>()),
-            provider.GetRequiredService<ConnectionServices>()));
+            provider.GetRequiredService<PeerServices>()));
         services.AddHostedService(static provider => provider.GetRequiredService<UplinkClient>());
     }
 
@@ -136,9 +146,13 @@ public static class GatewayServices
             ServerName = provider.GetRequiredService<ServerIdentity>().Name,
             HasRemoteClients = provider.GetService<StreamingOptions>() is { FaultToleranceGroup.Length: > 0 } or { IsPartitioned: true },
         };
-        accounts.Apply(provider.GetRequiredService<CurrentSettings>().Now);
+        var settings = provider.GetRequiredService<ReloadableSettings>().Now;
+        accounts.Apply(settings.Options, settings.Accounts?.Options);
         return accounts;
     }
+
+    private static AdvertisedAddresses CreateAddresses(CurrentSettings settings, GatewayEndpoints endpoints) =>
+        new(settings, () => endpoints.Client.Port, () => endpoints.Cluster?.Port ?? 0) { WebSocketPort = () => endpoints.WebSocket?.Port ?? 0 };
 
     private static ClientUrls CreateUrls(AdvertisedAddresses addresses, GatewayOptions options) => new(addresses.FindClientUrls)
     {
@@ -159,20 +173,28 @@ public static class GatewayServices
         provider.GetService<IResponderLease>());
 
     private static ServerDescription CreateDescription(IServiceProvider provider) => new(
-        provider.GetRequiredService<CurrentSettings>(),
+        provider.GetRequiredService<ReloadableSettings>(),
         provider.GetRequiredService<ServerIdentity>(),
         provider.GetRequiredService<AdvertisedAddresses>(),
         provider.GetRequiredService<ConnectionRegistry>(),
         provider.GetRequiredService<ClientUrls>(),
         provider.GetService<RouteMesh>());
 
-    private static ConnectionServices CreateConnectionServices(IServiceProvider provider) => new(
-        provider.GetRequiredService<CurrentSettings>(),
+    private static ConnectionServices CreateConnectionServices(IServiceProvider provider)
+    {
+        var (settings, time) = (provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<TimeProvider>());
+        var traces = new TraceReporter(
+            settings, provider.GetRequiredService<ServerIdentity>(), provider.GetRequiredService<AdvertisedAddresses>(), provider.GetService<RouteMesh>(),
+            time);
+        return new(settings, provider.GetRequiredService<ConnectionRegistry>().Ledger, traces, time, provider.GetRequiredService<ILogger<ClientConnection>>());
+    }
+
+    private static LoginServices CreateLoginServices(IServiceProvider provider) => new(
+        provider.GetRequiredService<ReloadableSettings>(),
         provider.GetRequiredService<AccountTable>(),
-        provider.GetRequiredService<ConnectionRegistry>(),
         provider.GetRequiredService<PasswordChecks>(),
         provider.GetRequiredService<CalloutClient>(),
-        provider.GetRequiredService<ServerDescription>(),
+        provider.GetRequiredService<RefusalCounts>(),
         provider.GetRequiredService<TimeProvider>(),
         provider.GetRequiredService<ILogger<ClientConnection>>());
 
@@ -188,7 +210,7 @@ public static class GatewayServices
         provider.GetRequiredService<ILogger<LameDuck>>());
 
     private static GatewayReload CreateReload(IServiceProvider provider) => new(
-        provider.GetRequiredService<CurrentSettings>(),
+        provider.GetRequiredService<ReloadableSettings>(),
         provider.GetRequiredService<ConnectionRegistry>(),
         provider.GetRequiredService<AccountTable>(),
         provider.GetRequiredService<SystemService>(),

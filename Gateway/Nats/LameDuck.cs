@@ -1,5 +1,7 @@
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Clients;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Microsoft.Extensions.Logging;
@@ -52,7 +52,7 @@ internal sealed class AckSubscriber(AckCollectors collectors, ILogger logger, St
         }
     }
 
-    public void OnReadCompleted(Connection publisher)
+    public void OnReadCompleted(IPublisher publisher)
     {
         var touched = StanConnection.Of(publisher).TouchedAcks;
         foreach (var collector in touched)

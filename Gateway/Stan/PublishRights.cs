@@ -1,6 +1,5 @@
 using System.Text;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Routing;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Stan;
 
@@ -24,12 +23,12 @@ internal sealed class PublishRights(string publishPrefix)
         }
 
         // This server does not know the permissions of another server's client.
-        if (message.Publisher is not ClientConnection client)
+        if (message.Publisher is not { Kind: ConnectionKind.Client } client)
         {
             return false;
         }
 
-        if (client.Permissions is not { } permissions)
+        if (client.Rights is not { } permissions)
         {
             return true;
         }

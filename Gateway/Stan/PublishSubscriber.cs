@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan.Partitioning;
@@ -87,7 +86,7 @@ internal sealed class PublishSubscriber(
         Add(connection, sender, publish, message.ReplyTo);
     }
 
-    public void OnReadCompleted(Connection publisher)
+    public void OnReadCompleted(IPublisher publisher)
     {
         var connection = StanConnection.Of(publisher);
         traffic.OnPublished(connection.PublishCount, connection.PublishBytes);
@@ -98,7 +97,7 @@ internal sealed class PublishSubscriber(
     }
 
     /// <summary>Whether the session that a publish names is known here, and open to the user of its connection.</summary>
-    private bool IsKnown(in PubMsg publish, Connection publisher) =>
+    private bool IsKnown(in PubMsg publish, IPublisher publisher) =>
         sessions.TryFind(publish.ConnId, publish.ClientId, out var session) && RequestSender.Of(publisher).MayChange(session!);
 
     private void Trace(in PubMsg publish) => StreamingLog.Received(

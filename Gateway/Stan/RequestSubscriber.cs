@@ -1,6 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
@@ -43,7 +43,7 @@ internal sealed class RequestSubscriber(
         }
     }
 
-    public void OnReadCompleted(Connection publisher)
+    public void OnReadCompleted(IPublisher publisher)
     {
         // Nothing to flush: each request is queued on arrival.
     }

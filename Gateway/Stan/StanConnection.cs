@@ -1,6 +1,5 @@
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Routing;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Identity;
 
 namespace Bayou.Gateway.Stan;
@@ -69,10 +68,10 @@ internal sealed class StanConnection : IProtocolState
     private bool IsIdle => !IsDeferring && Volatile.Read(ref _waitingRequests) == 0 && Publishes.IsIdle;
 
     /// <summary>The state of a connection, made when it first speaks STAN. On its read loop only.</summary>
-    public static StanConnection Of(Connection connection)
+    public static StanConnection Of(IPublisher publisher)
     {
-        var publishes = StreamingConnection.Of(connection);
-        return publishes.Protocol as StanConnection ?? new StanConnection(publishes, isShared: connection is not ClientConnection);
+        var publishes = StreamingConnection.Of(publisher);
+        return publishes.Protocol as StanConnection ?? new StanConnection(publishes, isShared: publisher.Kind != ConnectionKind.Client);
     }
 
     /// <summary>

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Text;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;

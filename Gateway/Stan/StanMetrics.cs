@@ -1,6 +1,6 @@
 using System.Diagnostics.Metrics;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.SystemServices.Monitoring;
 
 namespace Bayou.Gateway.Stan;
 

@@ -1,8 +1,8 @@
 using System.Diagnostics.Metrics;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Monitoring;
 using Bayou.Gateway.Stan.Partitioning;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Records.Encryption;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,7 +1,6 @@
 using System.Text;
-using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Google.Protobuf;
 
@@ -15,7 +14,7 @@ namespace Bayou.Gateway.Stan;
 /// <param name="replies">Sends the answer.</param>
 /// <param name="limit">The request's time limit.</param>
 internal sealed class StreamingRequest(
-    Connection publisher, StanConnection connection, string replyTo, byte[] payload, InternalPublishers replies, RequestLimit limit) : IDisposable
+    IPublisher publisher, StanConnection connection, string replyTo, byte[] payload, InternalPublishers replies, RequestLimit limit) : IDisposable
 {
     private bool _isAnswered;
 
@@ -53,10 +52,9 @@ internal sealed class StreamingRequest(
 /// </summary>
 /// <param name="User">The name or key that the sender logged in with; empty for none.</param>
 /// <param name="Permissions">The sender's permissions; null if it is unrestricted.</param>
-internal readonly record struct RequestSender(string User, ConnectionPermissions? Permissions)
+internal readonly record struct RequestSender(string User, IPublishRights? Permissions)
 {
-    public static RequestSender Of(Connection publisher) =>
-        publisher is ClientConnection client ? new(client.Options.Login ?? "", client.Permissions) : new("", Permissions: null);
+    public static RequestSender Of(IPublisher publisher) => new(publisher.User ?? "", publisher.Rights);
 
     /// <summary>Whether the sender is barred from other users' sessions.</summary>
     public bool IsRestricted => Permissions is not null;

@@ -1,5 +1,6 @@
-using Bayou.Gateway;
+using Bayou.Gateway.Listeners;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Gateway.Settings;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Dashboard;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using Bayou.Gateway;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;

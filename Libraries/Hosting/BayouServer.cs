@@ -1,7 +1,7 @@
 using System.Net;
-using Bayou.Gateway;
 using Bayou.Gateway.Listeners;
 using Bayou.Gateway.Pages.Streaming;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Embedded;
 using Bayou.Hosting.Logging;

@@ -1,9 +1,11 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream;
-using Bayou.Gateway.Monitoring;
 using Bayou.Gateway.Pages.Streaming;
+using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
+using Bayou.Gateway.SystemServices.Monitoring;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Monitoring;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Health;

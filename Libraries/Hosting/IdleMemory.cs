@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Storage;
 using Microsoft.Extensions.Hosting;
 

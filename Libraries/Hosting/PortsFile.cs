@@ -1,7 +1,8 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Text.Json;
-using Bayou.Gateway;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Sockets;
 
 namespace Bayou.Hosting;
 

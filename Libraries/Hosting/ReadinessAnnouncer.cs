@@ -1,7 +1,8 @@
 using System.Globalization;
-using Bayou.Gateway;
-using Bayou.Gateway.Routes;
-using Bayou.Gateway.Uplinks;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.Uplinks;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Reloading;
 using Microsoft.Extensions.Hosting;

@@ -1,8 +1,8 @@
-using Bayou.Gateway;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Gateway.Peers.Uplinks;
+using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
 using Bayou.Gateway.Stan.Partitioning;
-using Bayou.Gateway.Uplinks;
 using Bayou.Grains;
 using Bayou.Grains.Feeds;
 using Bayou.Grains.Interfaces;

@@ -1,5 +1,5 @@
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Monitoring;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;

@@ -1,5 +1,6 @@
-using Bayou.Gateway;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
@@ -43,7 +44,7 @@ internal static class GatewayHost
             {
                 ClusterId = options.Streaming.ClusterId,
                 Name = provider.GetRequiredService<ServerIdentity>().Id,
-                Encryption = options.Gateway.Cluster?.Tls is null ? null : ClusterTls.ForLinks(provider.GetRequiredService<CurrentSettings>()),
+                Encryption = options.Gateway.Cluster?.Tls is null ? null : ClusterTls.ForLinks(provider.GetRequiredService<ReloadableSettings>()),
             },
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILogger<LinkedChannels>>()));

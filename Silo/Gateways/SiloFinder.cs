@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Clustering;

@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using BenchmarkDotNet.Attributes;
 
@@ -75,7 +75,7 @@ public class RoutingBenchmarks
 
         public void OnMessage(in PublishedMessage message) => Count++;
 
-        public void OnReadCompleted(Connection publisher)
+        public void OnReadCompleted(IPublisher publisher)
         {
             // The benchmark may read the count at any time.
         }

@@ -1,8 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
-using Bayou.Gateway;
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Xunit;
 

@@ -1,7 +1,5 @@
 using System.Text.Json;
-using Bayou.Gateway;
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Settings;
 using Xunit;
 using static Bayou.Conformance.ReloadingServer;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Bayou.Gateway;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Xunit;
 

@@ -1,6 +1,8 @@
 using System.Net;
 using Bayou.Gateway;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.SystemServices.Monitoring;
+using Bayou.Gateway.Transports.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,5 @@
 using System.Text.RegularExpressions;
-using Bayou.Gateway;
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Settings;
 using Xunit;
 
 namespace Bayou.Conformance;

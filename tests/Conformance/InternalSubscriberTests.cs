@@ -1,7 +1,7 @@
 using System.Text;
-using Bayou.Gateway;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
@@ -76,7 +76,7 @@ public sealed class InternalSubscriberTests
             if (message.Publisher is { StreamingState: null } first)
             {
                 first.StreamingState = "mine";
-                first.RegisterClosed(_closed.SetResult);
+                first.RegisterClosed(closed => _closed.SetResult((Connection)closed));
             }
 
             if (Encoding.UTF8.GetString(message.Subject) != "hello")
@@ -85,7 +85,7 @@ public sealed class InternalSubscriberTests
             }
         }
 
-        public void OnReadCompleted(Connection connection)
+        public void OnReadCompleted(IPublisher connection)
         {
             ReadCount++;
             publisher.Flush();

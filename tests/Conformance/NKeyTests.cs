@@ -1,6 +1,5 @@
 using System.Text.Json;
-using Bayou.Gateway;
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Xunit;
 

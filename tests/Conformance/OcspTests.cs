@@ -1,6 +1,5 @@
 using System.Globalization;
-using Bayou.Gateway;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Xunit;
 

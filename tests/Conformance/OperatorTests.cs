@@ -1,6 +1,5 @@
 using Bayou.Conformance.Clients;
-using Bayou.Gateway;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using NATS.NKeys;
 using Xunit;

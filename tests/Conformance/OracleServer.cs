@@ -2,11 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway;
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Tls;
-using Bayou.Gateway.WebSockets;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 
 namespace Bayou.Conformance;

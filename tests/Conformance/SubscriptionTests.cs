@@ -1,5 +1,5 @@
 using System.Globalization;
-using Bayou.Gateway;
+using Bayou.Gateway.Settings;
 using Xunit;
 
 namespace Bayou.Conformance;

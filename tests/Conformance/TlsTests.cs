@@ -2,9 +2,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Bayou.Gateway;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Xunit;
 

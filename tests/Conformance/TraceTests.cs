@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Bayou.Gateway;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Xunit;
 

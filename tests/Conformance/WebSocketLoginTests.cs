@@ -1,7 +1,5 @@
 using System.Net.WebSockets;
-using Bayou.Gateway;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Xunit;
 using static Bayou.Conformance.WebSockets;

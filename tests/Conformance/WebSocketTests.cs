@@ -1,8 +1,7 @@
 using System.Net.Security;
 using System.Net.WebSockets;
 using Bayou.Conformance.Clients;
-using Bayou.Gateway;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Xunit;
 using static Bayou.Conformance.WebSockets;

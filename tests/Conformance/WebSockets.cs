@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.WebSockets;
 using System.Text;
-using Bayou.Gateway;
-using Bayou.Gateway.WebSockets;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.TestKit;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;

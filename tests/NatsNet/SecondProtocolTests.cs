@@ -1,4 +1,4 @@
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
@@ -67,7 +67,7 @@ public sealed class SecondProtocolTests
 
         public void OnMessage(in PublishedMessage message) => _batch.Add(NewRecord.Of(message.Subject, message.ReplyTo, [], message.Headers, message.Payload));
 
-        public void OnReadCompleted(Connection publisher) =>
+        public void OnReadCompleted(IPublisher publisher) =>
             _ = channels.AppendAsync(new ChannelName("recordings"), new BatchBytes(_batch.Build(Recordings, ++_count, ahead: _count - 1)));
     }
 

@@ -1,5 +1,6 @@
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Rules;
+using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.JetStream.Api;
 

@@ -1,8 +1,8 @@
 using System.Text;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
@@ -46,7 +46,7 @@ internal sealed class ClusterRequests(JetStreamApi system, Func<string, JetStrea
         system.Answer(message, request);
     }
 
-    public void OnReadCompleted(Connection publisher)
+    public void OnReadCompleted(IPublisher publisher)
     {
         // Nothing to flush: each request is started on arrival.
     }

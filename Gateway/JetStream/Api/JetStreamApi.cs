@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Clients;
 using Bayou.Gateway.JetStream.Backups;
 using Bayou.Gateway.JetStream.Consumers;
 using Bayou.Gateway.JetStream.Events;
@@ -10,6 +10,7 @@ using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.Extensions.Logging;
@@ -153,7 +154,7 @@ internal sealed partial class JetStreamApi
 
     private ApiCall CallOf(in PublishedMessage message, int prefixLength)
     {
-        var client = message.Publisher as ClientConnection;
+        var client = message.Publisher;
         return new ApiCall(ApiSubject.Prefix + Encoding.UTF8.GetString(message.Subject[prefixLength..]), message.Payload.ToArray(), () => Describe(client))
         {
             NeedsHigherLevel = ApiLevels.AreTooLow(message.Headers),
@@ -161,8 +162,8 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>Describes a client for this account. Of a client of another account it tells only that account.</summary>
-    private RequestInfo? Describe(ClientConnection? client) =>
-        client is null ? null
+    private RequestInfo? Describe(IPublisher? publisher) =>
+        publisher?.Details is not { } client ? null
         : RequestInfo.Of(client, _serverName, Streams.Limits.ClusterName) is var info && info.Acc == _account ? info
         : new RequestInfo { Acc = info.Acc };
 
@@ -340,7 +341,7 @@ internal sealed partial class JetStreamApi
             }
         }
 
-        public void OnReadCompleted(Connection publisher)
+        public void OnReadCompleted(IPublisher publisher)
         {
             // Nothing to flush: each request is started on arrival.
         }
@@ -399,7 +400,7 @@ internal sealed partial class JetStreamApi
             }
         }
 
-        public void OnReadCompleted(Connection publisher)
+        public void OnReadCompleted(IPublisher publisher)
         {
             _last = null;
             while (_touched.TryDequeue(out var collector))

@@ -1,7 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 
@@ -53,7 +53,7 @@ internal sealed class StreamAdministration(AccountTable accounts, Func<string, J
             }
         }
 
-        public void OnReadCompleted(Connection publisher)
+        public void OnReadCompleted(IPublisher publisher)
         {
             // Nothing to flush: the ack is taken on arrival.
         }

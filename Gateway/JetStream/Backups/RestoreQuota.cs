@@ -1,5 +1,5 @@
-using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Gateway.JetStream.Backups;

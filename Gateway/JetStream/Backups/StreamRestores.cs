@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Rules;
@@ -80,7 +79,7 @@ internal sealed partial class StreamRestores(
         }
     }
 
-    public void OnReadCompleted(Connection publisher)
+    public void OnReadCompleted(IPublisher publisher)
     {
         // Nothing to flush: each chunk is handled on arrival.
     }

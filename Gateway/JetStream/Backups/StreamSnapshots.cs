@@ -1,11 +1,12 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Connections;
+using System.Text.Json.Serialization;
 using Bayou.Gateway.JetStream.Consumers;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Streams;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
@@ -69,7 +70,7 @@ internal sealed class StreamSnapshots(
         }
     }
 
-    public void OnReadCompleted(Connection publisher)
+    public void OnReadCompleted(IPublisher publisher)
     {
         // Nothing to flush: each ack is handled on arrival.
     }

@@ -1,9 +1,9 @@
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
@@ -151,7 +151,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
             }
         }
 
-        public void OnReadCompleted(Connection publisher)
+        public void OnReadCompleted(IPublisher publisher)
         {
             // Nothing to flush: the answer is handled on arrival.
         }

@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 

@@ -1,5 +1,6 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.Extensions.Logging;

@@ -1,5 +1,5 @@
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.AspNetCore.Http;

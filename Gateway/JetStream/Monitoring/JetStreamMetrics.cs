@@ -1,6 +1,6 @@
 using System.Text;
 using Bayou.Gateway.JetStream.Protocol;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Monitoring;

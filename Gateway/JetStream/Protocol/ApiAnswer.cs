@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 

@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using System.Globalization;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.Protocol;

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces.Identity;
 using Microsoft.AspNetCore.Http;
 

@@ -1,3 +1,4 @@
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.Protocol;

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.JetStream.Publishing;
 

@@ -1,8 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.JetStream.Protocol;
-using Bayou.Gateway.Routing;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -157,7 +156,7 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchQuota room)
         }
     }
 
-    private ApiError? Send(Batch batch, Connection? sender, in NewRecord message, ulong number, ReadOnlySpan<byte> replyTo, bool isAwaited)
+    private ApiError? Send(Batch batch, IPublisher? sender, in NewRecord message, ulong number, ReadOnlySpan<byte> replyTo, bool isAwaited)
     {
         if (!publisher.TryStore(sender, message, replyTo))
         {

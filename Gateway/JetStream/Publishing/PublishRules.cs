@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Bayou.Gateway.JetStream.Protocol;
-using Bayou.Gateway.Routing;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;

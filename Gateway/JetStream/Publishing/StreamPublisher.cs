@@ -1,8 +1,8 @@
 using System.Text;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
@@ -66,7 +66,7 @@ internal sealed class StreamPublisher(
         }
     }
 
-    public void OnReadCompleted(Connection publisher) => StreamingConnection.Of(publisher).SendTouched(backlog);
+    public void OnReadCompleted(IPublisher publisher) => StreamingConnection.Of(publisher).SendTouched(backlog);
 
     /// <inheritdoc/>
     public TracedStore? Trace(in PublishedMessage message)
@@ -108,7 +108,7 @@ internal sealed class StreamPublisher(
     }
 
     /// <summary>Sends a message on its way to the stream; false if too much waits already. On the read loop of <paramref name="sender"/>, if any.</summary>
-    public bool TryStore(Connection? sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
+    public bool TryStore(IPublisher? sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
         var (connection, channel) = (sender is not null ? StreamingConnection.Of(sender) : ServerVoice.IsEvent(message.Subject) ? _events : _server, Open());
         connection.OnPublishIssued(message.Cost);
@@ -124,7 +124,7 @@ internal sealed class StreamPublisher(
     }
 
     /// <summary>The same for messages that the leader is to judge together. Their acks go to <paramref name="acks"/>; null for this publisher.</summary>
-    public bool TryStore(Connection? sender, List<WaitingPublish> publishes, IPubAckWriter? acks, bool isSeries = false)
+    public bool TryStore(IPublisher? sender, List<WaitingPublish> publishes, IPubAckWriter? acks, bool isSeries = false)
     {
         var (connection, channel) = (sender is null ? _server : StreamingConnection.Of(sender), Open());
         publishes.ForEach(publish => connection.OnPublishIssued(publish.Held.Message.Cost));
@@ -140,7 +140,7 @@ internal sealed class StreamPublisher(
     }
 
     /// <summary>The same for the messages of an atomic batch.</summary>
-    public bool TryStore(Connection? sender, List<HeldRecord> batch, ReadOnlySpan<byte> ackInbox, IPubAckWriter acks)
+    public bool TryStore(IPublisher? sender, List<HeldRecord> batch, ReadOnlySpan<byte> ackInbox, IPubAckWriter acks)
     {
         var inbox = _rules.Config.NoAck ? [] : ackInbox.ToArray();
         return TryStore(sender, batch.ConvertAll(held => new WaitingPublish(held, inbox)), acks);

@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using static Bayou.Gateway.JetStream.Protocol.ApiErrors;

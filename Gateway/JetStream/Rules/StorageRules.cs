@@ -1,5 +1,5 @@
-using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Settings;
 using static Bayou.Gateway.JetStream.Protocol.ApiErrors;
 
 namespace Bayou.Gateway.JetStream.Rules;

@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Protocol;
 using static Bayou.Gateway.JetStream.Protocol.ApiErrors;
+using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.JetStream.Rules;
 

@@ -1,5 +1,6 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;

@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 

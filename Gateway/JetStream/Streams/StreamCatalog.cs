@@ -3,6 +3,7 @@ using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Publishing;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,7 @@
-using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Rules;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;

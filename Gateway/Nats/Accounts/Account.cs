@@ -1,5 +1,5 @@
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Accounts;
@@ -13,7 +13,6 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
     private readonly PublishPace _messagePace = new(time ?? TimeProvider.System);
     private readonly PublishPace _bytePace = new(time ?? TimeProvider.System);
     private volatile ServiceImport[] _serviceImports = [];
-    private volatile StreamImport[] _streamImports = [];
     private volatile AccountOptions? _options;
     private int _clientCount;
     private long _closedClientCount;
@@ -25,9 +24,6 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
 
     /// <summary>Routes replies to requests that came from other accounts.</summary>
     internal ServiceReplies Replies { get; } = new(router, time ?? TimeProvider.System);
-
-    /// <summary>The streams that this account imports from other accounts.</summary>
-    internal StreamImport[] StreamImports => _streamImports;
 
     /// <summary>Options of the account; null for an account that only other servers know, and for the built-in accounts.</summary>
     public AccountOptions? Options
@@ -63,7 +59,7 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
     /// <summary>Number of clients that are in the account now, plus those that have disconnected.</summary>
     public long TotalClientCount => ClientCount + Interlocked.Read(ref _closedClientCount);
 
-    /// <summary>Traffic of the account's closed connections. Guarded by the lock of <see cref="ConnectionRegistry"/>.</summary>
+    /// <summary>Traffic of the account's closed connections. Guarded by the lock of <c>ConnectionRegistry</c>.</summary>
     internal ConnectionTotals ClosedTotals { get; set; }
 
     /// <summary>Whether a subject belongs to a service that is imported from another account.</summary>
@@ -85,7 +81,7 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
         _options is { Imports: { Count: > 0 } imports } && imports.Any(import => accounts.Contains(import.Account));
 
     /// <summary>Brings the imports in line with the current options, keeping those that are unchanged. One thread at a time.</summary>
-    /// <returns>Whether <see cref="StreamImports"/> has changed.</returns>
+    /// <returns>Whether <see cref="SubjectRouter.StreamImports"/> has changed.</returns>
     public bool TakeImports(AccountTable accounts)
     {
         var wanted = (_options?.Imports ?? []).ToHashSet();
@@ -113,13 +109,13 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
             }
         }
 
-        var (before, known) = (_streamImports, _streamImports.ToDictionary(static import => import.Options));
-        _streamImports =
+        var (before, known) = (Router.StreamImports, Router.StreamImports.ToDictionary(static import => import.Options));
+        Router.StreamImports =
         [
             .. wanted.Where(static options => !options.IsService)
-                .Select(options => known.GetValueOrDefault(options) ?? new StreamImport(accounts.GetOrAdd(options.Account), options)),
+                .Select(options => known.GetValueOrDefault(options) ?? new StreamImport(accounts.GetOrAdd(options.Account).Router, options)),
         ];
-        return !before.SequenceEqual(_streamImports);
+        return !before.SequenceEqual(Router.StreamImports);
     }
 
     /// <summary>Counts a client in; false if the account has reached its connection limit.</summary>

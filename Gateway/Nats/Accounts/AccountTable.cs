@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Accounts;
@@ -131,14 +133,15 @@ public sealed class AccountTable : IStorageQuotas
 
     public Account GetOrAdd(string name) => GetOrAdd(Encoding.UTF8.GetBytes(name));
 
-    /// <summary>Brings all accounts in line with the settings. One thread at a time.</summary>
+    /// <summary>Brings all accounts in line with the options. One thread at a time.</summary>
+    /// <param name="options">The server's options.</param>
+    /// <param name="signed">The accounts that an operator has signed, which take the place of the configured ones; null without an operator.</param>
     /// <returns>The accounts whose stream imports have changed, so that their clients must update their subscriptions.</returns>
-    public IReadOnlyCollection<Account> Apply(GatewaySettings settings)
+    public IReadOnlyCollection<Account> Apply(GatewayOptions options, IEnumerable<AccountOptions>? signed = null)
     {
-        var options = settings.Options;
         ClusterName = options.Cluster?.Name;
         System = GetOrAdd(options.SystemAccount);
-        var configured = (settings.Accounts?.Options ?? options.Accounts).ToDictionary(account => GetOrAdd(account.Name));
+        var configured = (signed ?? options.Accounts).ToDictionary(account => GetOrAdd(account.Name));
         var changed = new HashSet<string>(StringComparer.Ordinal);
         foreach (var account in All)
         {

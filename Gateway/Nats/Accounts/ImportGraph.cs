@@ -1,3 +1,6 @@
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>

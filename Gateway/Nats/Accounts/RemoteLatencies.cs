@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Microsoft.AspNetCore.Http;
@@ -63,13 +62,13 @@ internal sealed class RemoteLatencies(AccountTable accounts) : IInternalSubscrib
         }
     }
 
-    public void OnReadCompleted(Connection publisher)
+    public void OnReadCompleted(IPublisher publisher)
     {
         // Nothing to flush: OnMessage has already handed over each report.
     }
 
     /// <summary>Reports the responder and its response time to the requester's server.</summary>
-    public void Tell(Account exporter, ReadOnlySpan<byte> replyTo, long begun, ClientConnection responder)
+    public void Tell(Account exporter, ReadOnlySpan<byte> replyTo, long begun, ClientDetails responder)
     {
         var subject = Encoding.ASCII.GetString(replyTo);
         var info = RequestInfo.Of(responder, accounts);

@@ -1,4 +1,4 @@
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.Accounts;
@@ -37,7 +37,7 @@ internal sealed class RemoteRequests : IForwarder
     /// <summary>Reports the responder of a timed request. Only observes the reply, which is delivered by other means.</summary>
     public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher)
     {
-        if (message.Publisher is not ClientConnection responder)
+        if (message.Publisher?.Details is not { } responder)
         {
             return default;
         }

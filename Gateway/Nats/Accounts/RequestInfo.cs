@@ -1,9 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.Accounts;
 
@@ -32,15 +30,15 @@ public sealed record RequestInfo
     public string? ClientType { get; init; }
 
     /// <summary>Describes a client in full.</summary>
-    public static RequestInfo Of(ClientConnection client, AccountTable accounts) => Of(client, accounts.ServerName, accounts.ClusterName);
+    public static RequestInfo Of(ClientDetails client, AccountTable accounts) => Of(client, accounts.ServerName, accounts.ClusterName);
 
-    /// <inheritdoc cref="Of(ClientConnection, AccountTable)"/>
-    public static RequestInfo Of(ClientConnection client, string? server, string? cluster) => new()
+    /// <inheritdoc cref="Of(ClientDetails, AccountTable)"/>
+    public static RequestInfo Of(ClientDetails client, string? server, string? cluster) => new()
     {
-        Start = GoFormat.Time(client.Statistics.Start.Utc),
-        Host = client.RemoteEndPoint?.Address.ToString(),
-        Id = client.Id.Value,
-        Acc = client.Account.Name,
+        Start = GoFormat.Time(client.Start),
+        Host = client.Address?.ToString(),
+        Id = client.Id,
+        Acc = client.Account,
         User = NullIfEmpty(client.Options.Login),
         Name = NullIfEmpty(client.Options.Name),
         Lang = NullIfEmpty(client.Options.Language),
@@ -53,8 +51,8 @@ public sealed record RequestInfo
     };
 
     /// <summary>Describes a client to another account: in full if the import is shared, otherwise only its account and round-trip time.</summary>
-    public static RequestInfo Of(ClientConnection client, AccountTable accounts, bool isShared) =>
-        isShared ? Of(client, accounts) : new RequestInfo { Acc = client.Account.Name, Rtt = RoundTripOf(client) };
+    public static RequestInfo Of(ClientDetails client, AccountTable accounts, bool isShared) =>
+        isShared ? Of(client, accounts) : new RequestInfo { Acc = client.Account, Rtt = RoundTripOf(client) };
 
     /// <summary>Builds the headers of a request that goes to another account. A request info header that the client set itself is dropped.</summary>
     /// <param name="message">The request.</param>
@@ -63,12 +61,12 @@ public sealed record RequestInfo
     /// <param name="isShared">Whether the service is told the client's details.</param>
     public static ReadOnlySpan<byte> Add(in PublishedMessage message, Account importer, AccountTable accounts, bool isShared)
     {
-        if (message.Publisher is not ClientConnection client)
+        if (message.Publisher?.Details is not { } client)
         {
             return message.Headers;
         }
 
-        var info = Of(client, accounts, isShared) with { Svc = importer == client.Account ? null : importer.Name };
+        var info = Of(client, accounts, isShared) with { Svc = importer.Name == client.Account ? null : importer.Name };
         var text = new StringBuilder("NATS/1.0\r\n");
         if (!message.Headers.IsEmpty)
         {
@@ -81,8 +79,8 @@ public sealed record RequestInfo
         return Encoding.Latin1.GetBytes(text.Append("\r\n\r\n").ToString());
     }
 
-    private static long? RoundTripOf(ClientConnection client) =>
-        client.Statistics.RoundTripTime > TimeSpan.Zero ? GoFormat.Nanoseconds(client.Statistics.RoundTripTime) : null;
+    private static long? RoundTripOf(ClientDetails client) =>
+        client.RoundTripTime > TimeSpan.Zero ? GoFormat.Nanoseconds(client.RoundTripTime) : null;
 
     private static string? NullIfEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
 }

@@ -1,5 +1,6 @@
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Accounts;

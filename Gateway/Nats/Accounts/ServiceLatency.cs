@@ -1,3 +1,5 @@
+using Bayou.Gateway.Settings;
+
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>A latency report for one request, in nats-server's format. Times are nanoseconds.</summary>

@@ -1,6 +1,6 @@
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Http;
 
@@ -58,7 +58,7 @@ internal sealed class ServiceMeasurement
             }
         }
 
-        var requestor = message.Publisher is ClientConnection client ? RequestInfo.Of(client, accounts, isShared) : null;
+        var requestor = message.Publisher?.Details is { } client ? RequestInfo.Of(client, accounts, isShared) : null;
         return new ServiceMeasurement(export, exporter, accounts, requestor, headers);
     }
 
@@ -70,12 +70,12 @@ internal sealed class ServiceMeasurement
     }
 
     /// <summary>Records the arrival of the first reply.</summary>
-    public void Complete(Connection? responder)
+    public void Complete(IPublisher? responder)
     {
         var elapsed = GoFormat.Nanoseconds(Moment.Now(_accounts.Time) - _begun);
-        if (responder is not { IsRoute: true })
+        if (responder is not { Kind: ConnectionKind.Route })
         {
-            var from = responder is ClientConnection client ? RequestInfo.Of(client, _accounts) : null;
+            var from = responder?.Details is { } client ? RequestInfo.Of(client, _accounts) : null;
             Tell(elapsed, from, elapsed - (from?.Rtt ?? 0), system: 0);
             return;
         }

@@ -1,7 +1,9 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Accounts;

@@ -1,7 +1,11 @@
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Clients;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Tls;
-using Bayou.Gateway.WebSockets;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
+using Bayou.Gateway.Transports.Tls;
+using Bayou.Gateway.Transports.WebSockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
@@ -9,7 +13,7 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Bayou.Gateway.Listeners;
 
 /// <summary>Receives the client connections that Kestrel accepts, after the TLS handshake if there is one.</summary>
-internal sealed class ClientConnectionHandler(ConnectionServices services) : ConnectionHandler
+internal sealed class ClientConnectionHandler(ClientServices services) : ConnectionHandler
 {
     /// <inheritdoc/>
     public override async Task OnConnectedAsync(ConnectionContext connection)
@@ -23,17 +27,21 @@ internal sealed class ClientConnectionHandler(ConnectionServices services) : Con
         var certificate = connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate;
         ClientConnection? client = null;
         using var outbound = services.CreateOutbound(transport, () => client);
-        client = new ClientConnection(greeting.Id, transport, outbound, services.Accounts.Global, new ConnectionStatistics(Moment.Now(services.Time)))
+        client = new ClientConnection(
+            greeting.Id, transport, outbound, services.Logins.Accounts.Global, new ConnectionStatistics(Moment.Now(services.Time)))
         {
             InfoVersion = greeting.Version,
-            Nonce = greeting.Nonce,
-            Encryption = encryption,
-            Certificate = connection.Features.Get<TlsHandshake>()?.NamesOf(certificate),
-            PeerCertificate = certificate,
+            Transport = new TransportCredentials
+            {
+                Nonce = greeting.Nonce,
+                Encryption = encryption,
+                Certificate = connection.Features.Get<TlsHandshake>()?.NamesOf(certificate),
+                PeerCertificate = certificate,
+                IsInProcess = connection.Features.Get<InProcessClients>() is not null,
+            },
             Options = new ConnectOptions { IsWebSocket = webSocket is not null },
             Cookies = webSocket?.Cookies,
             ForwardedFor = webSocket?.ForwardedFor,
-            IsInProcess = connection.Features.Get<InProcessClients>() is not null,
         };
         client.Trace = services.CreateTrace(client);
         using var shutdown = RegisterShutdown(connection, client);

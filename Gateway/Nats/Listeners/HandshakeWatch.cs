@@ -1,7 +1,8 @@
 using System.IO.Pipelines;
 using System.Net.Security;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Clients;
+using Bayou.Gateway.Transports;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;

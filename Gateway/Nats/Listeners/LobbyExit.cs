@@ -1,3 +1,4 @@
+using Bayou.Gateway.Transports.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 

@@ -1,4 +1,6 @@
 using System.Net;
+using Bayou.Gateway.Clients;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Connections;
 

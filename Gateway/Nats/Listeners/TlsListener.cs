@@ -1,4 +1,5 @@
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
@@ -37,7 +38,7 @@ internal static class TlsListener
     private static void UseTls(
         this ListenOptions listener, string kind, Func<GatewaySettings, TlsHandshake?> handshake, HttpProtocols protocols = HttpProtocols.None)
     {
-        var settings = listener.ApplicationServices.GetRequiredService<CurrentSettings>();
+        var settings = listener.ApplicationServices.GetRequiredService<ReloadableSettings>();
         var limit = () => handshake(settings.Now)?.ConnectionRateLimit ?? 0;
         listener.Use(ActivatorUtilities.CreateInstance<HandshakeLimit>(listener.ApplicationServices, kind, limit).Before);
         listener.Use(secure => connection =>

@@ -2,11 +2,11 @@ using System.Collections.Frozen;
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Text;
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Permissions;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Tls;
 using NATS.NKeys;
 
 namespace Bayou.Gateway.Logins;

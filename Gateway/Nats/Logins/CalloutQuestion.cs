@@ -1,6 +1,6 @@
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.Logins;
 

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text;
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Permissions;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.Logins;
 

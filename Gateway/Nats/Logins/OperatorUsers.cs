@@ -1,6 +1,7 @@
 using System.Net;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Permissions;
 using Bayou.Gateway.Protocol;
 using NATS.NKeys;
 

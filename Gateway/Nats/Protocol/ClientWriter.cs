@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Routing;
 using static Bayou.Gateway.Protocol.LineWriter;
 
 namespace Bayou.Gateway.Protocol;

@@ -1,3 +1,5 @@
+using Bayou.Gateway.Settings;
+
 namespace Bayou.Gateway.Protocol;
 
 /// <summary>The protocol errors. <see cref="ProtocolErrors"/> has the text and consequence of each.</summary>
@@ -48,7 +50,7 @@ public enum ProtocolError
     /// <summary>The server has <see cref="GatewayOptions.MaxConnections"/> already.</summary>
     MaxConnectionsExceeded,
 
-    /// <summary>The client's account has as many as <see cref="Accounts.AccountLimits.MaxConnections"/> already.</summary>
+    /// <summary>The client's account has as many as <see cref="AccountLimits.MaxConnections"/> already.</summary>
     MaxAccountConnectionsExceeded,
 
     /// <summary>The client did not answer <see cref="GatewayOptions.MaxPingsOut"/> PINGs.</summary>

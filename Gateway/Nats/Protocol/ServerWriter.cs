@@ -1,4 +1,3 @@
-using Bayou.Gateway.Routing;
 using static Bayou.Gateway.Protocol.LineWriter;
 
 namespace Bayou.Gateway.Protocol;

@@ -1,6 +1,3 @@
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Connections;
-
 namespace Bayou.Gateway.Routing;
 
 /// <summary>
@@ -9,7 +6,7 @@ namespace Bayou.Gateway.Routing;
 /// </summary>
 internal sealed class ClientSubscription : Subscription
 {
-    public ClientSubscription(ClientConnection connection, byte[] subject, byte[]? queueGroup, byte[] sid)
+    public ClientSubscription(SubscriberConnection connection, byte[] subject, byte[]? queueGroup, byte[] sid)
         : base(subject, queueGroup) => (Connection, Sid, IsSpecial) = (connection, sid, connection.Trace is not null);
 
     /// <summary>Creates a shadow of a subscription in another account.</summary>
@@ -19,7 +16,7 @@ internal sealed class ClientSubscription : Subscription
     public ClientSubscription(ClientSubscription original, StreamImport import, byte[] subject)
         : base(subject, original.QueueGroup) => (Connection, Sid, IsSpecial, Original, Import) = (original.Connection, original.Sid, true, original, import);
 
-    public ClientConnection Connection { get; }
+    public SubscriberConnection Connection { get; }
 
     /// <summary>The client's id for the subscription, repeated in every message.</summary>
     public byte[] Sid { get; }

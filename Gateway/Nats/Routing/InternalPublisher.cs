@@ -1,5 +1,5 @@
 using System.Buffers.Text;
-using Bayou.Gateway.Uplinks;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
 

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
 
@@ -71,7 +71,8 @@ public sealed class InternalPublishers(SubjectRouter router)
     public async Task FollowAsync(Task departure, string? subject, TimeProvider time)
     {
         await departure;
-        for (var begun = time.GetTimestamp(); subject is not null && !Reaches(subject) && time.GetElapsedTime(begun) < ClientSession.MoveTimeout;)
+        var begun = time.GetTimestamp();
+        while (subject is not null && !Reaches(subject) && time.GetElapsedTime(begun) < ConnectionReader.MoveTimeout)
         {
             await Task.Delay(Pause, time);
         }

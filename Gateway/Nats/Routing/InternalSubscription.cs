@@ -1,5 +1,4 @@
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
 
@@ -31,17 +30,17 @@ public sealed class InternalSubscription : Subscription
 
     internal SubjectPredicate? Predicate { get; }
 
-    /// <summary>The subscription's sid on the uplink, if this server is a client of another. Guarded by the lock of <see cref="Uplinks.Uplink"/>.</summary>
+    /// <summary>The subscription's sid on the uplink, if this server is a client of another. Guarded by the lock of <see cref="Uplink"/>.</summary>
     internal int Sid { get; set; }
 
-    /// <summary>Whether the subscription takes messages that arrive over this route.</summary>
-    internal bool Accepts(RouteConnection route) => Scope switch
+    /// <summary>Whether the subscription takes messages that come from this peer.</summary>
+    internal bool Accepts(Peer peer) => Scope switch
     {
         InterestScope.Cluster => true,
-        InterestScope.Expected => route.IsForeign,
+        InterestScope.Expected => peer.IsForeign,
         InterestScope.OwnClients => false,
-        InterestScope.WithStandbys => !route.IsForeign,
-        _ => route.IsServed,
+        InterestScope.WithStandbys => !peer.IsForeign,
+        _ => peer.IsServed,
     };
 }
 
@@ -73,7 +72,7 @@ public interface IInternalSubscriber
     /// Called once after each read of a connection in which <see cref="OnMessage"/> was called at least once:
     /// the moment to act on everything that arrived together.
     /// </summary>
-    void OnReadCompleted(Connection publisher);
+    void OnReadCompleted(IPublisher publisher);
 }
 
 /// <summary>The stream that a traced message reaches, with the subject under which it is stored there, or the reason why it is not.</summary>
@@ -85,7 +84,7 @@ public enum InterestScope
     /// <summary>
     /// Messages of this server's own clients. Other Bayou servers have the same subscription for their clients, so it is never announced to them, and
     /// messages that they relay for other reasons are ignored. Foreign servers lack it, so it is announced to them if this server answers their
-    /// clients (<see cref="Routes.RouteMesh.ServesForeignServers"/>).
+    /// clients (<c>RouteMesh.ServesForeignServers</c>).
     /// </summary>
     ThisServer,
 

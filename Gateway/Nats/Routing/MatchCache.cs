@@ -1,3 +1,5 @@
+using Bayou.Gateway.Protocol;
+
 namespace Bayou.Gateway.Routing;
 
 /// <summary>

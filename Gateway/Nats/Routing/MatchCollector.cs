@@ -1,5 +1,4 @@
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Routes;
 
 namespace Bayou.Gateway.Routing;
 
@@ -8,8 +7,8 @@ internal sealed class MatchCollector
 {
     private readonly List<ClientSubscription> _plain = [];
     private readonly List<InternalSubscription> _internals = [];
-    private readonly List<RouteConnection> _routes = [];
-    private readonly Dictionary<byte[], (List<ClientSubscription> Members, List<RouteSubscription> Remotes)> _queueGroups = new(Utf8KeyComparer.Instance);
+    private readonly List<Peer> _peers = [];
+    private readonly Dictionary<byte[], (List<ClientSubscription> Members, List<PeerSubscription> Remotes)> _queueGroups = new(Utf8KeyComparer.Instance);
 
     private byte[] _subject = [];
     private bool _hasSubscriber;
@@ -22,7 +21,7 @@ internal sealed class MatchCollector
         (_subject, _hasSubscriber, _isAwaited, _openBytes) = (subject, false, false, subject.Length);
         _plain.Clear();
         _internals.Clear();
-        _routes.Clear();
+        _peers.Clear();
         _queueGroups.Clear();
     }
 
@@ -45,15 +44,15 @@ internal sealed class MatchCollector
         _internals.AddRange(subscriptions);
     }
 
-    public void AddRoutes(List<RouteSubscription> subscriptions)
+    public void AddPeers(List<PeerSubscription> subscriptions)
     {
         foreach (var subscription in subscriptions)
         {
             NoteRemote(subscription);
-            var target = subscription.Route.Target;
-            if (!_routes.Contains(target))
+            var target = subscription.Peer.Target;
+            if (!_peers.Contains(target))
             {
-                _routes.Add(target);
+                _peers.Add(target);
             }
         }
     }
@@ -80,23 +79,23 @@ internal sealed class MatchCollector
 
     public MatchResult ToResult(long generation)
     {
-        // Predicates and the permissions of routes look at the whole subject.
+        // Predicates and the permissions of peers look at the whole subject.
         var isOpen = MatchResult.CanBeOpen(_subject.AsSpan(^_openBytes..)) && !_internals.Exists(static own => own.Predicate is not null)
-            && !_routes.Exists(static route => route.Rules is not null);
+            && !_peers.Exists(static peer => peer.Rules is not null);
         _internals.RemoveAll(own => own.Predicate is { } predicate && !predicate(_subject));
-        _routes.RemoveAll(IsHidden);
+        _peers.RemoveAll(IsHidden);
         foreach ((_, var remotes) in _queueGroups.Values)
         {
-            remotes.RemoveAll(remote => IsHidden(remote.Route));
+            remotes.RemoveAll(remote => IsHidden(remote.Peer));
 
             // While a new connection to a server replaces the old one, both may announce the same members.
-            remotes.RemoveAll(old => old.Route.Successor is not null
-                && remotes.Exists(other => other.Route == old.Route.Target && other.Subject.AsSpan().SequenceEqual(old.Subject)));
+            remotes.RemoveAll(old => old.Peer.Successor is not null
+                && remotes.Exists(other => other.Peer == old.Peer.Target && other.Subject.AsSpan().SequenceEqual(old.Subject)));
         }
 
         QueueGroupMatch[] groups = [.. _queueGroups.Select(group => new QueueGroupMatch(
             group.Key, [.. group.Value.Members], [.. group.Value.Remotes], group.Value.Members.Exists(IsExact) || group.Value.Remotes.Exists(IsExact)))];
-        return new MatchResult(_subject, [.. _plain], groups, [.. _internals], [.. _routes], _hasSubscriber, _isAwaited)
+        return new MatchResult(_subject, [.. _plain], groups, [.. _internals], [.. _peers], _hasSubscriber, _isAwaited)
         {
             OpenBytes = isOpen ? _openBytes : 0,
             Generation = generation,
@@ -112,15 +111,15 @@ internal sealed class MatchCollector
 
     private bool IsExact(Subscription subscription) => subscription.Subject.AsSpan().SequenceEqual(_subject);
 
-    private void NoteRemote(RouteSubscription subscription)
+    private void NoteRemote(PeerSubscription subscription)
     {
-        _openBytes = subscription.Route.Rules is null ? _openBytes : 0;
-        if (!IsHidden(subscription.Route))
+        _openBytes = subscription.Peer.Rules is null ? _openBytes : 0;
+        if (!IsHidden(subscription.Peer))
         {
             Note(subscription);
         }
     }
 
-    /// <summary>Whether the route's permissions deny this subject, even though the other server may subscribe to a pattern that covers it.</summary>
-    private bool IsHidden(RouteConnection route) => route.Rules?.Subscribe.Denied.Match(_subject) is true;
+    /// <summary>Whether the peer's permissions deny this subject, even though the other server may subscribe to a pattern that covers it.</summary>
+    private bool IsHidden(Peer peer) => peer.Rules?.Subscribe.Denied.Match(_subject) is true;
 }

@@ -1,11 +1,10 @@
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Routes;
 
 namespace Bayou.Gateway.Routing;
 
 /// <summary>Receivers of a subject: immutable, shared by everyone who publishes to it, valid for one generation of the tree.</summary>
 internal sealed class MatchResult(
-    byte[] subject, ClientSubscription[] plain, QueueGroupMatch[] queueGroups, InternalSubscription[] internals, RouteConnection[] routes,
+    byte[] subject, ClientSubscription[] plain, QueueGroupMatch[] queueGroups, InternalSubscription[] internals, Peer[] peers,
     bool hasSubscriber = false, bool isAwaited = false)
 {
     public byte[] Subject { get; } = subject;
@@ -25,7 +24,7 @@ internal sealed class MatchResult(
     public InternalSubscription[] Internals { get; } = internals;
 
     /// <summary>Servers that want a copy, each named once however many of its subscriptions match.</summary>
-    public RouteConnection[] Routes { get; } = routes;
+    public Peer[] Peers { get; } = peers;
 
     /// <summary>
     /// Whether a client, on this server or another, may be waiting for messages on this subject: it has subscribed to the subject or to a pattern for
@@ -33,7 +32,7 @@ internal sealed class MatchResult(
     /// </summary>
     public bool IsAwaited { get; } = isAwaited;
 
-    public int FanOut { get; } = plain.Length + queueGroups.Length + internals.Length + routes.Length;
+    public int FanOut { get; } = plain.Length + queueGroups.Length + internals.Length + peers.Length;
 
     /// <summary>
     /// Whether a client, on this server or another one, has subscribed to exactly this subject; as a member of <paramref name="queueGroup"/>, if there is one.
@@ -68,11 +67,11 @@ internal sealed class MatchResult(
     public static bool CanBeOpen(ReadOnlySpan<byte> tokens) => !SubjectRules.HasEmptyToken(tokens) && !tokens.ContainsAny((byte)'*', (byte)'>');
 
     /// <summary>Whether the message may leave this server.</summary>
-    public bool IsRelayed { get; } = routes.Length > 0 || Array.Exists(queueGroups, static group => group.Remotes.Length > 0);
+    public bool IsRelayed { get; } = peers.Length > 0 || Array.Exists(queueGroups, static group => group.Remotes.Length > 0);
 }
 
 /// <summary>The members of one queue group that match a subject, here and on other servers.</summary>
-internal sealed class QueueGroupMatch(byte[] name, ClientSubscription[] members, RouteSubscription[] remotes, bool hasSubscriber = false)
+internal sealed class QueueGroupMatch(byte[] name, ClientSubscription[] members, PeerSubscription[] remotes, bool hasSubscriber = false)
 {
     public byte[] Name { get; } = name;
 
@@ -80,7 +79,7 @@ internal sealed class QueueGroupMatch(byte[] name, ClientSubscription[] members,
     public ClientSubscription[] Members { get; } = members;
 
     /// <summary>Members on other servers; each entry's weight is the number of members that it stands for.</summary>
-    public RouteSubscription[] Remotes { get; } = remotes;
+    public PeerSubscription[] Remotes { get; } = remotes;
 
     /// <summary>Whether a member has subscribed to exactly this subject.</summary>
     public bool HasSubscriber { get; } = hasSubscriber;

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.Routing;

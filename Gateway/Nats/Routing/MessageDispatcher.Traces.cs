@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.Routing;
@@ -12,10 +12,10 @@ internal sealed partial class MessageDispatcher
     public MessageTrace? Trace { get; private set; }
 
     /// <summary>
-    /// As <see cref="Dispatch"/>, or as <see cref="DispatchRouted"/> for a message that came over a <paramref name="route"/>, and notes each step in the trace.
+    /// As <see cref="Dispatch"/>, or as <see cref="DispatchRouted"/> for a message that came from a <paramref name="peer"/>, and notes each step in the trace.
     /// </summary>
     public PublishOutcome DispatchTraced(
-        in PublishedMessage message, MessageTrace trace, RouteConnection? route = null, ReadOnlySpan<byte> queueGroups = default)
+        in PublishedMessage message, MessageTrace trace, Peer? peer = null, ReadOnlySpan<byte> queueGroups = default)
     {
         var (match, tally) = (_cache.Get(_tree, message.Subject), new Tally());
         Trace = trace;
@@ -28,8 +28,8 @@ internal sealed partial class MessageDispatcher
 
             foreach (var group in match.QueueGroups)
             {
-                if ((route is null || HasWord(queueGroups, group.Name)) && !DeliverTraced(group, isLocal: route is not null, message, ref tally)
-                    && route is null && group.Remotes.Length > 0)
+                if ((peer is null || HasWord(queueGroups, group.Name)) && !DeliverTraced(group, isLocal: peer is not null, message, ref tally)
+                    && peer is null && group.Remotes.Length > 0)
                 {
                     ChooseRemote(group);
                 }
@@ -37,15 +37,15 @@ internal sealed partial class MessageDispatcher
 
             foreach (var subscription in match.Internals)
             {
-                if (route is null || subscription.Accepts(route))
+                if (peer is null || subscription.Accepts(peer))
                 {
                     DeliverTraced(subscription, message, ref tally);
                 }
             }
 
-            if (route is null)
+            if (peer is null)
             {
-                RelayTraced(match.Routes, message, ref tally);
+                RelayTraced(match.Peers, message, ref tally);
             }
         }
         finally
@@ -88,7 +88,7 @@ internal sealed partial class MessageDispatcher
         // The clients of another account are shown only if its import allows that.
         if (subscription.Import is { Options.AllowsTrace: true })
         {
-            trace.OnExported(receiver.Account.Name, shown.Subject);
+            trace.OnExported(receiver.AccountName, shown.Subject);
         }
 
         if (subscription.Import is null or { Options.AllowsTrace: true })
@@ -136,24 +136,24 @@ internal sealed partial class MessageDispatcher
     /// Numbers the copies for other servers, which then send events of their own. They cannot in another account, where they would publish the event. A probe
     /// goes only to servers that know not to deliver it.
     /// </summary>
-    private void RelayTraced(RouteConnection[] routes, in PublishedMessage message, ref Tally tally)
+    private void RelayTraced(Peer[] peers, in PublishedMessage message, ref Tally tally)
     {
-        Array.ForEach(routes, route => _targets.Add(route.Target));
+        Array.ForEach(peers, peer => _targets.Add(peer.Target));
         var trace = Trace!;
         for (var i = 0; i < _targets.Count; i++)
         {
-            var route = _targets.Route(i);
-            var hop = route.TakesTraces && trace.Router == _router ? (++trace.Hops).ToString(CultureInfo.InvariantCulture) : null;
+            var peer = _targets.Peer(i);
+            var hop = peer.TakesTraces && trace.Router == _router ? (++trace.Hops).ToString(CultureInfo.InvariantCulture) : null;
             if (hop is null && trace.IsProbe)
             {
-                trace.OnRelayed(route, hop, "Not delivered because remote does not support message tracing");
+                trace.OnRelayed(peer, hop, "Not delivered because remote does not support message tracing");
                 continue;
             }
 
             var headers = hop is null ? message.Headers : HeaderBlock.Rewrite(message.Headers, $"Nats-Trace-Hop: {hop}\r\n", "Nats-Trace-Hop:");
             var copy = (message with { Headers = headers }).WithSizes(DigitsOf(headers.Length), DigitsOf(headers.Length + message.Payload.Length));
-            Relay(route, copy, _targets.QueueGroups(i), DigitsOf(message.Payload.Length), ref tally);
-            trace.OnRelayed(route, hop, error: null);
+            Relay(peer, copy, _targets.QueueGroups(i), DigitsOf(message.Payload.Length), ref tally);
+            trace.OnRelayed(peer, hop, error: null);
         }
 
         _targets.Clear();

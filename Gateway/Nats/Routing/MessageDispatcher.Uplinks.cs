@@ -1,5 +1,4 @@
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Uplinks;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
 

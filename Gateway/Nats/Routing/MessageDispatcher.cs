@@ -1,6 +1,5 @@
 using System.Buffers.Text;
 using System.Runtime.CompilerServices;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
@@ -60,7 +59,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
 
         if (match.IsRelayed)
         {
-            Relay(match.Routes, message, plainSizeDigits, ref tally);
+            Relay(match.Peers, message, plainSizeDigits, ref tally);
         }
 
         return new PublishOutcome(tally.ReceiverCount, tally.MostPending);
@@ -86,7 +85,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
     }
 
     /// <summary>Tells the internal subscribers that got messages since the last call that the read is over.</summary>
-    public void CompleteRead(Connection publisher)
+    public void CompleteRead(IPublisher publisher)
     {
         if (_internalsTouched.Count == 0)
         {

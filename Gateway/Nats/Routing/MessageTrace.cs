@@ -1,8 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
 
@@ -46,7 +45,7 @@ internal sealed class MessageTrace(SubjectRouter router, TimeProvider time)
 
     public void OnDelivered(ClientSubscription subscription, string? error) => Add(StepOf("eg", subscription.Connection) with
     {
-        Acc = subscription.Connection.Account.Router == router ? null : subscription.Connection.Account.Name,
+        Acc = subscription.Connection.Subscriptions.Router == router ? null : subscription.Connection.AccountName,
         Sub = Encoding.UTF8.GetString(subscription.Subject),
         Queue = subscription.QueueGroup is { } group ? Encoding.UTF8.GetString(group) : null,
         Error = error,
@@ -65,9 +64,9 @@ internal sealed class MessageTrace(SubjectRouter router, TimeProvider time)
 
     private static TraceStep StepOf(string type, Connection connection) => new(type)
     {
-        Kind = connection.IsRoute ? RouteKind : ClientKind,
+        Kind = connection.Kind == ConnectionKind.Route ? RouteKind : ClientKind,
         Cid = connection.Id.Value,
-        Name = connection is RouteConnection route ? route.Remote?.ServerName : (connection as ClientConnection)?.ClientName,
+        Name = connection.RemoteName,
     };
 
     private void Add(TraceStep step) => _steps.Add(step with { Ts = time.GetUtcNow() });

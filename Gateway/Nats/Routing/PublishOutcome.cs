@@ -1,5 +1,3 @@
-using Bayou.Gateway.Connections;
-
 namespace Bayou.Gateway.Routing;
 
 /// <summary>Result of one publish.</summary>

@@ -1,8 +1,6 @@
 using System.Text;
-using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Routes;
-using Bayou.Gateway.Uplinks;
+using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.Routing;
 
@@ -11,6 +9,7 @@ public sealed class SubjectRouter
 {
     private readonly LocalInterest? _interest;
     private readonly Uplink? _uplink;
+    private volatile StreamImport[] _streamImports = [];
     private ulong _publisherCount;
 
     /// <summary>Creates the router of a standalone server.</summary>
@@ -45,6 +44,13 @@ public sealed class SubjectRouter
     internal object? Owner { get; set; }
 
     internal SubjectTree Tree { get; } = new();
+
+    /// <summary>The streams that the account imports from other accounts.</summary>
+    internal StreamImport[] StreamImports
+    {
+        get => _streamImports;
+        set => _streamImports = value;
+    }
 
     /// <summary>Subscribes a part of this server.</summary>
     /// <param name="subject">A subject or pattern.</param>

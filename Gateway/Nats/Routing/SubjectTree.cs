@@ -1,4 +1,3 @@
-using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;

@@ -1,5 +1,4 @@
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Routes;
 
 namespace Bayou.Gateway.Routing;
 
@@ -11,11 +10,11 @@ internal sealed class SubjectTreeNode
     private SubjectTreeNode? _fullWildcard;
     private List<ClientSubscription>? _plain;
     private List<InternalSubscription>? _internals;
-    private List<RouteSubscription>? _routes;
+    private List<PeerSubscription>? _peers;
     private Dictionary<byte[], SubjectTreeQueueGroup>? _queueGroups;
 
     private bool IsEmpty =>
-        _plain is null && _internals is null && _routes is null && _queueGroups is null
+        _plain is null && _internals is null && _peers is null && _queueGroups is null
         && _literals is null && _partialWildcard is null && _fullWildcard is null;
 
     public SubjectTreeNode GetOrAddChild(ReadOnlySpan<byte> token)
@@ -53,11 +52,11 @@ internal sealed class SubjectTreeNode
             case ClientSubscription plain:
                 (_plain ??= []).Add(plain);
                 break;
-            case RouteSubscription { QueueGroup: { } group } remote:
+            case PeerSubscription { QueueGroup: { } group } remote:
                 (GetOrAddQueueGroup(group).Remotes ??= []).Add(remote);
                 break;
-            case RouteSubscription remote:
-                (_routes ??= []).Add(remote);
+            case PeerSubscription remote:
+                (_peers ??= []).Add(remote);
                 break;
             default:
                 throw new InvalidOperationException("Unknown kind of subscription.");
@@ -126,9 +125,9 @@ internal sealed class SubjectTreeNode
             collector.AddInternals(_internals);
         }
 
-        if (_routes is not null)
+        if (_peers is not null)
         {
-            collector.AddRoutes(_routes);
+            collector.AddPeers(_peers);
         }
 
         if (_queueGroups is null)
@@ -149,7 +148,7 @@ internal sealed class SubjectTreeNode
             InternalSubscription own => RemoveFrom(ref _internals, own),
             { QueueGroup: { } group } => RemoveMember(group, subscription),
             ClientSubscription plain => RemoveFrom(ref _plain, plain),
-            RouteSubscription remote => RemoveFrom(ref _routes, remote),
+            PeerSubscription remote => RemoveFrom(ref _peers, remote),
             _ => false,
         };
         if (!removed)
@@ -179,7 +178,7 @@ internal sealed class SubjectTreeNode
         var removed = member switch
         {
             ClientSubscription local => RemoveFrom(ref members.Locals, local),
-            RouteSubscription remote => RemoveFrom(ref members.Remotes, remote),
+            PeerSubscription remote => RemoveFrom(ref members.Remotes, remote),
             _ => false,
         };
         if (members.IsEmpty)
@@ -246,7 +245,7 @@ internal sealed class SubjectTreeQueueGroup
 {
     public List<ClientSubscription>? Locals;
 
-    public List<RouteSubscription>? Remotes;
+    public List<PeerSubscription>? Remotes;
 
     public bool IsEmpty => Locals is null && Remotes is null;
 }

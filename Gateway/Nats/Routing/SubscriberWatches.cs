@@ -1,3 +1,5 @@
+using Bayou.Gateway.Protocol;
+
 namespace Bayou.Gateway.Routing;
 
 /// <summary>Tells parts of this server when a client, here or on another server, subscribes to exactly the subject that they wait for. Any thread.</summary>

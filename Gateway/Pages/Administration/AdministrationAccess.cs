@@ -1,4 +1,5 @@
 using System.Net;
+using Bayou.Gateway.Settings;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Pages.Administration;

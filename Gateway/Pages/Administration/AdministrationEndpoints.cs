@@ -1,3 +1,4 @@
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Pages.Administration;

@@ -1,7 +1,7 @@
 using System.Net.Http.Headers;
 using System.Text;
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.Pages.Administration;
 

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json.Serialization;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;

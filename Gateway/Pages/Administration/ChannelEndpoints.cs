@@ -1,7 +1,7 @@
 using System.Text;
-using Bayou.Gateway.Monitoring;
 using Bayou.Gateway.Stan;
 using Bayou.Gateway.Stan.Partitioning;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;

@@ -1,4 +1,4 @@
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces.Administration;
 using Microsoft.AspNetCore.Http;
 

@@ -1,4 +1,4 @@
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Pages.Streaming;

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Http;

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;

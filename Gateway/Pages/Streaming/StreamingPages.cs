@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Http;

@@ -1,6 +1,7 @@
 using System.Text;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan.Wire;
 using Bayou.Grains.Interfaces;
 using Google.Protobuf;
@@ -96,7 +97,7 @@ public sealed class PartitionCheck : IInternalSubscriber
         }
     }
 
-    void IInternalSubscriber.OnReadCompleted(Connection publisher)
+    void IInternalSubscriber.OnReadCompleted(IPublisher publisher)
     {
         // Nothing to flush: each message is handled on arrival.
     }

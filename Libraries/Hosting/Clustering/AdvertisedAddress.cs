@@ -1,8 +1,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
-using Bayou.Gateway;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Settings;
 
 namespace Bayou.Hosting.Clustering;
 

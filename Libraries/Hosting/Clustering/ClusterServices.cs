@@ -1,8 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
-using Bayou.Gateway;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Membership;
 using Bayou.Grains.Replicas;
 using Bayou.Hosting.Configuration;
@@ -95,7 +96,7 @@ internal static class ClusterServices
                 Name = options.Peers!.NodeId,
                 Listen = OwnPort(options, options.PeerPort),
                 Admit = AdmitterOfLinks(provider.GetRequiredService<Doorkeeper>()),
-                Encryption = options.Gateway.Cluster?.Tls is null ? null : ClusterTls.ForLinks(provider.GetRequiredService<CurrentSettings>()),
+                Encryption = options.Gateway.Cluster?.Tls is null ? null : ClusterTls.ForLinks(provider.GetRequiredService<ReloadableSettings>()),
             },
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILogger<PeerLinks>>()));

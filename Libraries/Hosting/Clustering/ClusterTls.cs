@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using Bayou.Gateway;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.Links;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
@@ -17,11 +17,11 @@ namespace Bayou.Hosting.Clustering;
 internal static class ClusterTls
 {
     /// <summary>TLS for the links between the replicas.</summary>
-    public static LinkEncryption ForLinks(CurrentSettings settings) =>
+    public static LinkEncryption ForLinks(ReloadableSettings settings) =>
         new(() => settings.Now.RouteTls!.Accept(), () => settings.Now.RouteTls!.Call(host: null));
 
     /// <summary>Turns on TLS for connections between silos.</summary>
-    public static void UseRouteTls(this ISiloBuilder silo, CurrentSettings settings) =>
+    public static void UseRouteTls(this ISiloBuilder silo, ReloadableSettings settings) =>
         silo.Configure<SiloConnectionOptions>(connections =>
         {
             var tls = ForOrleans(() => settings.Now.RouteTls!);
@@ -32,7 +32,7 @@ internal static class ClusterTls
 
     /// <summary>Turns on TLS for connections from a gateway to silos.</summary>
     public static void UseRouteTls(this IClientBuilder client) =>
-        client.Services.AddOptions<ClientConnectionOptions>().Configure<CurrentSettings>(static (connections, settings) =>
+        client.Services.AddOptions<ClientConnectionOptions>().Configure<ReloadableSettings>(static (connections, settings) =>
         {
             var tls = ForOrleans(() => settings.Now.RouteTls!);
             connections.ConfigureConnection(connection => connection.UseClientTls(tls));

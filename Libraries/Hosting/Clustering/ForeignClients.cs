@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Microsoft.Extensions.Hosting;

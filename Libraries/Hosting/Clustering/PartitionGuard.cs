@@ -1,6 +1,6 @@
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Stan.Partitioning;
-using Bayou.Gateway.Uplinks;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Hosting.Clustering;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Bayou.Gateway;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Replicas;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Ports;

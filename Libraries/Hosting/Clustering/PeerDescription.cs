@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Links;
 
 namespace Bayou.Hosting.Clustering;

@@ -1,9 +1,9 @@
 using System.Net;
 using System.Text;
-using Bayou.Gateway;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Transports.Sockets;
 using Microsoft.Extensions.Hosting;
 
 namespace Bayou.Hosting.Clustering;
@@ -44,7 +44,7 @@ internal sealed class PeerFinder(RouteMesh mesh, SubjectRouter router, GatewayEn
 
     public void OnMessage(in PublishedMessage message) => mesh.OnInvited(message.Payload);
 
-    public void OnReadCompleted(Connection publisher)
+    public void OnReadCompleted(IPublisher publisher)
     {
         // Messages are handled one by one, so there is nothing to flush.
     }

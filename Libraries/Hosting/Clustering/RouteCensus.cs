@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Replication;
 
 namespace Bayou.Hosting.Clustering;

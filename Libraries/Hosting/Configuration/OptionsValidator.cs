@@ -1,13 +1,11 @@
 using System.Buffers;
 using System.Net;
 using System.Net.Security;
-using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Logins;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Pages.Administration;
-using Bayou.Gateway.Tls;
-using Bayou.Gateway.WebSockets;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;

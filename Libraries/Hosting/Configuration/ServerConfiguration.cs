@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Text;
-using Bayou.Gateway;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.CommandLine;
 using Bayou.Hosting.Configuration.Schema;

@@ -1,5 +1,5 @@
 using System.Net;
-using Bayou.Gateway;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Logging;
 

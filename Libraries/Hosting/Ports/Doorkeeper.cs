@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using Bayou.Gateway;
-using Bayou.Gateway.Listeners;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Links;
 using Microsoft.Extensions.Logging;
 

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Links;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;

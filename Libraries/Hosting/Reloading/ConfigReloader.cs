@@ -1,5 +1,7 @@
 using System.Globalization;
 using Bayou.Gateway;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Logging;
 using Microsoft.Extensions.Logging;

@@ -1,4 +1,4 @@
-using Bayou.Gateway;
+using Bayou.Gateway.Logins;
 using Bayou.Grains;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Membership;
@@ -112,7 +112,7 @@ internal static class SiloContainer
         SiloSockets.Replace<IConnectionFactory>(silo.Services, server.GetRequiredService<SiloSockets>());
         if (options.Gateway.Cluster?.Tls is not null)
         {
-            silo.UseRouteTls(server.GetRequiredService<CurrentSettings>());
+            silo.UseRouteTls(server.GetRequiredService<ReloadableSettings>());
         }
 
         silo.Configure<SiloOptions>(named => named.SiloName = options.Peers!.NodeId);

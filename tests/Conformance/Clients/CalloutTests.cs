@@ -1,10 +1,7 @@
 using System.Buffers.Text;
 using System.Text.Json;
 using Bayou.Gateway;
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Logins;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Microsoft.Extensions.DependencyInjection;
 using NATS.NKeys;

@@ -1,5 +1,5 @@
 using Bayou.Conformance.Streaming;
-using Bayou.Gateway;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Xunit;
 

@@ -1,6 +1,4 @@
-using Bayou.Gateway;
-using Bayou.Gateway.Operators;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using NATS.NKeys;
 using Xunit;

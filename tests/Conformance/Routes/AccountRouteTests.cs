@@ -1,6 +1,4 @@
-using Bayou.Gateway;
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Settings;
 using Xunit;
 
 namespace Bayou.Conformance.Routes;

@@ -1,5 +1,6 @@
 using Bayou.Conformance.Clients;
 using Bayou.Gateway;
+using Bayou.Gateway.Settings;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 

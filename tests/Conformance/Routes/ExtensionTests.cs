@@ -1,10 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Threading.Channels;
-using Bayou.Gateway;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Microsoft.Extensions.DependencyInjection;
@@ -108,6 +108,6 @@ public sealed class ExtensionTests
     {
         public void OnMessage(in PublishedMessage message) => publisher.Publish(message.ReplyTo, default, message.Payload);
 
-        public void OnReadCompleted(Connection connection) => publisher.Flush();
+        public void OnReadCompleted(IPublisher connection) => publisher.Flush();
     }
 }

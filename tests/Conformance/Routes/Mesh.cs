@@ -1,5 +1,4 @@
-using Bayou.Gateway;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Settings;
 
 namespace Bayou.Conformance.Routes;
 

@@ -1,6 +1,5 @@
 using System.Text;
-using Bayou.Gateway;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;

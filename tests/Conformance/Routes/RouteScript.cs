@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Bayou.Gateway;
+using Bayou.Gateway.Settings;
 
 namespace Bayou.Conformance.Routes;
 

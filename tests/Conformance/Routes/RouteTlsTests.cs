@@ -1,8 +1,6 @@
 using System.Security.Authentication;
 using System.Text;
-using Bayou.Gateway;
-using Bayou.Gateway.Routes;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Bayou.Gateway;
+using Bayou.Gateway.Settings;
 using Xunit;
 
 namespace Bayou.Conformance.Routes;

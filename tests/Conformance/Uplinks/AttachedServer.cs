@@ -1,6 +1,6 @@
 using Bayou.Conformance.Streaming;
 using Bayou.Conformance.Uplinks;
-using Bayou.Gateway;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Xunit;
 

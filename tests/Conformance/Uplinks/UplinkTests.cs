@@ -1,7 +1,5 @@
 using System.Net.Sockets;
-using Bayou.Gateway;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan;

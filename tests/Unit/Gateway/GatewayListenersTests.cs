@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using Bayou.Gateway;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Listeners;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
+using Bayou.Gateway.Transports.Sockets;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Options;
@@ -24,7 +24,7 @@ public sealed class GatewayListenersTests
         var configured = ConfiguredEndpoints.Of(new GatewayOptions { Port = 0 });
         var sockets = new SocketTransportFactory(Options.Create(new SocketTransportOptions()), NullLoggerFactory.Instance);
         var listeners = new GatewayListeners(
-            configured, sockets, new ConnectionLimiter(2), TimeProvider.System, NullLogger<ThrottledListener>.Instance, new ConnectionRegistry(0));
+            configured, sockets, new ConnectionLimiter(2), TimeProvider.System, NullLogger<ThrottledListener>.Instance, new RefusalCounts());
         await using var listener = await listeners.BindAsync(configured.Client, Cancellation);
         var endpoint = Assert.IsType<IPEndPoint>(listener.EndPoint);
         Assert.Equal(IPAddress.Any, endpoint.Address);

@@ -1,5 +1,5 @@
-using Bayou.Gateway;
-using Bayou.Gateway.Listeners;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Sockets;
 using Xunit;
 
 namespace Bayou.Unit.Gateway;

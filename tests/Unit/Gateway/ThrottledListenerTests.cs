@@ -1,6 +1,6 @@
 using System.Net;
-using Bayou.Gateway;
-using Bayou.Gateway.Listeners;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;

@@ -1,4 +1,4 @@
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration;
 using Xunit;
 using static Bayou.Unit.Silo.Loading;

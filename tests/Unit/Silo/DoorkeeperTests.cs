@@ -1,8 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
-using Bayou.Gateway;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Ports;
 using Bayou.Links;
@@ -97,7 +98,7 @@ public sealed class DoorkeeperTests : IAsyncDisposable
     }
 
     private static Doorkeeper NewDoorkeeper(string? user) => new(
-        new CurrentSettings(new GatewayOptions { MaxSockets = Places, Cluster = new ClusterOptions { User = user } }),
+        new ReloadableSettings(new GatewayOptions { MaxSockets = Places, Cluster = new ClusterOptions { User = user } }),
         new FakeTimeProvider(), NullLogger<Doorkeeper>.Instance);
 
     /// <summary>Reads what has come first, since closing a socket with unread bytes could discard the answer.</summary>

@@ -1,4 +1,4 @@
-using Bayou.Gateway;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting;
 using Xunit;
 

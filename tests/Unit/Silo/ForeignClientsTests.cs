@@ -1,6 +1,7 @@
-using Bayou.Gateway;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Clustering;
 using Bayou.Unit.Gateway.Routes;
@@ -31,10 +32,10 @@ public sealed class ForeignClientsTests : IDisposable
         var cluster = new ClusterOptions { Name = "east" };
         var options = new GatewayOptions { Cluster = cluster };
         _mesh = new RouteMesh(
-            new CurrentSettings(options),
+            new ReloadableSettings(options),
             cluster,
             new ServerIdentity("me", Moment.Now(_time)),
-            new AdvertisedAddresses(new CurrentSettings(options), static () => 4222, static () => 6222),
+            new AdvertisedAddresses(new ReloadableSettings(options), static () => 4222, static () => 6222),
             interest,
             new ClientUrls(static () => []),
             extension: null,

@@ -1,4 +1,3 @@
-using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration;
 using CsCheck;

@@ -1,4 +1,4 @@
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration;
 using Bayou.TestKit;
 using NATS.NKeys;

@@ -1,13 +1,13 @@
 using System.Diagnostics.Metrics;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Clients;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Monitoring;
 using Bayou.Grains.Replicas;

@@ -1,4 +1,4 @@
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Configuration.Language;
 using Bayou.Hosting.Configuration.Schema;

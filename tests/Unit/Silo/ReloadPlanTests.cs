@@ -1,5 +1,5 @@
 using System.Reflection;
-using Bayou.Gateway;
+using Bayou.Gateway.Logins;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Reloading;
 using Xunit;

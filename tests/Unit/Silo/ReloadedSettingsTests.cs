@@ -11,8 +11,8 @@ public sealed partial class ReloadedSettingsTests
     /// <summary>Classes that take options as an argument, and are given the current ones each time. Any other gets those of the start.</summary>
     private static readonly string[] GivenCurrentOptions =
     [
-        "AccountCache", "AdministratorCredentials", "Authenticator", "CalloutUsers", "ClientOperationParser", "GatewayReload", "GatewaySettings",
-        "LivenessTimer", "OperatorAccounts", "OperatorRules", "RouteSession", "TlsGreeting", "WebSocketOptions",
+        "AccountCache", "AccountTable", "AdministratorCredentials", "Authenticator", "CalloutUsers", "ClientOperationParser", "GatewayReload",
+        "GatewaySettings", "LivenessTimer", "OperatorAccounts", "OperatorRules", "RouteSession", "TlsGreeting", "WebSocketOptions",
     ];
 
     private static readonly string[] Reloaded = [.. ((IOptionNames)RootSchema.Root).All.SelectMany(static option => option.ReloadedProperties)

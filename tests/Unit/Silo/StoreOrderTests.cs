@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Clustering;
 using Xunit;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Reloading;
 using Bayou.TestKit;
 using Xunit;

@@ -1,4 +1,4 @@
-using Bayou.Gateway;
+using Bayou.Gateway.Settings;
 using Xunit;
 
 namespace Bayou.Unit.Tidy;

@@ -8,7 +8,7 @@ namespace Bayou.Unit.Tidy;
 /// </summary>
 public sealed class FolderTests
 {
-    public static TheoryData<string> Projects => [.. ProjectTests.Names.Where(static project => project != "Gateway" && FoldersOf(project).Count > 1)];
+    public static TheoryData<string> Projects => [.. ProjectTests.Names.Where(static project => FoldersOf(project).Count > 1)];
 
     [Theory]
     [MemberData(nameof(Projects))]

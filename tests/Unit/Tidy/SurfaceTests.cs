@@ -16,7 +16,7 @@ public sealed class SurfaceTests
         "SubjectPredicate", "SubjectRouter", "SubscriberWatches", "Subscription", "TracedStore",
 
         // The sender of a message.
-        "ClientConnection", "ConnectOptions", "Connection", "ConnectionPermissions", "ConnectionReader", "IOpenRequests", "RequestInfo",
+        "ClientConnection", "ClientDetails", "Connection", "ConnectionKind", "IOpenRequests", "IPublishRights", "IPublisher", "IReadControl", "RequestInfo",
 
         // Accounts and users.
         "Account", "AccountOptions", "AccountTable", "GatewayUser", "Secret", "StorageLimits", "UserPermissions",

@@ -1,5 +1,5 @@
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration.Language;
 using NATS.NKeys;
 

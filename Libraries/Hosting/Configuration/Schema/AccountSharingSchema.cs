@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;

@@ -1,6 +1,4 @@
-using Bayou.Gateway;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;
@@ -96,7 +94,7 @@ internal static class ClusterSchema
     private static ServerOptions SetAdvertise(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         var text = (string)value;
-        if (text.Length > 0 && !Gateway.HostPort.TryParse(text, defaultPort: 1, out _))
+        if (text.Length > 0 && !Gateway.Settings.HostPort.TryParse(text, defaultPort: 1, out _))
         {
             reader.Refuse(entry, "an address \"host:port\" that other servers can connect to");
         }

@@ -1,6 +1,6 @@
 using System.Buffers;
 using System.Globalization;
-using Bayou.Gateway;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration.Language;
 using Bayou.Records.Encryption;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;

@@ -1,5 +1,4 @@
-using Bayou.Gateway;
-using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.Language;
 using Bayou.Hosting.Logging;

@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
-using Bayou.Gateway.Operators;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;

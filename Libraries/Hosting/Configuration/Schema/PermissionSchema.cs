@@ -1,6 +1,6 @@
 using System.Text;
-using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;

@@ -1,4 +1,4 @@
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Logins.Operators;
 using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;

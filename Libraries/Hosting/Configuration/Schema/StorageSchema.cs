@@ -1,4 +1,4 @@
-using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;

@@ -1,5 +1,4 @@
-using Bayou.Gateway.Routes;
-using Bayou.Gateway.Uplinks;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;

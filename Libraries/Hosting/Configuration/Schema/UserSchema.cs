@@ -1,4 +1,5 @@
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;

@@ -1,4 +1,4 @@
-using Bayou.Gateway.WebSockets;
+using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration.Language;
 
 namespace Bayou.Hosting.Configuration.Schema;

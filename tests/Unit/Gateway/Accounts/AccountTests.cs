@@ -1,8 +1,8 @@
 using System.Text;
-using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Unit.Gateway.Connections;
 using Bayou.Unit.Gateway.Routes;
 using Xunit;
@@ -48,7 +48,7 @@ public sealed class AccountTests : IDisposable
         var accounts = new AccountTable(new SubjectRouter()) { HasRemoteClients = hasRemoteClients };
         var served = new List<string>();
         accounts.Serve(account => served.Add(account.Name), account => served.Remove(account.Name));
-        accounts.Apply(GatewaySettings.Of(new GatewayOptions { Accounts = [new AccountOptions { Name = "NORTH" }] }));
+        accounts.Apply(new GatewayOptions { Accounts = [new AccountOptions { Name = "NORTH" }] });
         Assert.Equal(expected, string.Join(' ', served));
     }
 
@@ -97,14 +97,14 @@ public sealed class AccountTests : IDisposable
     public void MessageOfJetStreamFromAnotherAccount_KeepsItsReplySubject()
     {
         const string Api = "$JS.API.CONSUMER.MSG.NEXT.*.*";
-        _accounts.Apply(GatewaySettings.Of(new GatewayOptions
+        _accounts.Apply(new GatewayOptions
         {
             Accounts =
             [
                 new AccountOptions { Name = "EAST", Exports = [new ExportOptions { Subject = Api, IsService = true }] },
                 new AccountOptions { Name = "WEST", Imports = [new ImportOptions { Account = "EAST", Subject = Api, IsService = true }] },
             ],
-        }));
+        });
         var west = _accounts.Find("WEST")!;
         Assert.True(west.HasImported("$JS.API.CONSUMER.MSG.NEXT.S.c"u8));
         Assert.False(west.HasImported("$JS.API.CONSUMER.INFO.S.c"u8));
@@ -116,7 +116,7 @@ public sealed class AccountTests : IDisposable
         Publish(_east, replyTo, "$JS.ACK.S.c.1.1.1.1.0");
         Assert.Equal("MSG inbox 1 $JS.ACK.S.c.1.1.1.1.0 0\r\n\r\n", _west.Transport.Written);
 
-        _accounts.Apply(GatewaySettings.Of(new GatewayOptions()));
+        _accounts.Apply(new GatewayOptions());
         Assert.False(west.HasImported("$JS.API.CONSUMER.MSG.NEXT.S.c"u8));
     }
 

@@ -1,4 +1,6 @@
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Accounts;

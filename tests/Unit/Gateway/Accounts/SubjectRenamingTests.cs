@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Routing;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Accounts;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Text;
-using Bayou.Gateway;
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Gateway.Settings;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Administration;
@@ -88,12 +88,12 @@ public sealed class AdministrationAccessTests
     [InlineData("127.0.0.1", false, Dashboard, null)]
     public void Dashboard_ServesOtherMachines_OnlyWithRemoteAdministration(string remote, bool isAllowed, string? origin, int? status)
     {
-        var access = new AdministrationAccess(new CurrentSettings(ByUser with { AllowRemoteAdministration = isAllowed }));
+        var access = new AdministrationAccess(new ReloadableSettings(ByUser with { AllowRemoteAdministration = isAllowed }));
         Assert.Equal(status, access.Refuse(IPAddress.Parse(remote), origin, Basic("admin:secret"), Dashboard)?.StatusCode);
     }
 
     private static AdministrationRefusal? Refuse(GatewayOptions options, string? remote, string? origin = null, string? authorization = null) =>
-        new AdministrationAccess(new CurrentSettings(options)).Refuse(remote is null ? null : IPAddress.Parse(remote), origin, authorization);
+        new AdministrationAccess(new ReloadableSettings(options)).Refuse(remote is null ? null : IPAddress.Parse(remote), origin, authorization);
 
     private static string Basic(string login) => "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes(login));
 }

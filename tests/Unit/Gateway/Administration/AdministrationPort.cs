@@ -1,8 +1,9 @@
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using Bayou.Gateway;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Builder;
@@ -85,7 +86,7 @@ internal sealed class AdministrationPort
             .AddSingleton(new ServerIdentity("test", default))
             .AddSingleton(new StreamingOptions())
             .AddSingleton(TimeProvider.System)
-            .AddSingleton(new CurrentSettings(new GatewayOptions()));
+            .AddSingleton<CurrentSettings>(new ReloadableSettings(new GatewayOptions()));
         return (Partition is null ? services : services.AddSingleton(Partition)).BuildServiceProvider();
     }
 

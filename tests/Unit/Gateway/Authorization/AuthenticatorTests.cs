@@ -1,7 +1,6 @@
-using Bayou.Gateway;
-using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Xunit;
 

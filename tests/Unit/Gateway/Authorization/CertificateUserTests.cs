@@ -1,10 +1,9 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Bayou.Gateway;
-using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Tls;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Authorization;

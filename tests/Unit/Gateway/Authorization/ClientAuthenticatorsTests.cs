@@ -1,10 +1,6 @@
-using Bayou.Gateway;
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Tls;
-using Bayou.Gateway.WebSockets;
+using Bayou.Gateway.Settings;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Authorization;

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Routing;
+using Bayou.Gateway.Permissions;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

@@ -1,5 +1,6 @@
 using System.Text;
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Permissions;
+using Bayou.Gateway.Settings;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Authorization;

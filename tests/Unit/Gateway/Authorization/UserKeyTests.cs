@@ -1,4 +1,4 @@
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Logins.Operators;
 using Bayou.TestKit;
 using NATS.NKeys;
 using Xunit;

@@ -1,13 +1,11 @@
 using System.Text;
-using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Callouts;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Logins;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.SystemServices.Callouts;
 using Bayou.TestKit;
 using Bayou.Unit.Gateway.Connections;
 using Microsoft.Extensions.Time.Testing;
@@ -33,7 +31,7 @@ public sealed class CalloutClientTests : IDisposable
     public CalloutClientTests()
     {
         // So long that no test gets there before a busy machine has written a question.
-        var settings = new CurrentSettings(new GatewayOptions { AuthTimeout = TimeSpan.FromHours(1) });
+        var settings = new ReloadableSettings(new GatewayOptions { AuthTimeout = TimeSpan.FromHours(1) });
         _accounts = new AccountTable(new SubjectRouter(), _time);
         _identity = new ServerIdentity("me", Moment.Now(_time), KeyPair.CreatePair(PrefixByte.Server));
         var addresses = new AdvertisedAddresses(settings, static () => 1, static () => 0);
@@ -187,7 +185,7 @@ public sealed class CalloutClientTests : IDisposable
             publisher.Flush();
         }
 
-        public void OnReadCompleted(Connection publisher)
+        public void OnReadCompleted(IPublisher publisher)
         {
             // Each is answered.
         }

@@ -1,10 +1,8 @@
 using System.Net;
-using Bayou.Gateway;
-using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Logins;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Callouts;

@@ -1,6 +1,6 @@
 using System.Reflection;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
@@ -251,7 +251,7 @@ public sealed class ChannelPublisherTests
             GoOn.Wait(Timeout);
         }
 
-        public void OnReadCompleted(Connection publisher)
+        public void OnReadCompleted(IPublisher publisher)
         {
         }
     }

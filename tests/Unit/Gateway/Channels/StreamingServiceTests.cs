@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan;
 using Bayou.Gateway.Stan.Wire;
@@ -239,7 +240,7 @@ public sealed class StreamingServiceTests : IDisposable
             }
         }
 
-        public void OnReadCompleted(Bayou.Gateway.Connections.Connection publisher)
+        public void OnReadCompleted(IPublisher publisher)
         {
         }
 

@@ -1,4 +1,4 @@
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Clients;
 using Bayou.Gateway.Routing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

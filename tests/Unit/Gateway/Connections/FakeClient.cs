@@ -1,10 +1,11 @@
 using System.Text;
-using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Clients;
+using Bayou.Gateway.Permissions;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Bayou.Unit.Gateway.Connections;

@@ -1,8 +1,8 @@
 using System.IO.Pipelines;
 using System.Net;
 using System.Text;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Transports;
 
 namespace Bayou.Unit.Gateway.Connections;
 

@@ -1,7 +1,6 @@
-using Bayou.Gateway;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Unit.Gateway.Routes;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Text;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Routing;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Connections;

@@ -1,6 +1,6 @@
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Transports;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Routing;
 using Xunit;
 

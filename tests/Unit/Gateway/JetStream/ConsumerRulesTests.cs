@@ -1,6 +1,6 @@
-using Bayou.Gateway;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Rules;
+using Bayou.Gateway.Settings;
 using Xunit;
 using static Bayou.Unit.Gateway.JetStream.Configurations;
 

@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Consumers;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;

@@ -1,5 +1,5 @@
-using Bayou.Gateway;
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Streams;
 using Xunit;
 

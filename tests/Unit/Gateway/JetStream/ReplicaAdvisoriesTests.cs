@@ -1,7 +1,7 @@
-using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Unit.Gateway.Connections;
 using Microsoft.Extensions.Logging.Abstractions;

@@ -1,9 +1,9 @@
 using System.Reflection;
 using System.Threading.Channels;
-using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;

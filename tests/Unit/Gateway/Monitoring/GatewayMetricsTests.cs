@@ -1,9 +1,9 @@
-using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Monitoring;
+using Bayou.Gateway.Clients;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Unit.Gateway.Connections;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

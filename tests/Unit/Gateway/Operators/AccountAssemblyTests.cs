@@ -1,5 +1,6 @@
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using NATS.NKeys;
 using Xunit;

@@ -1,7 +1,8 @@
-using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.SystemServices.Claims;
 using Bayou.TestKit;
 using Microsoft.Extensions.Time.Testing;
 using NATS.NKeys;

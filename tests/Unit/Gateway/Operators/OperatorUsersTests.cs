@@ -1,10 +1,10 @@
 using System.Buffers.Text;
 using System.Net;
 using System.Text;
-using Bayou.Gateway.Authorization;
 using Bayou.Gateway.Logins;
-using Bayou.Gateway.Operators;
+using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using NATS.NKeys;
 using Xunit;

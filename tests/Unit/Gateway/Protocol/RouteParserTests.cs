@@ -1,6 +1,5 @@
 using System.Text;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Routes;
 using Bayou.Gateway.Routing;
 using CsCheck;
 using Xunit;

@@ -1,6 +1,5 @@
 using System.Text;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Routing;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Protocol;

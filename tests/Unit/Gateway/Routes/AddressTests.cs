@@ -1,5 +1,5 @@
-using Bayou.Gateway;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers;
+using Bayou.Gateway.Settings;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Routes;

@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
-using Bayou.Gateway;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
 using Bayou.Unit.Gateway.Connections;
 using Microsoft.Extensions.Time.Testing;
 

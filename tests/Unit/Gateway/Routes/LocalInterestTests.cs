@@ -1,6 +1,4 @@
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Routes;
 using Bayou.Gateway.Routing;
 using Bayou.Unit.Gateway.Connections;
 using Xunit;
@@ -157,7 +155,7 @@ public sealed class LocalInterestTests : IDisposable
         {
         }
 
-        public void OnReadCompleted(Connection publisher)
+        public void OnReadCompleted(IPublisher publisher)
         {
         }
     }

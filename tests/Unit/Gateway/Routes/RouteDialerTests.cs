@@ -1,6 +1,7 @@
 using System.Net;
 using Bayou.Gateway;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Settings;
 using Bayou.TestKit;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,10 +1,10 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Bayou.Gateway;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Routes;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -379,10 +379,10 @@ public sealed class RouteMeshTests
         cluster ??= new ClusterOptions { Name = "east" };
         var options = new GatewayOptions { Cluster = cluster, ServerName = "me" };
         var mesh = new RouteMesh(
-            new CurrentSettings(options),
+            new ReloadableSettings(options),
             cluster,
             new ServerIdentity("me", Moment.Now(_time)),
-            new AdvertisedAddresses(new CurrentSettings(options), static () => 4222, static () => 6222),
+            new AdvertisedAddresses(new ReloadableSettings(options), static () => 4222, static () => 6222),
             _interest,
             _urls,
             _extension,
@@ -409,7 +409,7 @@ public sealed class RouteMeshTests
     {
         public void OnMessage(in PublishedMessage message) => throw new NotSupportedException("Nothing is published here.");
 
-        public void OnReadCompleted(Connection publisher) => throw new NotSupportedException("Nothing is read here.");
+        public void OnReadCompleted(IPublisher publisher) => throw new NotSupportedException("Nothing is read here.");
     }
 
     private sealed class RecordingExtension : IRouteInfoExtension

@@ -1,5 +1,5 @@
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Routes;
 using Bayou.Gateway.Routing;
 using Xunit;
 

@@ -1,5 +1,6 @@
-using Bayou.Gateway.Authorization;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Unit.Gateway.Connections;
 using Bayou.Unit.Gateway.Routes;
 using Xunit;

@@ -1,8 +1,7 @@
 using System.Text;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Unit.Gateway.Connections;
 using Xunit;
 
@@ -132,6 +131,6 @@ public sealed class MessageDispatcherTests
         public void OnMessage(in PublishedMessage message) =>
             Messages.Add($"{Encoding.ASCII.GetString(message.Subject)} {Encoding.ASCII.GetString(message.Payload)}");
 
-        public void OnReadCompleted(Connection publisher) => throw new InvalidOperationException("The server itself has no reads.");
+        public void OnReadCompleted(IPublisher publisher) => throw new InvalidOperationException("The server itself has no reads.");
     }
 }

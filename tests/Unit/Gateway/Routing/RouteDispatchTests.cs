@@ -1,7 +1,7 @@
 using System.Text;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Connections;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Unit.Gateway.Connections;
 using Bayou.Unit.Gateway.Routes;
 using Xunit;
@@ -297,7 +297,7 @@ public sealed class RouteDispatchTests : IDisposable
 
         public void OnMessage(in PublishedMessage message) => Count++;
 
-        public void OnReadCompleted(Connection publisher)
+        public void OnReadCompleted(IPublisher publisher)
         {
         }
     }

@@ -1,5 +1,4 @@
 using System.Text;
-using Bayou.Gateway.Connections;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Unit.Gateway.Connections;
@@ -170,7 +169,7 @@ public sealed class SubjectTreeTests
     {
         public void OnMessage(in PublishedMessage message) => throw new NotSupportedException("Nothing is published.");
 
-        public void OnReadCompleted(Connection publisher) => throw new NotSupportedException("Nothing is published.");
+        public void OnReadCompleted(IPublisher publisher) => throw new NotSupportedException("Nothing is published.");
     }
 
     private sealed class Listener : IInternalSubscriber
@@ -179,7 +178,7 @@ public sealed class SubjectTreeTests
         {
         }
 
-        public void OnReadCompleted(Connection publisher)
+        public void OnReadCompleted(IPublisher publisher)
         {
         }
     }

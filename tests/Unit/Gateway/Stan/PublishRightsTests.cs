@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Gateway.Routing;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Stan;
 using Xunit;
 

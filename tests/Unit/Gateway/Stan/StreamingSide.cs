@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Text;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Gateways;

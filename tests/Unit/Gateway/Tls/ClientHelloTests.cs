@@ -3,7 +3,8 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.TestKit;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using System.Formats.Asn1;
 using System.Security.Cryptography.X509Certificates;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Transports.Tls;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Tls;

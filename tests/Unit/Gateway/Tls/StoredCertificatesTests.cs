@@ -1,5 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.TestKit;
 using Xunit;
 

@@ -2,7 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Bayou.Gateway.Tls;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Tls;
 using Bayou.TestKit;
 using Xunit;
 

@@ -1,13 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
-using Bayou.Gateway;
 using Bayou.Gateway.Accounts;
-using Bayou.Gateway.Authorization;
-using Bayou.Gateway.Callouts;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers;
+using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Routing;
-using Bayou.Gateway.Uplinks;
+using Bayou.Gateway.Settings;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -84,16 +82,13 @@ public sealed class UplinkClientTests : IDisposable
     {
         var uplink = new UplinkOptions { Urls = [new RouteUrl("127.0.0.1", ((IPEndPoint)_first.LocalEndpoint).Port)] };
         var options = new GatewayOptions { Uplink = uplink };
-        var settings = new CurrentSettings(options);
+        var settings = new ReloadableSettings(options);
         var identity = new ServerIdentity("me", Moment.Now(_time));
-        var registry = new ConnectionRegistry(1);
         var addresses = new AdvertisedAddresses(settings, static () => 0, static () => 0);
-        var description = new ServerDescription(settings, identity, addresses, registry, new ClientUrls(static () => []), mesh: null);
+        var traces = new TraceReporter(settings, identity, addresses, cluster: null, _time);
         var link = new Uplink();
         var accounts = new AccountTable(new SubjectRouter(interest: null, link));
-        var callouts = new CalloutClient(accounts, new CalloutMessages(accounts, identity, addresses, settings, _time), _passwords, settings, _time);
-        var services = new ConnectionServices(
-            settings, accounts, registry, _passwords, callouts, description, _time, NullLogger<ClientConnection>.Instance);
+        var services = new PeerServices(new ConnectionServices(settings, new ConnectionLedger(), traces, _time, NullLogger.Instance), accounts);
         return new UplinkClient(uplink, link, new UplinkConnector(uplink, "me", _time), services);
     }
 }

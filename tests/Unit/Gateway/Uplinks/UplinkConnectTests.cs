@@ -1,6 +1,6 @@
 using System.Text;
-using Bayou.Gateway.Routes;
-using Bayou.Gateway.Uplinks;
+using Bayou.Gateway.Peers.Uplinks;
+using Bayou.Gateway.Settings;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Uplinks;

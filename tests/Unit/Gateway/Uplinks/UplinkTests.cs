@@ -1,9 +1,8 @@
 using System.Text;
-using Bayou.Gateway;
-using Bayou.Gateway.Connections;
-using Bayou.Gateway.Routes;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
-using Bayou.Gateway.Uplinks;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
 using Bayou.Unit.Gateway.Connections;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -203,6 +202,6 @@ public sealed class UplinkTests : IAsyncDisposable
 
         public void OnMessage(in PublishedMessage message) => Subjects.Add(Encoding.ASCII.GetString(message.Subject));
 
-        public void OnReadCompleted(Connection publisher) => ReadCount++;
+        public void OnReadCompleted(IPublisher publisher) => ReadCount++;
     }
 }

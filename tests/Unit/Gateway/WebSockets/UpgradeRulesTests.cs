@@ -1,4 +1,5 @@
-using Bayou.Gateway.WebSockets;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.WebSockets;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.WebSockets;

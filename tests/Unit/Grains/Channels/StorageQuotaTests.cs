@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;

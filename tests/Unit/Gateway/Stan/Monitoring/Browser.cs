@@ -1,6 +1,6 @@
 using System.Text;
-using Bayou.Gateway;
 using Bayou.Gateway.Pages.Streaming;
+using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
 using Microsoft.AspNetCore.Http;

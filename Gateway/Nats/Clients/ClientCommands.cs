@@ -1,0 +1,235 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+
+namespace Bayou.Gateway.Clients;
+
+/// <summary>Handlers for the operations of one client.</summary>
+internal readonly struct ClientCommands(ClientSession session) : IClientCommandHandler
+{
+    private ClientConnection Connection => session.Connection;
+
+    public bool IsConnectRequired => !session.IsAuthenticated;
+
+    public void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments)
+    {
+        // Only the tracing handler looks at control lines.
+    }
+
+    public ProtocolError OnConnect(ReadOnlySpan<byte> json)
+    {
+        var options = Connection.Options;
+        if (!ConnectReader.TryRead(json, ref options))
+        {
+            return ProtocolError.BadArguments;
+        }
+
+        options = (Connection.Cookies is { } cookies ? options.Or(cookies) : options) with { Headers = options.Headers && session.TakesHeaders };
+        Connection.Options = options;
+        session.Reader.NoteChange();
+        var refusal = session.Authenticate(options);
+        if (refusal != ProtocolError.None)
+        {
+            return refusal;
+        }
+
+        if (options.Protocol is not (0 or 1))
+        {
+            return ProtocolError.InvalidClientProtocol;
+        }
+
+        if (options is { NoResponders: true, Headers: false })
+        {
+            return ProtocolError.NoRespondersRequiresHeaders;
+        }
+
+        AcknowledgeIfVerbose();
+        return ProtocolError.None;
+    }
+
+    /// <summary>INFO from a client has no meaning: a JSON object is ignored, anything else is an error.</summary>
+    public ProtocolError OnInfo(ReadOnlySpan<byte> json)
+    {
+        var ignored = new ConnectOptions();
+        return ConnectReader.TryRead(json, ref ignored) ? ProtocolError.None : ProtocolError.BadArguments;
+    }
+
+    public ProtocolError OnPing()
+    {
+        Send(ServerWriter.Pong);
+        if (!Connection.TakesInfo && Connection.Options.Protocol > 0)
+        {
+            session.BeginUpdates();
+        }
+
+        return ProtocolError.None;
+    }
+
+    public ProtocolError OnPong()
+    {
+        session.OnPong();
+        return ProtocolError.None;
+    }
+
+    public ProtocolError OnSubscribe(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, ReadOnlySpan<byte> sid)
+    {
+        session.Reader.NoteChange();
+        lock (session.RightsGate)
+        {
+            return Subscribe(subject, queueGroup, sid);
+        }
+    }
+
+    public ProtocolError OnUnsubscribe(ReadOnlySpan<byte> sid, int maxDeliveries)
+    {
+        session.Reader.NoteChange();
+        if (Connection.Subscriptions.Find(sid) is { } subscription && Connection.Outbound.EndSubscription(subscription, maxDeliveries))
+        {
+            Connection.Subscriptions.Remove(subscription);
+        }
+
+        AcknowledgeIfVerbose();
+        return ProtocolError.None;
+    }
+
+    public ProtocolError OnPublish(in PublishCommand command)
+    {
+        var options = Connection.Options;
+        if (!command.HeaderSizeDigits.IsEmpty && !options.Headers)
+        {
+            return ProtocolError.BadArguments;
+        }
+
+        session.Reader.CountMessage(command.Headers.Length + command.Payload.Length);
+        if (options.Pedantic && !SubjectRules.IsValidLiteral(command.Subject))
+        {
+            Send(ProtocolErrors.Line(ProtocolError.InvalidPublishSubject));
+        }
+
+        if (RefusePublish(command))
+        {
+            ReportRefusal(command);
+            return ProtocolError.None;
+        }
+
+        AcknowledgeIfVerbose();
+        var outcome = command.Headers.IsEmpty ? Connection.Dispatcher.Dispatch(MessageOf(command)) : DispatchWithHeaders(command);
+        if (outcome.ReceiverCount == 0 && options.NoResponders && !command.ReplyTo.IsEmpty)
+        {
+            session.SendNoResponders(command.Subject, command.ReplyTo);
+        }
+
+        return session.Reader.Watch(outcome.MostPending);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private PublishedMessage MessageOf(in PublishCommand command) => new()
+    {
+        Publisher = Connection,
+        Subject = command.Subject,
+        ReplyTo = command.ReplyTo,
+        Headers = command.Headers,
+        Payload = command.Payload,
+        HeaderSizeDigits = command.HeaderSizeDigits,
+        TotalSizeDigits = command.TotalSizeDigits,
+    };
+
+    /// <summary>Dispatches a message whose headers may ask for a span or a trace. Not inlined, so that plain publishes need not clear its locals.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private PublishOutcome DispatchWithHeaders(in PublishCommand command)
+    {
+        var message = MessageOf(command);
+        var trace = PathTracing.Begin(Connection, Connection.Account, message.Headers, session.Services.Time);
+        if (trace is not null && !MayReport(trace))
+        {
+            session.RefusePublish(Encoding.UTF8.GetBytes(trace.Destination!));
+            return new PublishOutcome(ReceiverCount: 1, MostPending: null);
+        }
+
+        trace?.OnArrived(Connection, message.Subject, error: null);
+        var span = MessageTracing.Start(message.Subject, message.Headers);
+        var outcome = trace is null ? Connection.Dispatcher.Dispatch(message) : Connection.Dispatcher.DispatchTraced(message, trace);
+        MessageTracing.End(span, outcome.ReceiverCount);
+        if (trace is not null)
+        {
+            session.Services.Traces.Report(trace, message, Connection.Dispatcher);
+        }
+
+        return outcome;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void ReportRefusal(in PublishCommand command)
+    {
+        var message = MessageOf(command);
+        if (PathTracing.Begin(Connection, Connection.Account, message.Headers, session.Services.Time) is { } trace && MayReport(trace))
+        {
+            trace.OnArrived(Connection, message.Subject, $"Permissions Violation for Publish to {GoQuote.Quote(message.Subject)}");
+            session.Services.Traces.Report(trace, message, Connection.Dispatcher);
+        }
+    }
+
+    /// <summary>Whether the client may have events published at a trace's destination: it is the account's own, or the client could publish there.</summary>
+    private bool MayReport(MessageTrace trace) => trace.Destination is null || trace.Destination == Connection.Account.Options?.Trace?.Destination
+        || (Encoding.UTF8.GetBytes(trace.Destination) is var subject && !SubjectRules.IsReservedForServers(subject)
+            && Connection.Permissions?.AllowPublish(subject) != false);
+
+    private ProtocolError Subscribe(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, ReadOnlySpan<byte> sid)
+    {
+        var refusal = session.CheckSubscribe(subject, queueGroup, sid);
+        if (refusal != ProtocolError.None)
+        {
+            if (refusal == ProtocolError.SubscriptionViolation)
+            {
+                session.RefuseSubscribe(subject, queueGroup, sid);
+            }
+            else
+            {
+                Send(refusal == ProtocolError.TooManyTokens ? ProtocolErrors.TooManyTokensLine(subject) : ProtocolErrors.Line(refusal));
+            }
+
+            return ProtocolError.None;
+        }
+
+        var subscription = new ClientSubscription(
+            Connection, subject.ToArray(), queueGroup.IsEmpty ? null : queueGroup.ToArray(), sid.ToArray());
+        Connection.Subscriptions.TryAdd(subscription);
+        AcknowledgeIfVerbose();
+        return ProtocolError.None;
+    }
+
+    /// <summary>Refuses the message, and returns true, if the client may not publish to its subject or its reply subject is reserved for servers.</summary>
+    private bool RefusePublish(in PublishCommand command)
+    {
+        var isForbidden = SubjectRules.IsReservedForServers(command.Subject)
+            || (Connection.Permissions is { } permissions && !permissions.AllowPublish(command.Subject)
+                && !Connection.Account.Router.Tree.IsMapped(command.Subject));
+        if (!isForbidden && !SubjectRules.IsReservedReply(command.ReplyTo))
+        {
+            return false;
+        }
+
+        if (isForbidden)
+        {
+            session.RefusePublish(command.Subject);
+        }
+        else
+        {
+            session.RefuseReply(command.ReplyTo);
+        }
+
+        return true;
+    }
+
+    private void AcknowledgeIfVerbose()
+    {
+        if (Connection.Options.Verbose)
+        {
+            Send(ServerWriter.Ok);
+        }
+    }
+
+    private void Send(ReadOnlySpan<byte> line) => Connection.Dispatcher.Append(Connection, line);
+}

@@ -1,0 +1,302 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+using Bayou.Gateway.Permissions;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Logins;
+
+/// <summary>
+/// Authenticates a connection of any protocol, and gives it its account, limits and permissions. A client may log in again as another user, and is checked
+/// again when the users change.
+/// </summary>
+internal sealed partial class ConnectionLogin(ILoginConnection connection, LoginServices services) : IDisposable
+{
+    private Authenticator? _authenticator;
+    private LoginAttempt? _judged;
+    private bool _verdict;
+    private LoginTimer? _timer;
+
+    /// <summary>The auth callout's answer about the client; null if the server decided itself.</summary>
+    private CalloutAnswer? _answer;
+
+    public bool IsAccepted { get; private set; }
+
+    /// <summary>Whether the client's CONNECT was refused, and the log has the reason.</summary>
+    public bool IsRefused { get; private set; }
+
+    /// <summary>Authenticator of the current users.</summary>
+    private Authenticator Users => services.Settings.Now.Authenticators.For(connection.Options.IsWebSocket);
+
+    /// <summary>Held while the client's permissions change, and by callers that check a permission and act on the result.</summary>
+    public Lock Gate { get; } = new();
+
+    /// <summary>Called once, when the client is registered; from then on the client is notified of changed settings.</summary>
+    public void Begin()
+    {
+        lock (Gate)
+        {
+            IsAccepted = !Users.NeedsConnect;
+        }
+    }
+
+    /// <summary>
+    /// Checks the client's credentials. For a slow comparison or an auth callout there is no verdict yet: the caller waits, and then offers the same
+    /// credentials again.
+    /// </summary>
+    public LoginVerdict Judge(ConnectOptions options)
+    {
+        lock (Gate)
+        {
+            var authenticator = Users;
+            connection.Options = authenticator.Identify(options, connection.Transport.Certificate);
+            var attempt = Find(authenticator);
+            if (StartWait(attempt) is { } check)
+            {
+                return new(ProtocolError.Undecided, check);
+            }
+
+            attempt = attempt is null ? new RefusedAttempt(authenticator.Explain(connection.Options))
+                : attempt is RefusedAttempt || IsTrue(attempt) ? attempt
+                : Disprove(attempt);
+            var question = authenticator.FindQuestion(options, connection.Options, attempt is RefusedAttempt ? null : attempt);
+            if (question is null)
+            {
+                _answer = null;
+            }
+            else if (_answer?.Question != question)
+            {
+                return new(ProtocolError.Undecided, AskAsync(question), IsAsking: true);
+            }
+            else if (StartWait(attempt = Find(authenticator, _answer)) is { } answeredCheck)
+            {
+                return new(ProtocolError.Undecided, answeredCheck);
+            }
+
+            attempt = CheckProxy(authenticator, attempt);
+            IsAccepted = attempt is not RefusedAttempt;
+            if (attempt is RefusedAttempt refused)
+            {
+                IsRefused = true;
+                services.Refusals.Count(Refusal.Login);
+                Log(refused);
+                return new(ProtocolError.AuthorizationViolation);
+            }
+
+            var account = services.Accounts.GetOrAdd(attempt.Account);
+            if (!connection.TryJoin(account))
+            {
+                IsAccepted = false;
+                services.Refusals.Count(Refusal.MaxConnections);
+                return new(ProtocolError.MaxAccountConnectionsExceeded);
+            }
+
+            services.Accounts.Arrivals.Note(account);
+            Become(attempt, authenticator);
+            return new(ProtocolError.None);
+        }
+    }
+
+    /// <summary>
+    /// Checks an accepted client against the current users. As in nats-server, a client whose user was removed or moved to another account is closed
+    /// without an error line. The user's rules apply at once, even if comparing the password is slow. Any thread.
+    /// </summary>
+    public void JudgeAgain()
+    {
+        lock (Gate)
+        {
+            var authenticator = Users;
+            if (!IsAccepted || connection.IsClosed || ReferenceEquals(authenticator, _authenticator))
+            {
+                return;
+            }
+
+            if (authenticator.OperatorUsers is { } users && _authenticator?.OperatorUsers is { } before
+                && users.AreSameFor(connection.AccountName, before))
+            {
+                // Only another account was updated, so this client's login still holds.
+                _authenticator = authenticator;
+                return;
+            }
+
+            if (_answer is null)
+            {
+                connection.Options = authenticator.Identify(connection.Options, connection.Transport.Certificate);
+            }
+
+            var attempt = CheckProxy(authenticator, _answer is { } answer ? Find(authenticator, answer) : Find(authenticator));
+            if (attempt is not null && (attempt.Account != connection.AccountName || IsToBeAsked(authenticator, attempt)))
+            {
+                SendAway(ProtocolError.None, "The user has moved to another account, or needs the auth callout now");
+            }
+            else if (attempt is not null && IsUndecided(attempt))
+            {
+                Take(attempt.Rules, authenticator);
+                _ = VerifyAgainAsync(attempt, authenticator);
+            }
+            else if (attempt is not null && IsTrue(attempt))
+            {
+                Become(attempt, authenticator);
+            }
+            else
+            {
+                var isUnknown = attempt is null && !string.IsNullOrEmpty(connection.Options.Login);
+                var refused = attempt is null ? new RefusedAttempt(authenticator.Explain(connection.Options)) : attempt as RefusedAttempt ?? Disprove(attempt);
+                SendAway(isUnknown ? ProtocolError.None : refused.Notice, refused.Reason);
+            }
+        }
+    }
+
+    public void Dispose() => _timer?.Dispose();
+
+    /// <summary>The refusal of an attempt whose credentials are false.</summary>
+    private static RefusedAttempt Disprove(LoginAttempt attempt) =>
+        new(attempt is PasswordAttempt ? "Wrong password or token" : "Wrong signature") { Account = attempt.Account };
+
+    private static string Quote(string? text) => GoQuote.Quote(Encoding.UTF8.GetBytes(text ?? ""));
+
+    private LoginAttempt? Find(Authenticator authenticator) => authenticator.OperatorUsers is { } users
+        ? users.Find(connection.Options, connection.Transport.Nonce, connection.RemoteEndPoint?.Address, services.Time.GetUtcNow().ToUnixTimeSeconds())
+        : authenticator.Find(connection.Options, connection.Transport.Nonce);
+
+    private LoginAttempt Find(Authenticator authenticator, CalloutAnswer answer)
+    {
+        var attempt = authenticator.Find(answer, connection.RemoteEndPoint?.Address, services.Time.GetUtcNow().ToUnixTimeSeconds());
+        return attempt is RefusedAttempt refused ? refused with { Reason = $"Auth callout in account {answer.Question.Account}: {refused.Reason}" } : attempt;
+    }
+
+    [return: NotNullIfNotNull(nameof(attempt))]
+    private LoginAttempt? CheckProxy(Authenticator authenticator, LoginAttempt? attempt) =>
+        connection.Transport.IsInProcess ? attempt : authenticator.CheckProxy(attempt, connection.Options, connection.Transport.Nonce);
+
+    private void Log(RefusedAttempt refused) => LogRefused(
+        services.Logger, connection, Quote(connection.Options.Login),
+        refused.Account == AccountNames.Global ? "" : $", Account {Quote(refused.Account)}", refused.Reason);
+
+    /// <summary>Whether a client that was admitted without the auth callout would now need the callout's approval.</summary>
+    private bool IsToBeAsked(Authenticator authenticator, LoginAttempt attempt) => _answer is null && attempt is not RefusedAttempt
+        && authenticator.FindQuestion(connection.Options, connection.Options, attempt) is not null;
+
+    /// <summary>Starts a slow password check or an account lookup if one is needed; null if none is.</summary>
+    private Task? StartWait(LoginAttempt? attempt)
+    {
+        if (attempt is not null && IsUndecided(attempt))
+        {
+            return VerifyAsync(attempt);
+        }
+
+        return attempt is RefusedAttempt { MayChange: true } && services.Accounts.Source is { } source && source.TryFetch(attempt.Account, out var search)
+            ? search
+            : null;
+    }
+
+    private async Task AskAsync(CalloutQuestion question)
+    {
+        var answer = await services.Callouts.AskAsync(question, connection);
+        lock (Gate)
+        {
+            _answer = answer;
+        }
+    }
+
+    private bool IsUndecided(LoginAttempt attempt) => attempt.IsSlow && !IsJudged(attempt);
+
+    private bool IsTrue(LoginAttempt attempt) => IsJudged(attempt) ? _verdict : attempt.IsTrue();
+
+    private bool IsJudged(LoginAttempt attempt) => attempt.Question == _judged?.Question;
+
+    private async Task VerifyAsync(LoginAttempt attempt)
+    {
+        var verdict = await services.PasswordChecks.VerifyAsync(attempt, () => connection.IsClosed);
+        lock (Gate)
+        {
+            (_judged, _verdict) = (attempt, verdict);
+        }
+    }
+
+    /// <summary>Verifies the password again. If the check itself fails, the password counts as wrong.</summary>
+    private async Task VerifyAgainAsync(LoginAttempt attempt, Authenticator authenticator)
+    {
+        var verdict = false;
+        try
+        {
+            verdict = await services.PasswordChecks.VerifySharedAsync(attempt);
+        }
+        catch (Exception failure)
+        {
+            LogNotCompared(services.Logger, failure, connection);
+        }
+
+        lock (Gate)
+        {
+            // The users may have changed once more meanwhile.
+            if (!ReferenceEquals(authenticator, _authenticator))
+            {
+                return;
+            }
+
+            (_judged, _verdict) = (attempt, verdict);
+            if (!verdict && !connection.IsClosed)
+            {
+                SendAway(ProtocolError.AuthorizationViolation, Disprove(attempt).Reason);
+            }
+        }
+    }
+
+    /// <summary>Disconnects the client when its login expires.</summary>
+    private void End(ProtocolError notice)
+    {
+        lock (Gate)
+        {
+            if (IsAccepted && !connection.IsClosed)
+            {
+                SendAway(notice, "The login has expired");
+            }
+        }
+    }
+
+    /// <summary>
+    /// Closes the client, which may do nothing more; operations that it has already sent are ignored. Without a notice, no error line is sent.
+    /// </summary>
+    private void SendAway(ProtocolError notice, string reason)
+    {
+        IsAccepted = false;
+        Log(new RefusedAttempt(reason) { Account = connection.AccountName });
+        connection.Dismiss(notice);
+    }
+
+    /// <summary>Applies this user's rules from now on. Subscriptions that the rules forbid end; the others continue.</summary>
+    private void Become(LoginAttempt attempt, Authenticator authenticator)
+    {
+        (_judged, _verdict) = (attempt, true);
+        connection.Options = attempt.Rename(connection.Options);
+        connection.Limit(attempt.Limits);
+        if (attempt.End is not null)
+        {
+            _timer ??= new LoginTimer(services.Time, End);
+        }
+
+        _timer?.Set(attempt.End);
+        Take(attempt.Rules, authenticator);
+    }
+
+    private void Take(UserRules? granted, Authenticator authenticator)
+    {
+        _authenticator = authenticator;
+        connection.Restrict(granted is { } rules ? new ConnectionPermissions(rules, services.Time) : null);
+    }
+
+    [LoggerMessage(1008, LogLevel.Error, "{Connection} - authentication error - User {User}{Account}: {Reason}")]
+    private static partial void LogRefused(ILogger logger, ILoginConnection connection, string user, string account, string reason);
+
+    [LoggerMessage(1009, LogLevel.Error, "{Connection} - authentication error: comparing the password failed")]
+    private static partial void LogNotCompared(ILogger logger, Exception failure, ILoginConnection connection);
+}
+
+/// <summary>The result of offering credentials.</summary>
+/// <param name="Error">None for a login that is accepted; <see cref="ProtocolError.Undecided"/> until <paramref name="Pending"/> has completed.</param>
+/// <param name="Pending">The check that is under way; null once there is a verdict.</param>
+/// <param name="IsAsking">Whether that check is an auth callout, whose own timeout takes the place of the one for sending credentials.</param>
+internal readonly record struct LoginVerdict(ProtocolError Error, Task? Pending = null, bool IsAsking = false);

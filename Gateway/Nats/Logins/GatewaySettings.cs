@@ -1,0 +1,90 @@
+using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Tls;
+
+namespace Bayou.Gateway.Logins;
+
+/// <summary>An immutable snapshot of the server's options and the objects built from them. Replaced as a whole.</summary>
+public sealed record GatewaySettings
+{
+    private GatewaySettings(GatewayOptions options, ClientAuthenticators authenticators, OperatorAccounts? accounts = null)
+    {
+        Accounts = accounts;
+        Options = options;
+        Authenticators = authenticators;
+        Tls = options.Tls is { } tls ? new TlsHandshake(tls, cluster: null, options.Ocsp) : null;
+        WebSocketTls = options.WebSocket.Tls is { } webSockets ? new TlsHandshake(webSockets, cluster: null, options.Ocsp) : null;
+        MonitoringTls = options.IsMonitoringEncrypted ? Tls?.ForAnybody() : null;
+        RouteTls = options.Cluster is { Tls: { } routes } cluster ? new TlsHandshake(routes with { VerifyClients = true }, cluster, options.Ocsp) : null;
+    }
+
+    /// <summary>The options. In operator mode, <see cref="Accounts"/> are the accounts that the operator has signed.</summary>
+    public GatewayOptions Options { get; private init; }
+
+    /// <summary>Authenticators of the current users; reused while the users do not change.</summary>
+    internal ClientAuthenticators Authenticators { get; private init; }
+
+    /// <summary>Accounts that operators have signed; null where there is no operator.</summary>
+    internal OperatorAccounts? Accounts { get; private init; }
+
+    /// <summary>How many times the settings have been replaced.</summary>
+    internal int Version { get; private init; }
+
+    /// <summary>TLS for client connections; null for no encryption.</summary>
+    internal TlsHandshake? Tls { get; }
+
+    /// <summary>TLS for WebSocket connections; null for no encryption.</summary>
+    internal TlsHandshake? WebSocketTls { get; }
+
+    /// <summary>TLS for the monitoring pages; null for no encryption.</summary>
+    internal TlsHandshake? MonitoringTls { get; }
+
+    /// <summary>TLS between the servers of the cluster; null for no encryption.</summary>
+    public TlsHandshake? RouteTls { get; }
+
+    /// <summary>When these settings were reloaded; null for the settings from startup.</summary>
+    internal DateTimeOffset? LoadTime { get; init; }
+
+    /// <summary>Builds the settings from the options.</summary>
+    /// <param name="options">The options.</param>
+    /// <param name="time">Clock that decides which account imports have expired.</param>
+    /// <exception cref="InvalidDataException">A certificate or an account cannot be read; the message is for an operator.</exception>
+    public static GatewaySettings Of(GatewayOptions options, TimeProvider? time = null) => Make(options, time, before: null);
+
+    private static GatewaySettings Make(GatewayOptions options, TimeProvider? time, OperatorAccounts? before)
+    {
+        if (!options.Operator.IsUsed)
+        {
+            return new GatewaySettings(options, new ClientAuthenticators(options));
+        }
+
+        var accounts = OperatorAccounts.Load(options.Operator, (time ?? TimeProvider.System).GetUtcNow().ToUnixTimeSeconds(), before);
+        options = accounts.ApplyTo(options);
+        return new GatewaySettings(options, new ClientAuthenticators(options, accounts), accounts);
+    }
+
+    /// <summary>Builds the next version of the settings from new options.</summary>
+    /// <inheritdoc cref="Of" path="/param"/>
+    /// <inheritdoc cref="Of" path="/exception"/>
+    internal GatewaySettings Next(GatewayOptions options, TimeProvider? time = null) =>
+        (!options.Operator.IsUsed && HaveSameUsers(options, Options) ? new GatewaySettings(options, Authenticators) : Make(options, time, Accounts)) with
+        {
+            Version = Version + 1,
+        };
+
+    /// <summary>A copy of these settings with new operator accounts.</summary>
+    internal GatewaySettings With(OperatorAccounts accounts)
+    {
+        var options = accounts.ApplyTo(Options);
+        return this with { Options = options, Authenticators = new ClientAuthenticators(options, accounts), Accounts = accounts, Version = Version + 1 };
+    }
+
+    private static bool HaveSameUsers(GatewayOptions one, GatewayOptions other) =>
+        ReferenceEquals(one.Users, other.Users) && one.User == other.User && one.Password == other.Password && one.AuthToken == other.AuthToken
+        && one.NoAuthUser == other.NoAuthUser && one.IsOpen == other.IsOpen && one.Tls is { MapUsers: true } == other.Tls is { MapUsers: true }
+        && one.WebSocket.MapsUsers == other.WebSocket.MapsUsers && ReferenceEquals(one.Callout, other.Callout)
+        && one.TrustedProxies.SequenceEqual(other.TrustedProxies, StringComparer.Ordinal)
+        && (one.Callout is null || NamesOf(one.Accounts).SetEquals(NamesOf(other.Accounts)));
+
+    private static HashSet<string> NamesOf(IEnumerable<AccountOptions> accounts) => [.. accounts.Select(static account => account.Name)];
+}

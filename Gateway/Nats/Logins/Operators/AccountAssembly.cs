@@ -1,0 +1,156 @@
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces;
+
+namespace Bayou.Gateway.Logins.Operators;
+
+/// <summary>
+/// Builds the options of accounts from their JWTs. As in nats-server, an import that its exporter does not allow is left out, and the account works without it.
+/// </summary>
+/// <param name="accounts">All accounts by name.</param>
+/// <param name="now">The time in seconds since 1970.</param>
+internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount> accounts, long now)
+{
+    private readonly Dictionary<string, List<AllowedImport>> _imports = new(StringComparer.Ordinal);
+    private readonly ImportGraph _graph = new();
+
+    /// <summary>Keys of the imports added so far, to detect duplicates.</summary>
+    private readonly HashSet<(string Importer, (bool, string, string) Import)> _names = [];
+
+    /// <summary>For each export that requires an activation, the importers that have one.</summary>
+    private readonly Dictionary<ExportClaims, List<string>> _activated = new(ReferenceEqualityComparer.Instance);
+
+    /// <summary>The allowed imports by account; an account without any has no entry.</summary>
+    public IReadOnlyDictionary<string, List<AllowedImport>> Imports => _imports;
+
+    /// <summary>One line for each import that was left out.</summary>
+    public List<string> Problems { get; } = [];
+
+    /// <summary>When the first activation expires; null for never.</summary>
+    public long? NextEnd { get; private set; }
+
+    /// <summary>Whether any import relies on an activation, which also affects the exporter's options.</summary>
+    public bool HasActivations => _activated.Count > 0;
+
+    /// <summary>Builds the options of the given accounts, which may be some or all of them.</summary>
+    public IEnumerable<AccountOptions> Build(IReadOnlyCollection<SignedAccount> some)
+    {
+        foreach (var account in some)
+        {
+            foreach (var import in account.Imports)
+            {
+                if (Add(account, import) is { } problem)
+                {
+                    Problems.Add($"account {account.Name} does without its import of \"{import.Claims.Subject}\" from {import.Claims.Account}: {problem}");
+                }
+            }
+        }
+
+        return some.Select(account => account.Describe(ImportsOf(account), export => ImportersOf(export, account.Name)));
+    }
+
+    private IReadOnlyList<ImportOptions> ImportsOf(SignedAccount account) =>
+        _imports.TryGetValue(account.Name, out var imports) ? [.. imports.Select(static import => import.Options)] : [];
+
+    private string? Add(SignedAccount importer, SignedImport import)
+    {
+        var options = import.Options;
+        if (import.Claims.Type is not (ShareKind.Stream or ShareKind.Service) || !accounts.TryGetValue(import.Claims.Account, out var exporter))
+        {
+            return "there is no such account";
+        }
+
+        if (import.Mistake is { } mistake)
+        {
+            return mistake;
+        }
+
+        JwtSignature? activation = null;
+        if (exporter.FindExport(options) is not { } export || !Allows(export, exporter, importer.Name, import, out activation))
+        {
+            return "import not authorized";
+        }
+
+        var name = (importer.Name, options.Key);
+        if (_names.Contains(name))
+        {
+            return "duplicate import";
+        }
+
+        if (_graph.IsInCycle(importer.Name, options))
+        {
+            return "import forms a cycle";
+        }
+
+        if (!_imports.TryGetValue(importer.Name, out var known))
+        {
+            _imports[importer.Name] = known = [];
+        }
+
+        known.Add(new AllowedImport(options, activation));
+        _names.Add(name);
+        _graph.Add(importer.Name, options);
+        return null;
+    }
+
+    /// <param name="export">The export to be imported.</param>
+    /// <param name="exporter">The exporting account.</param>
+    /// <param name="importer">The name of the importing account.</param>
+    /// <param name="import">The requested import.</param>
+    /// <param name="needed">Signature of the activation that the import relies on; null if it needs none.</param>
+    private bool Allows(ExportClaims export, SignedAccount exporter, string importer, SignedImport import, out JwtSignature? needed)
+    {
+        needed = null;
+        if (export.AccountTokenPosition > 0)
+        {
+            return import.Options.Subject.Split('.').ElementAtOrDefault(export.AccountTokenPosition - 1) == importer;
+        }
+
+        if (!export.TokenReq)
+        {
+            return true;
+        }
+
+        if (import.Activation is not { } activation || import.Signature!.IsRefuted || !Allows(activation, exporter, importer, import)
+            || activation.CheckTime(now) is not null || export.Revocations.Include(activation.Subject, activation.IssuedAt))
+        {
+            return false;
+        }
+
+        if (activation.Expires > 0)
+        {
+            NextEnd = Math.Min(NextEnd ?? long.MaxValue, activation.Expires);
+        }
+
+        if (!_activated.TryGetValue(export, out var importers))
+        {
+            _activated[export] = importers = [];
+        }
+
+        importers.Add(importer);
+        needed = import.Signature;
+        return true;
+    }
+
+    private static bool Allows(Jwt<ActivationClaims> activation, SignedAccount exporter, string importer, SignedImport import)
+    {
+        var claims = activation.Claims;
+        var isSigned = claims.IssuerAccount.Length == 0
+            ? activation.Issuer == exporter.Name
+            : claims.IssuerAccount == exporter.Name && exporter.TryFindSigner(activation.Issuer, out _);
+        return isSigned && activation.Subject == importer && claims.ImportType == import.Claims.Type
+            && ChannelPattern.Matches(claims.Subject, import.Options.Subject);
+    }
+
+    /// <summary>
+    /// Accounts that may import an export. An empty list means all accounts, so the list of an export that requires a token always contains the exporter
+    /// itself.
+    /// </summary>
+    private IReadOnlyList<string> ImportersOf(ExportClaims export, string exporter) =>
+        export.TokenReq ? [exporter, .. _activated.GetValueOrDefault(export) ?? []] : [];
+}
+
+/// <summary>An import that an account may have.</summary>
+/// <param name="Options">The import.</param>
+/// <param name="Activation">Signature of the exporter's activation, if the import needs one.</param>
+internal readonly record struct AllowedImport(ImportOptions Options, JwtSignature? Activation);

@@ -1,0 +1,82 @@
+using System.Text;
+
+namespace Bayou.Gateway.Logins.Operators;
+
+/// <summary>A directory with one JWT file per account, named after the account, as in nats-server.</summary>
+internal static class AccountDirectory
+{
+    private const string Extension = ".jwt";
+
+    /// <summary>Lists the files of all accounts; none if the directory does not exist yet.</summary>
+    /// <exception cref="InvalidDataException">The directory cannot be read; the message is for an operator.</exception>
+    public static IReadOnlyList<string> Find(string? directory)
+    {
+        try
+        {
+            return Directory.Exists(directory) ? Directory.GetFiles(directory, "*" + Extension) : [];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new InvalidDataException($"the accounts in {directory} cannot be read: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Reads a file.</summary>
+    /// <returns>The error; null on success.</returns>
+    public static string? Read(string file, out string jwt)
+    {
+        jwt = "";
+        try
+        {
+            jwt = Encoding.UTF8.GetString(File.ReadAllBytes(file)).Trim();
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return e.Message;
+        }
+    }
+
+    /// <summary>Writes account files so that, after a power loss, each holds either the old or the new JWT.</summary>
+    /// <exception cref="IOException">The files cannot be written.</exception>
+    public static void Write(string directory, IEnumerable<SignedAccount> accounts)
+    {
+        Directory.CreateDirectory(directory);
+        string[] files = [.. accounts.Select(account => WriteNew(FileOf(directory, account.Name), account.Text))];
+
+        // Flush only after all files are written: the first flush then takes them all to disk.
+        foreach (var file in files)
+        {
+            using var written = File.OpenHandle(file + ".new", access: FileAccess.Write);
+            RandomAccess.FlushToDisk(written);
+        }
+
+        foreach (var file in files)
+        {
+            File.Move(file + ".new", file, overwrite: true);
+        }
+    }
+
+    /// <summary>Deletes an account's file for good, or renames it to .deleted so that an operator can undo a mistaken deletion.</summary>
+    /// <exception cref="IOException">The file cannot be deleted or renamed.</exception>
+    public static void Delete(string directory, string name, bool isForGood)
+    {
+        var file = FileOf(directory, name);
+        if (isForGood)
+        {
+            File.Delete(file);
+        }
+        else if (File.Exists(file))
+        {
+            File.Move(file, file + ".deleted", overwrite: true);
+        }
+    }
+
+    private static string WriteNew(string file, string text)
+    {
+        File.WriteAllText(file + ".new", text);
+        return file;
+    }
+
+    private static string FileOf(string directory, string name) => Path.Combine(directory, name + Extension);
+}

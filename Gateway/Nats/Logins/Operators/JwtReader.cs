@@ -1,0 +1,134 @@
+using System.Buffers.Text;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using NATS.NKeys;
+
+namespace Bayou.Gateway.Logins.Operators;
+
+/// <summary>Reads JWTs as the tools of NATS write them: a header, the content and a signature (Ed25519), each in base64, with dots between them.</summary>
+internal static class JwtReader
+{
+    /// <summary>Maximum length of a JWT, in characters.</summary>
+    public const int MaxLength = 1024 * 1024;
+
+    /// <summary>Version of the content.</summary>
+    public const int CurrentVersion = 2;
+
+    /// <summary>The header as <c>nsc</c> writes it, so that it need not be parsed thousands of times.</summary>
+    public const string UsualHeader = "eyJ0eXAiOiJKV1QiLCJhbGciOiJlZDI1NTE5LW5rZXkifQ";
+
+    /// <summary>Algorithm in the header of the first version.</summary>
+    private const string FirstAlgorithm = "ed25519";
+
+    private static readonly Header Usual = new("JWT", "ed25519-nkey");
+
+    private static readonly JsonSerializerOptions Format = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
+        RespectNullableAnnotations = true,
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { TakeNullForNothing } },
+    };
+
+    /// <summary>Reads a JWT and verifies its signature. The caller must check that the issuer is trusted.</summary>
+    /// <returns>The error; null on success.</returns>
+    public static string? Read<T>(string text, out Jwt<T>? jwt)
+        where T : class, IClaims, new()
+    {
+        var problem = Decode(text, out jwt) ?? (IsSigned(text, jwt!.Issuer, T.Issuer) ? null : JwtSignature.Problem);
+        jwt = problem is null ? jwt : null;
+        return problem;
+    }
+
+    /// <summary>Reads a JWT without verifying its signature. The caller does that later, with <see cref="IsSigned"/> or a <see cref="JwtSignature"/>.</summary>
+    public static string? Decode<T>(string text, out Jwt<T>? jwt)
+        where T : class, IClaims, new()
+    {
+        jwt = null;
+        var parts = text.Length > MaxLength ? [] : text.Split('.');
+        if (parts.Length != 3)
+        {
+            return "expected 3 chunks";
+        }
+
+        try
+        {
+            var header = ReadHeader(parts[0]);
+            if (!header.Typ.Equals("JWT", StringComparison.OrdinalIgnoreCase)
+                || !(header.IsFirstVersion || header.Alg.Equals(Usual.Alg, StringComparison.OrdinalIgnoreCase)))
+            {
+                return $"unexpected \"{header.Alg}\" algorithm";
+            }
+
+            var content = Base64Url.DecodeFromChars(parts[1]);
+            jwt = Parse<Jwt<T>>(header.IsFirstVersion ? FirstVersion.Renew(content) : content);
+        }
+        catch (Exception e) when (e is FormatException or JsonException)
+        {
+            return "it is damaged";
+        }
+
+        return jwt.Claims.Type != T.Kind ? $"not {T.Kind} claim"
+            : jwt.Claims.Version != CurrentVersion ? $"version {jwt.Claims.Version} instead of {CurrentVersion}"
+            : null;
+    }
+
+    /// <summary>Whether the issuer's key is of the given kind and has signed the JWT. The JWT must be well formed.</summary>
+    public static bool IsSigned(string text, string issuer, PrefixByte kind)
+    {
+        // The first version signs the content without the header.
+        var (headerEnd, end) = (text.IndexOf('.', StringComparison.Ordinal), text.LastIndexOf('.'));
+        var signed = ReadHeader(text[..headerEnd]).IsFirstVersion ? text[(headerEnd + 1)..end] : text[..end];
+        return UserKey.TryParse(issuer, kind) is { } key && key.HasSigned(Encoding.UTF8.GetBytes(signed), text[(end + 1)..]);
+    }
+
+    private static Header ReadHeader(string part) => part == UsualHeader ? Usual : Parse<Header>(Base64Url.DecodeFromChars(part));
+
+    private static T Parse<T>(ReadOnlySpan<byte> json) =>
+        HasEmptyItems(json) ? throw new JsonException() : JsonSerializer.Deserialize<T>(json, Format) ?? throw new JsonException();
+
+    /// <summary>Treats null as the default value of a property, because the NATS tools write empty lists and records as null.</summary>
+    private static void TakeNullForNothing(JsonTypeInfo type)
+    {
+        foreach (var property in type.Properties.Where(static property => property is { Set: not null, IsSetNullable: false, PropertyType.IsValueType: false }))
+        {
+            var set = property.Set!;
+            property.IsSetNullable = true;
+            property.Set = (target, value) =>
+            {
+                if (value is not null)
+                {
+                    set(target, value);
+                }
+            };
+        }
+    }
+
+    /// <summary>Whether any list contains null, which would be an entry without a subject.</summary>
+    private static bool HasEmptyItems(ReadOnlySpan<byte> json)
+    {
+        var reader = new Utf8JsonReader(json);
+        var lists = new Stack<bool>();
+        while (reader.Read())
+        {
+            switch (reader.TokenType)
+            {
+                case JsonTokenType.StartArray or JsonTokenType.StartObject:
+                    lists.Push(reader.TokenType == JsonTokenType.StartArray);
+                    break;
+                case JsonTokenType.EndArray or JsonTokenType.EndObject:
+                    lists.Pop();
+                    break;
+                case JsonTokenType.Null when lists.TryPeek(out var isList) && isList:
+                    return true;
+            }
+        }
+
+        return false;
+    }
+
+    private sealed record Header(string Typ = "", string Alg = "")
+    {
+        public bool IsFirstVersion => Alg.Equals(FirstAlgorithm, StringComparison.OrdinalIgnoreCase);
+    }
+}

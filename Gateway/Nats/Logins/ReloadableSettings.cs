@@ -1,0 +1,20 @@
+using Bayou.Gateway.Settings;
+
+namespace Bayou.Gateway.Logins;
+
+/// <summary>Holds the current options together with the users and certificates that were loaded for them, so that a reload replaces all in one step.</summary>
+public sealed class ReloadableSettings(GatewayOptions options, TimeProvider? time = null) : CurrentSettings
+{
+    private GatewaySettings _now = GatewaySettings.Of(options, time);
+
+    /// <inheritdoc/>
+    public override GatewayOptions Options => Now.Options;
+
+    /// <summary>The current settings.</summary>
+    public GatewaySettings Now => Volatile.Read(ref _now);
+
+    /// <summary>
+    /// Replaces the settings with a full fence: a thread that registers a connection afterwards and then reads the settings sees the new ones.
+    /// </summary>
+    internal void Replace(GatewaySettings settings) => Interlocked.Exchange(ref _now, settings);
+}

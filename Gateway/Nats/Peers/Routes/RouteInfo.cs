@@ -1,0 +1,115 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Bayou.Gateway.Protocol;
+
+namespace Bayou.Gateway.Peers.Routes;
+
+/// <summary>
+/// The JSON of INFO on a route, describing the sender or a third server that it has met. Fields of unsupported features (pools, compression, leaf
+/// nodes) are omitted, so that peers of any version treat this server as an old one.
+/// </summary>
+internal sealed record RouteInfo
+{
+    /// <summary>The protocol level at which interest includes an account name.</summary>
+    public const int AccountProtocol = 2;
+
+    /// <summary>Name of a property in <see cref="Bayou"/>.</summary>
+    public const string StreamingIdKey = "cluster";
+
+    /// <inheritdoc cref="StreamingIdKey"/>
+    public const string StartedKey = "started";
+
+    [JsonPropertyName("server_id")]
+    public string ServerId { get; init; } = "";
+
+    [JsonPropertyName("server_name")]
+    public string ServerName { get; init; } = "";
+
+    [JsonPropertyName("version")]
+    public string Version { get; init; } = "";
+
+    [JsonPropertyName("proto")]
+    public int Protocol { get; init; }
+
+    [JsonPropertyName("go")]
+    public string? Runtime { get; init; }
+
+    [JsonPropertyName("host")]
+    public string Host { get; init; } = "";
+
+    [JsonPropertyName("port")]
+    public int Port { get; init; }
+
+    [JsonPropertyName("headers")]
+    public bool Headers { get; init; }
+
+    [JsonPropertyName("auth_required"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AuthRequired { get; init; }
+
+    [JsonPropertyName("tls_required"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool TlsRequired { get; init; }
+
+    [JsonPropertyName("tls_verify"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool TlsVerify { get; init; }
+
+    [JsonPropertyName("max_payload")]
+    public long MaxPayloadBytes { get; init; }
+
+    /// <summary>URL to dial, where it is not that of <see cref="Host"/> and <see cref="Port"/>.</summary>
+    [JsonPropertyName("ip")]
+    public string? Ip { get; init; }
+
+    [JsonPropertyName("cluster")]
+    public string? Cluster { get; init; }
+
+    /// <summary>Whether the cluster name was generated, and so yields to a configured one.</summary>
+    [JsonPropertyName("cluster_dynamic"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsClusterDynamic { get; init; }
+
+    /// <summary>The server's client URLs; null if they are not advertised.</summary>
+    [JsonPropertyName("connect_urls")]
+    public IReadOnlyList<string>? ConnectUrls { get; init; }
+
+    /// <summary>The server's WebSocket URLs; null if there are none to advertise.</summary>
+    [JsonPropertyName("ws_connect_urls")]
+    public IReadOnlyList<string>? WebSocketUrls { get; init; }
+
+    /// <summary>The single account that the connection is dedicated to, between NATS servers with several connections; null for all accounts.</summary>
+    [JsonPropertyName("route_account")]
+    public string? Account { get; init; }
+
+    [JsonPropertyName("ldm"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsLameDuck { get; init; }
+
+    /// <summary>Part that only Bayou servers understand; null for any other server. See <see cref="IRouteInfoExtension"/>.</summary>
+    [JsonPropertyName("bayou")]
+    public JsonElement? Bayou { get; init; }
+
+    /// <summary>The cluster id of a Bayou server's streaming side; null for any other server, and for one that does not say.</summary>
+    [JsonIgnore]
+    public string? StreamingId =>
+        Bayou is { ValueKind: JsonValueKind.Object } own && own.TryGetProperty(StreamingIdKey, out var id) && id.ValueKind == JsonValueKind.String
+            ? id.GetString()
+            : null;
+
+    public byte[] ToLine() => [.. "INFO "u8, .. JsonSerializer.SerializeToUtf8Bytes(this, RouteJson.Default.RouteInfo), .. " \r\n"u8];
+
+    public static ProtocolError TryRead(ReadOnlySpan<byte> json, out RouteInfo info)
+    {
+        info = new RouteInfo();
+        try
+        {
+            if (JsonSerializer.Deserialize(json, RouteJson.Default.RouteInfo) is not { } read)
+            {
+                return ProtocolError.BadArguments;
+            }
+
+            info = read;
+            return ProtocolError.None;
+        }
+        catch (JsonException)
+        {
+            return ProtocolError.BadArguments;
+        }
+    }
+}

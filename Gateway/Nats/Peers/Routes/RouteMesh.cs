@@ -1,0 +1,685 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Peers.Routes;
+
+/// <summary>This server's routes to the other servers of its cluster, over which they exchange identities, known servers, interest and client URLs.</summary>
+public sealed partial class RouteMesh : IClusterName
+{
+    /// <summary>The name of <see cref="IRouteInfoExtension.Ticket"/> in a description.</summary>
+    public const string TicketKey = "ticket";
+
+    /// <summary>Time for a challenged route to answer. A live server answers in a moment; a dead one never does.</summary>
+    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long a replaced connection stays open. By then the other server has long switched to the new one.</summary>
+    private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
+    private readonly ServerIdentity _identity;
+    private readonly AdvertisedAddresses _addresses;
+    private readonly CurrentSettings _gateway;
+    private readonly LocalInterest _interest;
+    private readonly ClientUrls _clientUrls;
+    private readonly IRouteInfoExtension? _extension;
+    private readonly string? _streamingId;
+    private readonly IResponderLease? _turn;
+    private readonly TimeProvider _time;
+    private readonly ILogger<RouteMesh> _logger;
+    private readonly RouteTable _table;
+    private readonly Dictionary<string, TaskCompletionSource> _awaitedLosses = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, string> _unreachable = new(StringComparer.Ordinal);
+    private volatile ClusterOptions _options;
+    private bool _isLameDuck;
+    private bool _namesItself;
+
+    internal RouteMesh(
+        CurrentSettings gateway,
+        ClusterOptions options,
+        ServerIdentity identity,
+        AdvertisedAddresses addresses,
+        LocalInterest interest,
+        ClientUrls clientUrls,
+        IRouteInfoExtension? extension,
+        TimeProvider time,
+        ILogger<RouteMesh> logger,
+        string? streamingId = null,
+        IResponderLease? turn = null)
+    {
+        _options = options;
+        _identity = identity;
+        _addresses = addresses;
+        _gateway = gateway;
+        _interest = interest;
+        _clientUrls = clientUrls;
+        _extension = extension;
+        _time = time;
+        _streamingId = streamingId;
+        _turn = turn;
+        _logger = logger;
+        _table = new RouteTable(identity.Id, identity.Name, options.Name ?? ServerIdentity.NewName(), isClusterDynamic: options.Name is null);
+    }
+
+    /// <summary>
+    /// Whether this server answers the streaming requests of foreign servers' clients. Foreign are NATS servers, and Bayou servers with another
+    /// streaming cluster id. One server of a streaming cluster should answer. Default false.
+    /// </summary>
+    public bool ServesForeignServers
+    {
+        get;
+        set
+        {
+            lock (_gate)
+            {
+                field = value;
+                foreach (var route in _table.Routes.Where(static route => route.IsForeign))
+                {
+                    _interest.Serve(route, value);
+                }
+            }
+        }
+    }
+
+    /// <summary>The name of the cluster, which may change while servers without a configured name agree on one.</summary>
+    public string ClusterName
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _table.ClusterName;
+            }
+        }
+    }
+
+    /// <summary>Whether the name was not configured.</summary>
+    public bool IsClusterNameDynamic
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _table.IsClusterDynamic;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Whether a client in the global account of a foreign server is subscribed to exactly this subject; null if there is no foreign server. Wildcards do not
+    /// count: subscribers that watch all traffic do not answer requests.
+    /// </summary>
+    public bool? IsWantedAtForeignServers(ReadOnlySpan<byte> subject)
+    {
+        bool? isWanted = null;
+        foreach (var route in Routes)
+        {
+            if (route.IsForeign)
+            {
+                isWanted = isWanted is true || route.Subscriptions.Contains("$G"u8, subject);
+            }
+        }
+
+        return isWanted;
+    }
+
+    /// <summary>Raised when there is a route to one more server. Handlers must neither block nor throw.</summary>
+    public event Action? Grown;
+
+    /// <summary>Raised with the URL of a discovered server that is to be dialed.</summary>
+    internal event Action<RouteUrl>? ServerHeardOf;
+
+    /// <summary>Raised after a reload, which may have changed the routes of the <see cref="Options"/>.</summary>
+    internal event Action? Reloaded;
+
+    internal ClusterOptions Options => _options;
+
+    internal bool IsAuthRequired => _options.User is not null;
+
+    /// <summary>A snapshot of the current routes.</summary>
+    internal RouteConnection[] Routes
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _table.Routes];
+            }
+        }
+    }
+
+    /// <summary>The state of the routes that the configuration names.</summary>
+    public ConfiguredRoutes Survey()
+    {
+        lock (_gate)
+        {
+            return new ConfiguredRoutes(
+                _options.Routes.DistinctBy(static url => url.Address, StringComparer.OrdinalIgnoreCase).Count(),
+                _namesItself,
+                [.. _table.Routes.Where(static route => route.IsConfigured).Select(static route => route.Remote!.ServerId)],
+                [.. _unreachable.Select(static route => $"cannot reach {route.Key}: {route.Value}")]);
+        }
+    }
+
+    /// <summary>
+    /// Applies reloaded options. A server whose login no longer holds loses its route. New permissions close all routes: the servers connect again at once, and
+    /// tell each other the interest that the old ones kept out.
+    /// </summary>
+    internal void Follow(ClusterOptions options)
+    {
+        ClusterOptions before;
+        lock (_gate)
+        {
+            (before, _options) = (_options, options);
+            if (options.Name is { } name)
+            {
+                _table.Rename(name);
+            }
+        }
+
+        foreach (var route in Routes)
+        {
+            if (options.NoAdvertise != before.NoAdvertise)
+            {
+                ReplaceUrls(options.NoAdvertise ? route.Remote : null, options.NoAdvertise ? null : route.Remote);
+            }
+
+            if (!route.IsSolicited && !RouteAuthenticator.Accepts(options, route.Login ?? new RouteConnect()))
+            {
+                Reject(route, "Authorization Violation", ClosedReason.AuthenticationFailure);
+            }
+            else if (!ReferenceEquals(options.Permissions, before.Permissions))
+            {
+                route.CloseAfterFlush(ClosedReason.RouteRemoved);
+            }
+        }
+
+        if (Routes.Length > 0 && Announced(options) != Announced(before))
+        {
+            Announce();
+        }
+
+        Reloaded?.Invoke();
+
+        static (string?, string?, bool, string?, bool?, bool?) Announced(ClusterOptions one) =>
+            (one.Name, one.Advertise, one.NoAdvertise, one.User, one.Tls?.MapUsers, one.Tls?.ChecksKnownUrls);
+    }
+
+    /// <summary>Records the result of dialing a configured route; <paramref name="failure"/> is null on success.</summary>
+    internal void OnDialed(RouteUrl url, string? failure)
+    {
+        lock (_gate)
+        {
+            _unreachable.Remove(url.Address);
+            if (failure is not null)
+            {
+                _unreachable.Add(url.Address, failure);
+            }
+        }
+    }
+
+    /// <summary>Sends this server's INFO to every server again, after the result of <see cref="IRouteInfoExtension.Describe"/> has changed.</summary>
+    public void Announce()
+    {
+        lock (_gate)
+        {
+            var line = Describe(_extension?.Ticket).ToLine();
+            foreach (var route in _table.Routes)
+            {
+                route.Send(line);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Builds a signed INFO for <see cref="OnInvited"/> on other servers, inviting them to dial this one: at the given address, if none is
+    /// advertised.
+    /// </summary>
+    public byte[] Invite(IPAddress address)
+    {
+        lock (_gate)
+        {
+            var own = Describe();
+            var info = new RouteInfo
+            {
+                ServerId = own.ServerId,
+                Host = own.Host,
+                Port = own.Port,
+                AuthRequired = own.AuthRequired,
+                Ip = own.Ip ?? new RouteUrl(address.ToString(), own.Port).ToString(),
+            };
+            var json = JsonSerializer.SerializeToUtf8Bytes(info, RouteJson.Default.RouteInfo);
+            return [.. Sign(json), .. json];
+        }
+    }
+
+    /// <summary>Dials the server that sent a correctly signed invitation, unless there is already a route to it.</summary>
+    public void OnInvited(ReadOnlySpan<byte> invitation)
+    {
+        if (invitation.Length <= HMACSHA256.HashSizeInBytes)
+        {
+            return;
+        }
+
+        var json = invitation[HMACSHA256.HashSizeInBytes..];
+        if (CryptographicOperations.FixedTimeEquals(invitation[..HMACSHA256.HashSizeInBytes], Sign(json))
+            && RouteInfo.TryRead(json, out var info) == ProtocolError.None)
+        {
+            OnHeardOf(info);
+        }
+    }
+
+    /// <summary>
+    /// Signs an invitation with the cluster's password. Applications can publish invitations too, and a dialed server is sent that password, so only servers
+    /// that already know it may invite.
+    /// </summary>
+    private byte[] Sign(ReadOnlySpan<byte> invitation) =>
+        HMACSHA256.HashData(Encoding.UTF8.GetBytes($"{_streamingId}\n{_options.Password}"), invitation);
+
+    /// <summary>First INFO of this server on a route.</summary>
+    internal byte[] Greet(RouteConnection route)
+    {
+        lock (_gate)
+        {
+            var info = Describe().ToLine();
+            return route.DialedUrl is { } url ? [.. LogIn(url).ToLine(), .. info] : info;
+        }
+    }
+
+    /// <summary>The server that dialed has logged in.</summary>
+    internal ProtocolError OnConnect(RouteConnection route, RouteConnect connect)
+    {
+        if (!string.IsNullOrEmpty(connect.Language))
+        {
+            return Reject(route, "attempted to connect to route port", ClosedReason.WrongPort);
+        }
+
+        return JoinCluster(route, connect.Cluster ?? "", connect.IsClusterDynamic);
+    }
+
+    /// <summary>
+    /// Handles an INFO that identifies a server, reports a change or introduces a third server. Returns undecided until <see cref="ChallengeAsync"/>
+    /// has tested <see cref="RouteConnection.Rival"/>.
+    /// </summary>
+    internal ProtocolError OnInfo(RouteConnection route, RouteInfo info)
+    {
+        if (route.Remote is null)
+        {
+            return OnFirstInfo(route, info);
+        }
+
+        if (info.ServerId != route.Remote.ServerId)
+        {
+            OnHeardOf(info);
+        }
+        else
+        {
+            OnChanged(route, info);
+        }
+
+        return ProtocolError.None;
+    }
+
+    /// <summary>
+    /// Whether a message from a foreign server's client must wait until this server's turn is confirmed. Another server may have taken over while
+    /// this one was paused, and received the same message.
+    /// </summary>
+    internal bool MustConfirmTurn(RouteConnection route, ReadOnlySpan<byte> subject, [NotNullWhen(true)] out Task? confirming)
+    {
+        confirming = null;
+        // The subject first: it is known from the last match, while asking for the turn takes a lock that all routes share.
+        if (!route.IsServed || _turn is null
+            || !route.Dispatcher.Match(subject).Internals.Any(static own => own.Scope == InterestScope.ThisServer)
+            || _turn.IsSure)
+        {
+            return false;
+        }
+
+        if (_turn.IsOurs)
+        {
+            confirming = _turn.ConfirmAsync();
+            return true;
+        }
+
+        ServesForeignServers = false;
+        return false;
+    }
+
+    /// <summary>Pings a route and closes it if the other server does not answer, so that another connection can replace it.</summary>
+    internal async Task ChallengeAsync(RouteConnection route)
+    {
+        try
+        {
+            await route.SettleAsync().WaitAsync(AnswerTimeout, _time);
+        }
+        catch (TimeoutException)
+        {
+            route.Close(ClosedReason.StaleConnection);
+        }
+    }
+
+    /// <summary>A route or would-be route has ended.</summary>
+    internal void OnClosed(RouteConnection route)
+    {
+        _interest.Leave(route);
+        lock (_gate)
+        {
+            if (!_table.Remove(route))
+            {
+                return;
+            }
+
+            if (route.IsBayou)
+            {
+                _extension?.OnPeerLost(route.Identity);
+            }
+
+            if (_awaitedLosses.Remove(route.Remote!.ServerId, out var lost))
+            {
+                lost.SetResult();
+            }
+        }
+
+        Advertise(route.Remote, null);
+    }
+
+    /// <summary>Completes when there is no route to a server.</summary>
+    internal Task WhenLostAsync(string serverId)
+    {
+        lock (_gate)
+        {
+            if (_table.Find(serverId) is null)
+            {
+                return Task.CompletedTask;
+            }
+
+            if (!_awaitedLosses.TryGetValue(serverId, out var lost))
+            {
+                _awaitedLosses[serverId] = lost = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            }
+
+            return lost.Task;
+        }
+    }
+
+    /// <summary>Tells the other servers that this one is in lame duck mode, so that they stop advertising it to their clients.</summary>
+    internal void EnterLameDuck()
+    {
+        lock (_gate)
+        {
+            _isLameDuck = true;
+        }
+
+        Announce();
+    }
+
+    private ProtocolError OnFirstInfo(RouteConnection route, RouteInfo info)
+    {
+        if (info.ServerId == _identity.Id)
+        {
+            route.Remote = info;
+            _namesItself = true;
+            LogSelf(_logger, route);
+            return Drop(route, ClosedReason.DuplicateRoute);
+        }
+
+        if (info.Account is { Length: > 0 })
+        {
+            // This server uses one connection for all accounts; a per-account connection can neither add to it nor replace it.
+            return Drop(route, ClosedReason.DuplicateRoute);
+        }
+
+        if (info.Cluster is { Length: > 0 } cluster && JoinCluster(route, cluster, info.IsClusterDynamic) is var refusal and not ProtocolError.None)
+        {
+            return refusal;
+        }
+
+        route.Remote = info;
+        RouteConnection? other;
+        RouteConnection[] known;
+        RouteVerdict verdict;
+        lock (_gate)
+        {
+            known = [.. _table.Routes];
+            verdict = _table.Admit(route, out other);
+            if (verdict == RouteVerdict.Registered)
+            {
+                Join(route, other);
+            }
+        }
+
+        switch (verdict)
+        {
+            case RouteVerdict.Registered:
+                LogRegistered(_logger, route, info.ServerId);
+                LogInterestSent(_logger, route);
+                if (other is null)
+                {
+                    Introduce(route, info, known);
+                }
+                else
+                {
+                    _ = DrainAsync(other);
+                }
+
+                Grown?.Invoke();
+                return ProtocolError.None;
+            case RouteVerdict.DuplicateName:
+                LogDuplicateName(_logger, route, info.ServerName);
+                return Drop(route, ClosedReason.DuplicateServerName);
+            case RouteVerdict.Duplicate when route.Rival != other && !(route.IsBayou && route.IsSolicited && other!.IsSolicited):
+                // The other server may have redialed because it gave up the first connection, so challenge that one. Not if this server dialed both:
+                // it has given up neither, and if both servers challenged, each over the connection that the other is not reading, neither would get
+                // an answer.
+                (route.Rival, route.Remote) = (other, null);
+                return ProtocolError.Undecided;
+            default:
+                LogDuplicate(_logger, route, info.ServerId);
+                return Drop(route, ClosedReason.DuplicateRoute);
+        }
+    }
+
+    /// <summary>Starts the exchange of interest between the two servers. Called under the lock.</summary>
+    private void Join(RouteConnection route, RouteConnection? replaced)
+    {
+        if (replaced is not null)
+        {
+            _interest.Leave(replaced);
+            replaced.Successor = route;
+        }
+
+        route.IsForeign = !route.IsBayou || (route.Remote!.StreamingId is { } id && id != _streamingId);
+        route.IsServed = ServesForeignServers && route.IsForeign;
+        if (route.IsBayou && _extension?.Ticket is { } ticket)
+        {
+            route.Send(Describe(ticket).ToLine());
+        }
+
+        _interest.Join(route);
+        if (route.Remote!.Bayou is { } description)
+        {
+            _extension?.OnPeer(route.Identity, description);
+        }
+    }
+
+    /// <summary>Closes a replaced connection once nothing more arrives over it.</summary>
+    private async Task DrainAsync(RouteConnection replaced)
+    {
+        await Task.Delay(DrainTime, _time);
+        replaced.CloseAfterFlush(ClosedReason.DuplicateRoute);
+    }
+
+    /// <summary>Tells the servers that were known before about the new one, and clients where else they may go.</summary>
+    private void Introduce(RouteConnection route, RouteInfo info, RouteConnection[] known)
+    {
+        var line = (info with { Ip = info.Ip ?? new RouteUrl(route.RemoteEndPoint?.Address.ToString() ?? info.Host, info.Port).ToString() }).ToLine();
+        foreach (var other in known)
+        {
+            other.Send(line);
+        }
+
+        Advertise(null, info);
+    }
+
+    /// <summary>Updates the URLs advertised to clients from another server's old and new INFO; null before the server joins and after it leaves.</summary>
+    private void Advertise(RouteInfo? before, RouteInfo? now)
+    {
+        if (!_options.NoAdvertise)
+        {
+            ReplaceUrls(before, now);
+        }
+    }
+
+    private void ReplaceUrls(RouteInfo? before, RouteInfo? now)
+    {
+        _clientUrls.Replace(before?.ConnectUrls, now?.ConnectUrls);
+        _clientUrls.WebSockets?.Replace(before?.WebSocketUrls, now?.WebSocketUrls);
+    }
+
+    private void OnHeardOf(RouteInfo info)
+    {
+        lock (_gate)
+        {
+            if (info.ServerId == _identity.Id || _table.Find(info.ServerId) is not null)
+            {
+                return;
+            }
+
+            var isConfigured = _options.Routes.Any(url => url.Port == info.Port && string.Equals(url.Host, info.Host, StringComparison.OrdinalIgnoreCase));
+            if (isConfigured)
+            {
+                return;
+            }
+        }
+
+        if (!RouteUrl.TryParse(info.Ip, out var heardOf))
+        {
+            LogBadUrl(_logger, info.ServerId, info.Ip?[(info.Ip.LastIndexOf('@') + 1)..]);
+            return;
+        }
+
+        ServerHeardOf?.Invoke(info.AuthRequired ? heardOf with { User = _options.User, Password = _options.Password } : heardOf);
+    }
+
+    private void OnChanged(RouteConnection route, RouteInfo info)
+    {
+        RouteInfo? before;
+        var now = info.IsLameDuck ? info with { ConnectUrls = null, WebSocketUrls = null } : info;
+        lock (_gate)
+        {
+            (before, route.Remote) = (route.Remote, now);
+            if (route.IsRegistered && info.Bayou is { } description)
+            {
+                _extension?.OnPeer(route.Identity, description);
+            }
+        }
+
+        Advertise(before, now);
+    }
+
+    private ProtocolError JoinCluster(RouteConnection route, string name, bool isDynamic)
+    {
+        RouteConnection[] others = [];
+        string ours;
+        lock (_gate)
+        {
+            ours = _table.ClusterName;
+            switch (_table.MatchCluster(name, isDynamic))
+            {
+                case ClusterMatch.Same or ClusterMatch.OtherAdopts:
+                    return ProtocolError.None;
+                case ClusterMatch.Conflict:
+                    LogOtherCluster(_logger, route, name, ours);
+                    return Reject(route, $"Rejecting connection, cluster name \"{name}\" does not match \"{ours}\"", ClosedReason.ClusterNameConflict);
+                default:
+                    others = [.. _table.Routes.Where(other => other != route)];
+                    break;
+            }
+        }
+
+        LogAdopted(_logger, name, ours);
+        foreach (var other in others)
+        {
+            other.CloseAfterFlush(ClosedReason.ClusterNameConflict);
+        }
+
+        return ProtocolError.None;
+    }
+
+    private RouteInfo Describe(string? ticket = null) => new()
+    {
+        ServerId = _identity.Id,
+        ServerName = _identity.Name,
+        Version = ServerIdentity.NatsVersion,
+        Protocol = RouteInfo.AccountProtocol,
+        Runtime = ServerIdentity.Runtime,
+        Host = _addresses.Cluster.Host,
+        Port = _addresses.Cluster.Port,
+        Headers = true,
+        AuthRequired = IsAuthRequired,
+        TlsRequired = _options.Tls is not null,
+        TlsVerify = _options.Tls is not null,
+        MaxPayloadBytes = _gateway.Options.MaxPayloadBytes,
+        Ip = _addresses.ClusterAdvertise is { } advertised ? new RouteUrl(advertised.Host, advertised.Port).ToString() : null,
+        Cluster = _table.ClusterName,
+        IsClusterDynamic = _table.IsClusterDynamic,
+        ConnectUrls = _options.NoAdvertise ? null : _clientUrls.Own,
+        WebSocketUrls = _options.NoAdvertise || _clientUrls.WebSockets is not { Own: { Count: > 0 } own } ? null : own,
+        IsLameDuck = _isLameDuck,
+        Bayou = DescribeBayou(ticket),
+    };
+
+    private JsonElement DescribeBayou(string? ticket)
+    {
+        var description = _extension?.Describe() ?? [];
+        description["version"] = ServerIdentity.BayouVersion;
+        description[RouteInfo.StartedKey] = _identity.Start.Utc.ToUnixTimeMilliseconds();
+        if (ticket is not null)
+        {
+            description[TicketKey] = ticket;
+        }
+
+        if (_streamingId is not null)
+        {
+            description[RouteInfo.StreamingIdKey] = _streamingId;
+        }
+
+        return JsonSerializer.SerializeToElement(description, RouteJson.Default.JsonObject);
+    }
+
+    private RouteConnect LogIn(RouteUrl url) => new()
+    {
+        User = url.User,
+        Password = url.Password,
+        TlsRequired = _options.Tls is not null,
+        Headers = true,
+        Name = _identity.Id,
+        Cluster = _table.ClusterName,
+        IsClusterDynamic = _table.IsClusterDynamic,
+    };
+
+    private static ProtocolError Reject(RouteConnection route, string reason, ClosedReason closed)
+    {
+        route.Send(Encoding.UTF8.GetBytes($"-ERR '{reason}'\r\n"));
+        return Drop(route, closed);
+    }
+
+    private static ProtocolError Drop(RouteConnection route, ClosedReason reason)
+    {
+        route.CloseAfterFlush(reason);
+        return ProtocolError.Rejected;
+    }
+}
+
+/// <summary>The routes that a server's configuration names, at one moment.</summary>
+/// <param name="Count">The number of configured routes.</param>
+/// <param name="NamesItself">Whether one of the routes has led back to this server.</param>
+/// <param name="Reached">Ids of the servers that the routes lead to.</param>
+/// <param name="Failures">A sentence for each route that cannot be reached.</param>
+public sealed record ConfiguredRoutes(int Count, bool NamesItself, IReadOnlyList<string> Reached, IReadOnlyList<string> Failures);

@@ -1,0 +1,132 @@
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
+using Bayou.Gateway.Transports.Sockets;
+
+namespace Bayou.Gateway.Peers.Routes;
+
+/// <summary>One connection to another server from the first byte to the last, whichever of the two dialed.</summary>
+internal sealed partial class RouteSession : IDisposable
+{
+    private readonly PeerServices _services;
+    private readonly RouteAuthenticator _authenticator;
+    private readonly LivenessTimer _liveness;
+
+    public RouteSession(RouteConnection route, IConnectionTransport transport, RouteMesh mesh, RouteAuthenticator authenticator, PeerServices services)
+    {
+        Route = route;
+        Mesh = mesh;
+        _services = services;
+        _authenticator = authenticator;
+        Reader = new ConnectionReader(route, transport, CreateParser(), services);
+        _liveness = new LivenessTimer(route, () => LivenessLimits.OfRoutes(services.Options, authenticator.Timeout), services.Time);
+        IsAuthenticated = route.IsSolicited || !authenticator.IsRequired;
+    }
+
+    public RouteConnection Route { get; }
+
+    public RouteMesh Mesh { get; }
+
+    public PeerServices Services => _services;
+
+    public AccountTable Accounts => _services.Accounts;
+
+    public ConnectionReader Reader { get; }
+
+    public bool IsAuthenticated { get; private set; }
+
+    /// <summary>The caller's place among those that are not known yet; null if this server dialed.</summary>
+    public LobbySlot? Place { get; init; }
+
+    /// <summary>Serves the other server until either side ends the connection.</summary>
+    public async Task RunAsync()
+    {
+        var writing = Route.RunWriterAsync();
+        _services.Ledger.Track(Route);
+        Route.Send(Mesh.Greet(Route));
+        LogCreated(_services.Logger, Route);
+        _liveness.Start(awaitConnect: !IsAuthenticated);
+        await Reader.RunAsync();
+
+        _liveness.Dispose();
+        var reason = Route.ClosedReason ?? ClosedReason.ClientClosed;
+        if (reason is ClosedReason.SlowConsumerPendingBytes or ClosedReason.SlowConsumerWriteDeadline)
+        {
+            LogSlowConsumer(_services.Logger, Route, ClosedReasons.Text(reason));
+        }
+
+        LogClosed(_services.Logger, Route, ClosedReasons.Text(reason));
+        Mesh.OnClosed(Route);
+        await Route.EndAsync(writing, _services.Options.WriteDeadline, _services.Time);
+        _services.Ledger.Forget(Route);
+    }
+
+    public void Dispose() => _liveness.Dispose();
+
+    public bool TryAuthenticate(RouteConnect connect)
+    {
+        Route.Login = connect;
+        IsAuthenticated = _authenticator.Accepts(connect);
+        if (IsAuthenticated)
+        {
+            _liveness.OnConnected();
+        }
+        else
+        {
+            LogAuthenticationFailed(_services.Logger, Route);
+        }
+
+        return IsAuthenticated;
+    }
+
+    public void OnPong()
+    {
+        _liveness.OnPong();
+        Route.RoundTrips.OnPong();
+    }
+
+    public void OnError(string text) => LogRouteError(_services.Logger, Route, text);
+
+    private IOperationParser CreateParser()
+    {
+        var commands = new RouteCommands(this);
+        return Route.Trace is { } trace
+            ? new RouteOperationParser<TracingRouteCommands>(_services.Options, new TracingRouteCommands(commands, trace))
+            : new RouteOperationParser<RouteCommands>(_services.Options, commands);
+    }
+}
+
+/// <summary>Parses what other servers send.</summary>
+internal sealed class RouteOperationParser<THandler>(GatewayOptions options, THandler handler) : IOperationParser
+    where THandler : struct, IRouteCommandHandler
+{
+    /// <summary>An INFO that names many servers, or a message for many queue groups, is longer than what clients send.</summary>
+    private const int MaxControlLineBytes = 256 * 1024;
+
+    // The pending limit bounds the payload, since no server of the cluster lets its clients send more than that.
+    private readonly RouteParser<THandler> _parser = new(MaxControlLineBytes, (int)Math.Min(options.MaxPendingBytes, int.MaxValue));
+    private THandler _handler = handler;
+
+    public ParseStatus Parse(ReadOnlySpan<byte> input, out int consumed, out int needed, out ProtocolError error) =>
+        _parser.Parse(input, ref _handler, out consumed, out needed, out error);
+}
+
+/// <summary>Checks the credentials in another server's CONNECT.</summary>
+internal sealed class RouteAuthenticator(CurrentSettings settings)
+{
+    /// <summary>Whether servers that dial this one must give credentials.</summary>
+    public bool IsRequired => Options.User is not null;
+
+    public TimeSpan Timeout => Options.AuthTimeout;
+
+    private ClusterOptions Options => settings.Options.Cluster!;
+
+    /// <summary>Whether the login is valid. If certificates identify servers, the TLS handshake has already checked it.</summary>
+    public static bool Accepts(ClusterOptions options, RouteConnect connect) => options.Tls is { MapUsers: true } or { ChecksKnownUrls: true }
+        || options.User is not { } user || (user == connect.User && Secret.IsSame(options.Password ?? "", connect.Password ?? ""));
+
+    public bool Accepts(RouteConnect connect) => Accepts(Options, connect);
+}

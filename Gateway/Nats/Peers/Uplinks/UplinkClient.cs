@@ -1,0 +1,250 @@
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Peers.Uplinks;
+
+/// <summary>
+/// Keeps this server connected to the NATS system that its clients use. Messages sent while disconnected are lost, and are redelivered if
+/// unacknowledged, as in NATS Streaming.
+/// </summary>
+public sealed partial class UplinkClient : IHostedService, IDisposable
+{
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(2);
+
+    /// <summary>How often to look whether it is this server's turn to answer clients.</summary>
+    private static readonly TimeSpan TurnInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Most discovered servers that are remembered, in addition to the configured ones.</summary>
+    private const int MaxLearned = 64;
+
+    /// <summary>Timer ticks without a connection before the turn is passed to another server.</summary>
+    private const int TicksBeforeAnother = 30;
+
+    private readonly UplinkOptions _options;
+    private readonly Uplink _uplink;
+    private readonly UplinkConnector _connector;
+    private readonly PeerServices _services;
+    private readonly CancellationTokenSource _stopping = new();
+    private Task _running = Task.CompletedTask;
+    private Task _watching = Task.CompletedTask;
+
+    /// <summary>The most recently discovered servers of the NATS system, other than the configured ones.</summary>
+    private volatile IReadOnlyList<RouteUrl> _learned = [];
+
+    internal UplinkClient(UplinkOptions options, Uplink uplink, UplinkConnector connector, PeerServices services)
+    {
+        _options = options;
+        _uplink = uplink;
+        _connector = connector;
+        _services = services;
+    }
+
+    /// <summary>Connects for the first time. Without that the server is of no use, and should not start.</summary>
+    /// <exception cref="IOException">No server can be reached, or none lets this one in; the message says why.</exception>
+    public async Task ConnectAsync()
+    {
+        UplinkLink? link = null;
+        IOException? failure = null;
+        foreach (var url in _options.Urls)
+        {
+            try
+            {
+                link = await _connector.ConnectAsync(url, _stopping.Token);
+                break;
+            }
+            catch (IOException e)
+            {
+                failure = e;
+            }
+        }
+
+        _running = ReportAsync(KeepAsync(link ?? throw failure!, _stopping.Token));
+    }
+
+    /// <summary>Completes when the subscriptions made so far are known at the other end, if there is a connection.</summary>
+    public Task SettleAsync() => _uplink.Connection?.SettleAsync() ?? Task.CompletedTask;
+
+    /// <inheritdoc/>
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        if (_uplink.IsShared)
+        {
+            _watching = ReportAsync(WatchTurnAsync(_stopping.Token));
+        }
+
+        return Task.CompletedTask;
+    }
+
+    /// <inheritdoc/>
+    public async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await _stopping.CancelAsync();
+        await Task.WhenAll(_running, _watching).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _stopping.Dispose();
+        _connector.Dispose();
+    }
+
+    private async Task WatchTurnAsync(CancellationToken stopping)
+    {
+        using var timer = new PeriodicTimer(TurnInterval, _services.Time);
+        for (var ticksWithout = 0; await timer.WaitForNextTickAsync(stopping);)
+        {
+            // Another server may be able to reach the clients. Repeat at the same interval, since the turn may come back to this server.
+            ticksWithout = _uplink.Connection is null ? ticksWithout + 1 : 0;
+            if (ticksWithout == TicksBeforeAnother)
+            {
+                _uplink.PassTurnOn();
+                ticksWithout = 0;
+            }
+
+            if (!_uplink.TakeTurn())
+            {
+                continue;
+            }
+
+            // Settle before logging, so that a reader of the log can rely on it: a message sent after that line finds a server that is subscribed.
+            await SettleAsync();
+            if (_uplink.Answers)
+            {
+                LogTurnBegun(_services.Logger);
+            }
+            else
+            {
+                LogTurnEnded(_services.Logger);
+            }
+        }
+    }
+
+    /// <summary>Logs the failure of a background task. Both tasks should run until the server stops.</summary>
+    private async Task ReportAsync(Task work)
+    {
+        try
+        {
+            await work;
+        }
+        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
+        {
+            // The server stops.
+        }
+        catch (Exception e)
+        {
+            LogGivenUp(_services.Logger, e);
+        }
+    }
+
+    private async Task KeepAsync(UplinkLink link, CancellationToken stopping)
+    {
+        var backoff = new Backoff(FirstPause, LongestPause, Random.Shared);
+        while (true)
+        {
+            var start = _services.Time.GetTimestamp();
+            await ServeAsync(link, stopping);
+
+            // Back off after a short-lived connection instead of reconnecting at once.
+            if (_services.Time.GetElapsedTime(start) > LongestPause)
+            {
+                backoff.Reset();
+            }
+            else
+            {
+                await Task.Delay(backoff.Next(), _services.Time, stopping);
+            }
+
+            link = await ConnectAgainAsync(link.Url, backoff, stopping);
+        }
+    }
+
+    private async Task ServeAsync(UplinkLink link, CancellationToken stopping)
+    {
+        Learn(link.Url, link.Info);
+        await using var transport = link.Transport;
+        UplinkConnection? connection = null;
+        using var outbound = _services.CreateOutbound(transport, () => connection);
+        connection = new UplinkConnection(
+            _services.Ledger.NextId(), transport, outbound, _services.Accounts.Global.Router, new ConnectionStatistics(Moment.Now(_services.Time)), link.Url,
+            roomBytes: _services.Options.MaxPendingBytes / 2, _services.Logger)
+        {
+            MaxPayloadBytes = link.Info.MaxPayloadBytes,
+        };
+        await using var shutdown = stopping.Register(
+            static state => ((UplinkConnection)state!).CloseAfterFlush(ClosedReason.ServerShutdown), connection);
+        await new UplinkSession(connection, transport, _uplink, _services, info => Learn(link.Url, info)).RunAsync();
+    }
+
+    /// <summary>
+    /// Remembers the servers listed in INFO, with the current URL's credentials. The remote server sends INFO whenever a server joins or leaves.
+    /// </summary>
+    private void Learn(RouteUrl there, UplinkInfo info)
+    {
+        if (info.Others.Count == 0)
+        {
+            return;
+        }
+
+        var named = info.Others
+            .Select(text => RouteUrl.TryParse(text, out var url, UplinkOptions.DefaultPort) ? there with { Host = url.Host, Port = url.Port } : null)
+            .OfType<RouteUrl>()
+            .Where(url => !_options.Urls.Any(known => known.Address == url.Address));
+        _learned = [.. named.Distinct().Take(MaxLearned)];
+    }
+
+    /// <summary>Tries each server in turn, ending with the one just lost, and repeats with growing pauses until one connects.</summary>
+    private async Task<UplinkLink> ConnectAgainAsync(RouteUrl lost, Backoff backoff, CancellationToken stopping)
+    {
+        RouteUrl[] urls = [.. _options.Urls.Concat(_learned).Where(url => url.Address != lost.Address), lost];
+        for (var attempt = 0; ; attempt++)
+        {
+            try
+            {
+                return await _connector.ConnectAsync(urls[attempt % urls.Length], stopping);
+            }
+            catch (IOException e)
+            {
+                if (attempt < urls.Length)
+                {
+                    LogFailed(_services.Logger, e.Message);
+                }
+                else
+                {
+                    LogFailedAgain(_services.Logger, e.Message);
+                }
+            }
+
+            if ((attempt + 1) % urls.Length == 0)
+            {
+                await Task.Delay(backoff.Next(), _services.Time, stopping);
+            }
+        }
+    }
+
+    [LoggerMessage(1405, LogLevel.Error, "{Reason}")]
+    private static partial void LogFailed(ILogger logger, string reason);
+
+    [LoggerMessage(1406, LogLevel.Debug, "{Reason}")]
+    private static partial void LogFailedAgain(ILogger logger, string reason);
+
+    [LoggerMessage(1407, LogLevel.Error, "Streaming clients of the external NATS server are no longer served")]
+    private static partial void LogGivenUp(ILogger logger, Exception exception);
+
+    [LoggerMessage(1408, LogLevel.Information, "This server now serves the streaming clients for its cluster")]
+    private static partial void LogTurnBegun(ILogger logger);
+
+    [LoggerMessage(1409, LogLevel.Information, "Another server of the cluster now serves the streaming clients")]
+    private static partial void LogTurnEnded(ILogger logger);
+}
+
+/// <summary>A connection over which this server has logged in.</summary>
+/// <param name="Transport">The connection.</param>
+/// <param name="Url">The URL that was dialed.</param>
+/// <param name="Info">The remote server's INFO.</param>
+internal sealed record UplinkLink(DialedTransport Transport, RouteUrl Url, UplinkInfo Info);

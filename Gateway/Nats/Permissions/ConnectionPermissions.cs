@@ -1,0 +1,70 @@
+using System.Runtime.CompilerServices;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
+
+namespace Bayou.Gateway.Permissions;
+
+/// <summary>
+/// Permissions of one connection, with the requests that it has received. An unrestricted connection has no such object, and pays only a null check per
+/// message.
+/// </summary>
+public sealed class ConnectionPermissions : IPublishRights
+{
+    private readonly UserRules _rules;
+    private readonly PublishVerdicts? _publish;
+    private readonly ExpectedReplies? _replies;
+    private volatile SubjectPatterns? _hidden;
+
+    internal ConnectionPermissions(UserRules rules, TimeProvider time)
+    {
+        _rules = rules;
+        _publish = rules.Publish.AllowAll ? null : new PublishVerdicts(rules.Publish);
+        _replies = rules.Responses is { } responses ? new ExpectedReplies(responses, time) : null;
+    }
+
+    /// <summary>The permissions as they were given.</summary>
+    public UserPermissions Granted => _rules.Permissions;
+
+    /// <summary>Whether the client may publish to a subject. Called only by the connection's read loop.</summary>
+    public bool AllowPublish(ReadOnlySpan<byte> subject) =>
+        _publish is null || _publish.Allow(subject) || (_replies is not null && _replies.TryTake(subject));
+
+    /// <summary>Whether the client's message to a subject may name a longer subject, see <see cref="PublishRules.AllowNaming"/>. Any thread.</summary>
+    public bool AllowNaming(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) => _rules.Publish.AllowNaming(subject, below);
+
+    /// <summary>
+    /// Whether the client may subscribe. From its first wildcard subscription on, messages on denied subjects are filtered out. nats-server filters only if the
+    /// wildcards cover a whole denied pattern; if they overlap it in part, it lets denied messages through.
+    /// </summary>
+    public bool AllowSubscribe(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup)
+    {
+        if (!_rules.Subscribe.Allow(subject, queueGroup))
+        {
+            return false;
+        }
+
+        if (_hidden is null && !_rules.Subscribe.Denied.IsEmpty && !SubjectRules.IsLiteral(subject))
+        {
+            _hidden = _rules.Subscribe.Denied;
+        }
+
+        return true;
+    }
+
+    /// <summary>Whether a message may be delivered to the client. If so, records the reply subject that the client may answer. Any thread.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    public bool AllowDelivery(in PublishedMessage message)
+    {
+        if (_hidden is { } hidden && hidden.Match(message.Subject))
+        {
+            return false;
+        }
+
+        if (_replies is not null && !message.ReplyTo.IsEmpty)
+        {
+            _replies.Expect(message.ReplyTo);
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,36 @@
+using Bayou.Gateway.Settings;
+
+namespace Bayou.Gateway.Permissions;
+
+/// <summary>The permissions of a user, prepared for fast checks. All connections of the user share them.</summary>
+internal sealed class UserRules(UserPermissions permissions)
+{
+    /// <summary>The permissions as they were given.</summary>
+    public UserPermissions Permissions { get; } = permissions;
+
+    public PublishRules Publish { get; } = new(permissions);
+
+    public SubscribeRules Subscribe { get; } = new(permissions.Subscribe);
+
+    public ResponsePermission? Responses { get; } = permissions.Responses;
+}
+
+/// <summary>Where a user may publish.</summary>
+internal sealed class PublishRules(UserPermissions permissions)
+{
+    private readonly bool _isAllAllowed = permissions.Publish.Allow.Count == 0 && permissions.Responses is null;
+    private readonly SubjectPatterns _allowed = new(permissions.Publish.Allow);
+    private readonly SubjectPatterns _denied = new(permissions.Publish.Deny);
+
+    /// <summary>Whether every subject is allowed, so that no check is needed.</summary>
+    public bool AllowAll => _isAllAllowed && _denied.IsEmpty;
+
+    public bool Allow(ReadOnlySpan<byte> subject) => (_isAllAllowed || _allowed.Match(subject)) && !_denied.Match(subject);
+
+    /// <summary>
+    /// Whether a message to <paramref name="subject"/> may name <paramref name="below"/>: the same subject with more tokens, whose wildcards stand for all that
+    /// they match. The longer subject must not overlap a denied one, and must be covered by the allow list, unless no allowed pattern reaches that deep.
+    /// </summary>
+    public bool AllowNaming(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) =>
+        !_denied.Overlap(below) && (_isAllAllowed || _allowed.Cover(below) || !_allowed.ReachBelow(subject));
+}

@@ -1,0 +1,13 @@
+namespace Bayou.Gateway.Protocol;
+
+/// <summary>The parties at the other end of connections. All kinds but <see cref="Client"/> are peers: other servers.</summary>
+public enum ConnectionKind
+{
+    Client,
+
+    /// <summary>Another server of the cluster.</summary>
+    Route,
+
+    /// <summary>The NATS server of which this server is a client.</summary>
+    Uplink,
+}

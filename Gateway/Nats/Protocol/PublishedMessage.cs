@@ -1,0 +1,66 @@
+namespace Bayou.Gateway.Protocol;
+
+/// <summary>One message on its way from a publisher to its receivers; a view over the publisher's buffer.</summary>
+public readonly ref struct PublishedMessage
+{
+    /// <summary>The sender of the message; null when the server itself published it.</summary>
+    public IPublisher? Publisher { get; init; }
+
+    /// <summary>Whether the message came from another account through a service import; no stream import carries it further.</summary>
+    internal bool IsImported { get; init; }
+
+    /// <summary>Where the message was published.</summary>
+    public ReadOnlySpan<byte> Subject { get; init; }
+
+    /// <summary>
+    /// Subject that receivers see, if that is not where the message was published: a stream's message comes to an inbox under the subject that it was stored
+    /// with.
+    /// </summary>
+    public ReadOnlySpan<byte> StoredSubject { get; init; }
+
+    /// <summary>Where an answer goes; empty for none.</summary>
+    public ReadOnlySpan<byte> ReplyTo { get; init; }
+
+    /// <summary>The header block as sent, with its blank line; empty for none.</summary>
+    public ReadOnlySpan<byte> Headers { get; init; }
+
+    /// <summary>The body without headers.</summary>
+    public ReadOnlySpan<byte> Payload { get; init; }
+
+    /// <summary>The subject that receivers see.</summary>
+    public ReadOnlySpan<byte> ShownSubject => StoredSubject.IsEmpty ? Subject : StoredSubject;
+
+    /// <summary>Decimal length of the header block as the publisher wrote it: sizes are echoed, never formatted again.</summary>
+    internal ReadOnlySpan<byte> HeaderSizeDigits { get; init; }
+
+    /// <summary>Decimal length of headers and payload as the publisher wrote it.</summary>
+    internal ReadOnlySpan<byte> TotalSizeDigits { get; init; }
+
+    /// <summary>The same message under another subject.</summary>
+    internal PublishedMessage As(ReadOnlySpan<byte> subject) => new()
+    {
+        Publisher = Publisher,
+        IsImported = IsImported,
+        Subject = subject,
+        StoredSubject = StoredSubject,
+        ReplyTo = ReplyTo,
+        Headers = Headers,
+        Payload = Payload,
+        HeaderSizeDigits = HeaderSizeDigits,
+        TotalSizeDigits = TotalSizeDigits,
+    };
+
+    /// <summary>A copy with the size digits set, for messages whose sizes the server formats because no publisher wrote them.</summary>
+    internal PublishedMessage WithSizes(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> total) => new()
+    {
+        Publisher = Publisher,
+        IsImported = IsImported,
+        Subject = Subject,
+        StoredSubject = StoredSubject,
+        ReplyTo = ReplyTo,
+        Headers = Headers,
+        Payload = Payload,
+        HeaderSizeDigits = headers,
+        TotalSizeDigits = total,
+    };
+}

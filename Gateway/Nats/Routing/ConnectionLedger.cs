@@ -1,0 +1,42 @@
+namespace Bayou.Gateway.Routing;
+
+/// <summary>Numbers the connections of all kinds, and adds up the traffic of those to other servers. Any thread.</summary>
+internal sealed class ConnectionLedger
+{
+    private readonly Lock _gate = new();
+    private readonly HashSet<Peer> _open = [];
+    private ConnectionTotals _closedTotals;
+    private ulong _lastId;
+
+    public ConnectionId NextId() => new(Interlocked.Increment(ref _lastId));
+
+    /// <summary>Includes a peer in the totals.</summary>
+    public void Track(Peer peer)
+    {
+        lock (_gate)
+        {
+            _open.Add(peer);
+        }
+    }
+
+    /// <summary>Lets go of a peer whose connection has ended. Its traffic stays in the totals.</summary>
+    public void Forget(Peer peer)
+    {
+        lock (_gate)
+        {
+            if (_open.Remove(peer))
+            {
+                _closedTotals = _closedTotals.Add(ConnectionTotals.Of(peer));
+            }
+        }
+    }
+
+    /// <summary>The traffic of all peers, open and closed.</summary>
+    public ConnectionTotals GetPeerTotals()
+    {
+        lock (_gate)
+        {
+            return _open.Aggregate(_closedTotals, static (sum, peer) => sum.Add(ConnectionTotals.Of(peer)));
+        }
+    }
+}

@@ -1,0 +1,258 @@
+using System.Buffers;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
+
+namespace Bayou.Gateway.Routing;
+
+/// <summary>The read loop of one connection: reads, parses, and flushes all effects of one read together.</summary>
+public sealed partial class ConnectionReader : IReadControl
+{
+    /// <summary>Time a client gets to reconnect and resubscribe at another server. Clients usually pause two seconds before they reconnect.</summary>
+    internal static readonly TimeSpan MoveTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Longest time that a receiver which reads nothing is protected from its pending limit; a shorter write deadline ends it sooner.</summary>
+    private static readonly TimeSpan LongestTimeout = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// Shortest time that a publisher is held back: long enough to be worth the thread switch, short enough that its signs of life are still read in
+    /// time.
+    /// </summary>
+    private static readonly TimeSpan ShortestStall = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan LongestStall = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// Most bytes that a connection handles on the socket event thread before it frees that thread for other sockets: few enough to be done in a
+    /// moment, yet enough to make the cost of the thread switch negligible.
+    /// </summary>
+    private const int BytesPerTurn = 16 << 10;
+    private const int ReadsPerTurn = 64;
+
+    private readonly Connection _connection;
+    private readonly IConnectionTransport _transport;
+    private readonly ConnectionServices _services;
+    private readonly OperationReader _operations;
+    private readonly TimeSpan _timeout;
+    private readonly long _stallBytes;
+    private readonly long _lastQuarter;
+    private long _readMessageCount;
+    private long _readBytes;
+    private bool _hasChanged;
+    private int _readsOfTurn;
+    private Task? _suspension;
+    private Task? _hold;
+    private TaskCompletionSource? _departure;
+
+    internal ConnectionReader(Connection connection, IConnectionTransport transport, IOperationParser parser, ConnectionServices services)
+    {
+        _connection = connection;
+        _transport = transport;
+        _services = services;
+        _operations = new OperationReader(parser);
+        var options = services.Options;
+        _timeout = options.WriteDeadline < LongestTimeout ? options.WriteDeadline : LongestTimeout;
+        _lastQuarter = options.MaxPendingBytes / 4;
+        _stallBytes = 3 * _lastQuarter;
+    }
+
+    /// <inheritdoc/>
+    public Task? Departure => Volatile.Read(ref _departure)?.Task;
+
+    /// <summary>Begins to send the client away; the caller completes the <see cref="Departure"/>.</summary>
+    public TaskCompletionSource BeginDeparture()
+    {
+        var departure = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        return Interlocked.CompareExchange(ref _departure, departure, null) ?? departure;
+    }
+
+    /// <summary>Counts a message that arrived.</summary>
+    public void CountMessage(int bytes)
+    {
+        _readMessageCount++;
+        _readBytes += bytes;
+    }
+
+    /// <summary>Notes that the peer has logged in or changed a subscription.</summary>
+    public void NoteChange() => _hasChanged = true;
+
+    /// <summary>
+    /// Holds the publisher back if a receiver is falling behind, even if that is the publisher itself. The receiver may fill the last quarter of its pending
+    /// limit only in proportion to the time that it has used up, however many clients publish. So a client that is busy for a while, with publishing for
+    /// example, loses nothing, and a client that never reads again does not block publishers for good.
+    /// </summary>
+    public ProtocolError Watch(Connection? receiver)
+    {
+        if (receiver is null || receiver.PendingBytes <= _stallBytes)
+        {
+            return ProtocolError.None;
+        }
+
+        var stall = (_timeout * ((receiver.PendingBytes - _stallBytes) / (double)_lastQuarter)) - receiver.Outbound.WaitingFor;
+        if (stall <= TimeSpan.Zero)
+        {
+            return ProtocolError.None;
+        }
+
+        Suspend(StallAsync(receiver, stall));
+        return ProtocolError.Stalled;
+    }
+
+    /// <summary>Pauses parsing until the task completes, then offers the current operation again.</summary>
+    public void Suspend(Task until) => _suspension = until;
+
+    /// <inheritdoc/>
+    public void Hold(Task until, TimeSpan limit)
+    {
+        var hold = HoldAsync(until, limit);
+        _hold = _hold is { } other ? Task.WhenAll(other, hold) : hold;
+    }
+
+    /// <summary>Reads until the peer or this server ends the connection.</summary>
+    public async Task RunAsync()
+    {
+        var input = _transport.Input;
+        try
+        {
+            while (!_connection.IsClosed)
+            {
+                var result = await input.ReadAsync();
+                var buffer = result.Buffer;
+                if (_hold is { } hold && !buffer.IsEmpty)
+                {
+                    _hold = null;
+                    await hold;
+                }
+
+                if (IsTurnOver(buffer.Length))
+                {
+                    await Task.Yield();
+                }
+
+                var goesOn = !_connection.IsClosed && ProcessRead(ref buffer);
+                while (goesOn && _suspension is { } suspension)
+                {
+                    _suspension = null;
+                    await suspension;
+                    goesOn = !_connection.IsClosed && ProcessRead(ref buffer);
+                }
+
+                input.AdvanceTo(buffer.Start, buffer.End);
+                if (!goesOn)
+                {
+                    return;
+                }
+
+                if (result.IsCompleted)
+                {
+                    _connection.NoteReason(_departure is not null ? ClosedReason.ServerShutdown : ClosedReason.ClientClosed);
+                    return;
+                }
+            }
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The peer reset the connection, or this server aborted it.
+            _connection.NoteReason(_departure is not null ? ClosedReason.ServerShutdown : ClosedReason.ReadError);
+        }
+        catch (Exception e)
+        {
+            // A bug in this server must not leave a connection registered after its read loop has ended.
+            LogReadFailed(_services.Logger, _connection, e);
+            _connection.NoteReason(ClosedReason.InternalError);
+        }
+    }
+
+    /// <summary>Whether to continue on the thread pool. The loop returns to the socket event thread with the next read that has to wait for bytes.</summary>
+    private bool IsTurnOver(long bytes)
+    {
+        if (Thread.CurrentThread.IsThreadPoolThread)
+        {
+            return false;
+        }
+
+        if (bytes <= BytesPerTurn && ++_readsOfTurn < ReadsPerTurn)
+        {
+            return false;
+        }
+
+        _readsOfTurn = 0;
+        return true;
+    }
+
+    /// <summary>Handles the bytes of one read. False if the connection must end.</summary>
+    private bool ProcessRead(ref ReadOnlySequence<byte> buffer)
+    {
+        ProtocolError error;
+        try
+        {
+            error = _operations.Read(ref buffer);
+        }
+        finally
+        {
+            CompleteRead();
+        }
+
+        if (error is ProtocolError.None or ProtocolError.Undecided or ProtocolError.Stalled)
+        {
+            return true;
+        }
+
+        if (error == ProtocolError.Rejected)
+        {
+            return false;
+        }
+
+        // A refused login has a line of its own, with the reason.
+        if (error != ProtocolError.AuthorizationViolation || !_connection.IsLoginRefused)
+        {
+            LogProtocolError(_services.Logger, _connection, error);
+        }
+
+        _connection.Fail(error);
+        return false;
+    }
+
+    private void CompleteRead()
+    {
+        var statistics = _connection.Statistics;
+        statistics.InMessageCount += _readMessageCount;
+        statistics.InBytes += _readBytes;
+        statistics.LastHeard = Moment.ReadMonotonic(_services.Time);
+        if (_readMessageCount > 0 || _hasChanged)
+        {
+            statistics.LastUse = statistics.LastHeard;
+        }
+
+        if (_readMessageCount > 0 && _connection.Pace(_readMessageCount, _readBytes) is var pause && pause > TimeSpan.Zero)
+        {
+            Hold(Task.Delay(pause, _services.Time), pause);
+        }
+
+        _readMessageCount = 0;
+        _readBytes = 0;
+        _hasChanged = false;
+        _connection.Dispatcher.CompleteRead(_connection);
+        _connection.Dispatcher.Flush();
+    }
+
+    /// <summary>Pauses reading. The client does not count as silent meanwhile, because the server is not reading from it.</summary>
+    private async Task HoldAsync(Task until, TimeSpan limit)
+    {
+        var begun = _services.Time.GetTimestamp();
+        Task over = Task.WhenAny(until, _connection.Closing);
+        while (!over.IsCompleted && limit - _services.Time.GetElapsedTime(begun) is var rest && rest > TimeSpan.Zero)
+        {
+            await over.WaitAsync(rest < LongestStall ? rest : LongestStall, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _connection.Statistics.LastHeard = Moment.ReadMonotonic(_services.Time);
+        }
+    }
+
+    /// <summary>Waits until the receiver is well below the stall threshold; otherwise publishers would be woken after every small write.</summary>
+    private async Task StallAsync(Connection receiver, TimeSpan stall)
+    {
+        var limit = stall < ShortestStall ? ShortestStall : stall > LongestStall ? LongestStall : stall;
+        using var over = new CancellationTokenSource(limit, _services.Time);
+        var drained = receiver.WaitUntilDrainedAsync(_stallBytes - (_lastQuarter / 2), over.Token).AsTask();
+        await drained.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}

@@ -1,0 +1,27 @@
+using System.Text;
+using Bayou.Gateway.Settings;
+
+namespace Bayou.Gateway.Routing;
+
+/// <summary>A stream imported from another account. Each local subscription that overlaps it gets a shadow subscription in the exporting account.</summary>
+internal sealed class StreamImport(SubjectRouter exporter, ImportOptions options)
+{
+    private readonly SubjectRenaming _renaming = SubjectRenaming.Of(options);
+
+    public ImportOptions Options { get; } = options;
+
+    /// <summary>The exporter's router, which holds the shadow subscriptions.</summary>
+    public SubjectRouter Router => exporter;
+
+    /// <summary>The shadow of a subscription; null where none of its subjects is imported.</summary>
+    public ClientSubscription? Shadow(ClientSubscription subscription)
+    {
+        var common = SubjectOverlap.Find(Encoding.UTF8.GetString(subscription.Subject), Encoding.UTF8.GetString(_renaming.Here));
+        return common is not null && _renaming.TrySend(Encoding.UTF8.GetBytes(common), out var there)
+            ? new ClientSubscription(subscription, this, there.ToArray())
+            : null;
+    }
+
+    /// <summary>Translates a subject of the exporting account into the local subject.</summary>
+    public bool TryBring(ReadOnlySpan<byte> there, out ReadOnlySpan<byte> here) => _renaming.TryBring(there, out here);
+}

@@ -1,0 +1,361 @@
+using System.Text;
+using System.Threading.Channels;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.SystemServices.Monitoring;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using NATS.NKeys;
+
+namespace Bayou.Gateway.SystemServices.Claims;
+
+/// <summary>
+/// Accepts updated account JWTs and lists the known accounts for the operator's tools (<c>nsc push</c>, <c>nsc pull</c>), which ask over the system account.
+/// With a directory, the servers of a cluster send each other the updates that they have missed.
+/// </summary>
+internal sealed class ClaimsService : BackgroundService, IInternalSubscriber, IAccountSource
+{
+    private const int MaxWaiting = 1024;
+    private const string Requests = "$SYS.REQ.CLAIMS.";
+    private const string Lookups = "$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP";
+
+    /// <summary>Subject of the request that the timer queues for periodic upkeep.</summary>
+    private const string Tick = "";
+
+    private static readonly string[] Updates = ["$SYS.REQ.ACCOUNT.*.CLAIMS.UPDATE", "$SYS.ACCOUNT.*.CLAIMS.UPDATE"];
+
+    /// <summary>How often to check for expired imports and missing accounts.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+
+    private readonly AccountStore _store;
+    private readonly IAccountReload _reload;
+    private readonly SystemService _system;
+    private readonly SubjectRouter _router;
+    private readonly InternalPublishers _replies;
+    private readonly TimeProvider _time;
+    private readonly Channel<Request> _requests = Channel.CreateBounded<Request>(MaxWaiting);
+    private readonly HttpAccounts? _http;
+
+    /// <summary>Fetches accounts over HTTP or from the cluster; null if there is no such source.</summary>
+    private readonly AccountFetcher? _fetcher;
+
+    /// <summary>Finds the accounts to evict; null if all accounts are kept.</summary>
+    private readonly AccountCache? _cache;
+
+    /// <summary>The subject to which other servers send their accounts.</summary>
+    private readonly string _inbox = $"_INBOX.{ServerIdentity.NewName()}";
+
+    /// <summary>Accounts that were deleted a moment ago, and when. A server that was sending its accounts just then must not bring them back.</summary>
+    private readonly Dictionary<string, long> _deleted = new(StringComparer.Ordinal);
+
+    /// <summary>When this server last compared its accounts with those of other servers.</summary>
+    private long _compared;
+
+    /// <summary>Whether other servers may have accounts that this server has not heard of.</summary>
+    private volatile bool _isBehind;
+
+    /// <summary>Whether accounts from other servers were dropped because the queue was full.</summary>
+    private volatile bool _hasMissed;
+
+    /// <exception cref="InvalidDataException">A certificate for the HTTP account server cannot be read.</exception>
+    public ClaimsService(
+        AccountStore store, AccountTable accounts, IAccountReload reload, SystemService system, TimeProvider time, ILogger<ClaimsService> logger,
+        RouteMesh? mesh = null)
+    {
+        (_store, _reload, _system, _time) = (store, reload, system, time);
+        _router = accounts.System.Router;
+        _replies = new InternalPublishers(_router);
+        _compared = time.GetTimestamp();
+        if (store.Accounts.Url is not null)
+        {
+            _http = new HttpAccounts(store);
+            _fetcher = new AccountFetcher(_http, store, time, logger);
+        }
+        else if (store.Options.Directory is not null && mesh is not null)
+        {
+            _fetcher = new AccountFetcher(new ClusterAccounts(mesh, _router, store, time), store, time, logger);
+            mesh.Grown += () => _isBehind = true;
+        }
+
+        _cache = store.Options.IsCache ? new AccountCache(accounts, time) : null;
+        accounts.Source = this;
+    }
+
+    private OperatorAccounts Accounts => _store.Accounts;
+
+    private OperatorOptions Options => _store.Options;
+
+    public override void Dispose()
+    {
+        _fetcher?.Dispose();
+        _http?.Dispose();
+        base.Dispose();
+    }
+
+    /// <summary>Fetches an account. If it is known but depends on a JWT with an invalid signature, the accounts are rebuilt without that JWT instead.</summary>
+    public bool TryFetch(string account, out Task search)
+    {
+        search = Task.CompletedTask;
+        if (Accounts.Find(account) is { } known && !Accounts.HaveValidSignatures(known))
+        {
+            search = Task.Run(_store.Refresh);
+            return true;
+        }
+
+        return _fetcher is not null && _fetcher.TryFetch(account, out search);
+    }
+
+    public override async Task StartAsync(CancellationToken cancellationToken)
+    {
+        _reload.Report(Accounts.Problems);
+        if (_http is not null && TryFetch(_store.Settings.SystemAccount, out var search))
+        {
+            await search;
+        }
+
+        string[] ofDirectories = [Requests + "UPDATE", Requests + "LIST", Requests + "DELETE"];
+        string[] ofFullOnes = [Lookups, Requests + "PACK", _inbox];
+        foreach (var subject in Options.Directory is null ? Updates : [.. Updates, .. ofDirectories, .. Options.IsCache ? [] : ofFullOnes])
+        {
+            _router.Subscribe(Encoding.UTF8.GetBytes(subject), this, scope: InterestScope.Cluster);
+        }
+
+        await base.StartAsync(cancellationToken);
+    }
+
+    /// <summary>
+    /// Queues requests in order, since the last update of an account wins. Ignores this server's own requests, and accounts from other servers that are already
+    /// known here.
+    /// </summary>
+    public void OnMessage(in PublishedMessage message)
+    {
+        var request = new Request(Encoding.UTF8.GetString(message.Subject), message.ReplyTo.ToArray(), message.Payload.ToArray());
+        var isMerge = request.Subject == _inbox;
+        if (message.Publisher is null || (isMerge && !ReadLines(request.Text).Any(line => Accounts.Find(line.Name)?.Text != line.Jwt)))
+        {
+            return;
+        }
+
+        _hasMissed |= !_requests.Writer.TryWrite(request) && isMerge;
+    }
+
+    public void OnReadCompleted(IPublisher publisher)
+    {
+        // Nothing to flush: OnMessage has already queued each request.
+    }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        await using var timer = _time.CreateTimer(_ => _requests.Writer.TryWrite(new Request(Tick, [], [])), null, Interval, Interval);
+        while (await _requests.Reader.WaitToReadAsync(stoppingToken))
+        {
+            // Other servers send thousands of accounts at once, so they are stored in batches.
+            var merged = new List<SignedAccount>();
+            while (_requests.Reader.TryRead(out var request))
+            {
+                if (request.Subject == _inbox)
+                {
+                    merged.AddRange(FindNewer(request.Text));
+                    continue;
+                }
+
+                Take(merged);
+                Serve(request);
+            }
+
+            Take(merged);
+            if (_hasMissed)
+            {
+                Compare();
+            }
+        }
+    }
+
+    /// <summary>Parses accounts as servers send them to each other, one per line: the name, a vertical bar and the JWT.</summary>
+    private static IEnumerable<(string Name, string Jwt)> ReadLines(string lines) => lines.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        .Select(static line => line.Split('|')).Where(static parts => parts.Length == 2).Select(static parts => (parts[0], parts[1]));
+
+    private void Serve(Request request)
+    {
+        if (request.Subject == Tick)
+        {
+            LookAround();
+            return;
+        }
+
+        var tokens = request.Subject.Split('.');
+        switch (tokens[^1])
+        {
+            case "UPDATE":
+                Update(request, tokens.Length switch { 6 => tokens[3], 5 => tokens[2], _ => null });
+                break;
+            case "DELETE":
+                Delete(request);
+                break;
+            case "LOOKUP":
+                _replies.Send(request.ReplyTo, [], Encoding.UTF8.GetBytes(Accounts.Find(tokens[3])?.Text ?? ""));
+                break;
+            case "LIST":
+                Answer(request, new { Server = _system.Describe(), Data = Accounts.All.Select(static account => account.Name) });
+                break;
+            default:
+                Pack(request);
+                break;
+        }
+    }
+
+    /// <summary>Periodic upkeep: drops expired imports, evicts unused accounts, and compares accounts with other servers.</summary>
+    private void LookAround()
+    {
+        foreach (var (name, _) in _deleted.Where(deleted => _time.GetElapsedTime(deleted.Value) >= Interval).ToList())
+        {
+            _deleted.Remove(name);
+        }
+
+        if (Accounts.NextEnd <= _time.GetUtcNow().ToUnixTimeSeconds())
+        {
+            _store.Refresh();
+        }
+
+        if (_cache is not null)
+        {
+            if (_cache.FindUnused(Accounts, _store.Settings) is { Count: > 0 } unused)
+            {
+                _store.Remove(unused, isForGood: true);
+            }
+        }
+        else if (Options.Directory is not null && (_isBehind || _time.GetElapsedTime(_compared) >= Options.SyncInterval))
+        {
+            Compare();
+        }
+    }
+
+    /// <summary>Sends this server's hash, so that servers whose accounts differ reply with theirs.</summary>
+    private void Compare()
+    {
+        (_isBehind, _hasMissed, _compared) = (false, false, _time.GetTimestamp());
+        _replies.Send(Encoding.UTF8.GetBytes(Requests + "PACK"), Encoding.UTF8.GetBytes(_inbox), Hash());
+    }
+
+    /// <summary>Stores an updated account, which must be the one that the subject names, if any. A cache updates only accounts that it already holds.</summary>
+    private void Update(Request request, string? name)
+    {
+        var problem = Accounts.Read(request.Text, out var account)
+            ?? (name is not null && name != account!.Name ? "subject does not match jwt content" : null);
+        var message = "jwt updated";
+        if (problem is null && Options.IsCache && Accounts.Find(account!.Name) is null)
+        {
+            message = "jwt update cache skipped";
+        }
+        else
+        {
+            problem ??= _store.Add([account!]);
+        }
+
+        Answer(request, name ?? account?.Name ?? "n/a", message, problem is null ? null : $"jwt update resulted in error - {problem}");
+    }
+
+    /// <summary>Accounts of another server that are newer than those here.</summary>
+    private IEnumerable<SignedAccount> FindNewer(string lines)
+    {
+        foreach (var (name, jwt) in ReadLines(lines))
+        {
+            if (!_deleted.ContainsKey(name) && Accounts.Find(name)?.Text != jwt && Accounts.Read(jwt, out var account) is null && account!.Name == name
+                && !(Accounts.Find(name)?.Jwt.IssuedAt >= account.Jwt.IssuedAt))
+            {
+                yield return account;
+            }
+        }
+    }
+
+    private void Take(List<SignedAccount> merged)
+    {
+        if (merged.Count > 0 && _store.Add(merged) is { } problem)
+        {
+            _reload.Report([$"accounts of another server are left out: {problem}"]);
+        }
+
+        merged.Clear();
+    }
+
+    private void Delete(Request request)
+    {
+        var problem = JwtReader.Read<DeletionClaims>(request.Text, out var jwt);
+        var names = jwt?.Claims.Accounts ?? [];
+        if (!Options.AllowDelete && !Options.IsCache)
+        {
+            problem = "delete must be enabled in server config";
+        }
+        else if (jwt is not null)
+        {
+            problem = jwt.Subject != jwt.Issuer || !Accounts.Trust(jwt.Issuer) ? "not trusted"
+                : names.Contains(_store.Settings.SystemAccount) ? "not allowed to delete system account"
+                : _store.Remove([.. names.Where(name => Accounts.Find(name) is not null)], Options.DeletesForGood || Options.IsCache);
+            foreach (var name in problem is null ? names : [])
+            {
+                _deleted[name] = _time.GetTimestamp();
+            }
+        }
+
+        Answer(request, null, $"deleted {names.Count} accounts", problem is null ? null : $"delete accounts request by {jwt?.Subject} failed - {problem}");
+    }
+
+    /// <summary>Sends all accounts if the requester's hash differs from this server's, then an empty message to mark the end.</summary>
+    private void Pack(Request request)
+    {
+        if (!request.Body.AsSpan().SequenceEqual(Hash()))
+        {
+            foreach (var account in Accounts.All)
+            {
+                _replies.Send(request.ReplyTo, [], Encoding.UTF8.GetBytes($"{account.Name}|{account.Text}"));
+            }
+        }
+
+        _replies.Send(request.ReplyTo, [], []);
+    }
+
+    /// <summary>Hash of all accounts, equal on servers that have the same accounts.</summary>
+    private byte[] Hash()
+    {
+        var all = new byte[32];
+        foreach (var account in Accounts.All)
+        {
+            for (var i = 0; i < all.Length; i++)
+            {
+                all[i] ^= account.Hash[i];
+            }
+        }
+
+        return all;
+    }
+
+    private void Answer(Request request, string? account, string message, string? error) => Answer(request, error is null
+        ? new { Server = _system.Describe(), Data = new { Account = account, Code = StatusCodes.Status200OK, Message = message } }
+        : new { Server = _system.Describe(), Error = new { Account = account, Code = StatusCodes.Status500InternalServerError, Description = error } });
+
+    private void Answer(Request request, object answer) => _replies.Send(request.ReplyTo, [], ReportJson.Write(answer));
+
+    private sealed record Request(string Subject, byte[] ReplyTo, byte[] Body)
+    {
+        public string Text => Encoding.UTF8.GetString(Body);
+    }
+}
+
+/// <summary>Content of a JWT by which an operator deletes accounts. Such a JWT has no type.</summary>
+internal sealed record DeletionClaims : IClaims
+{
+    public static string Kind => "";
+
+    public static PrefixByte Issuer => PrefixByte.Operator;
+
+    public IReadOnlyList<string> Accounts { get; init; } = [];
+
+    public string Type { get; init; } = "";
+
+    public int Version { get; init; }
+}

@@ -1,0 +1,45 @@
+using System.Diagnostics.Metrics;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Clients;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Settings;
+
+namespace Bayou.Gateway.SystemServices.Monitoring;
+
+/// <summary>Metrics of the gateway, which are read only when a collector asks for them. docs/reference/metrics.md lists them.</summary>
+public sealed class GatewayMetrics
+{
+    /// <summary>The name of the meter that holds these metrics.</summary>
+    public const string MeterName = "Bayou.Gateway";
+
+    internal GatewayMetrics(
+        IMeterFactory meters, ConnectionRegistry registry, AccountTable accounts, RouteMesh? mesh, ServerIdentity identity, TimeProvider time)
+    {
+        var meter = meters.Create(MeterName);
+        meter.CreateObservableGauge("bayou.gateway.uptime", () => (Moment.Now(time) - identity.Start).TotalSeconds, "s", "Time since the server started.");
+        meter.CreateObservableUpDownCounter("bayou.gateway.connections", () => registry.OpenCount, "{connection}", "Clients that are connected.");
+        meter.CreateObservableCounter("bayou.gateway.connections.accepted", () => registry.TotalCount, "{connection}",
+            "Connections of clients since the start.");
+        meter.CreateObservableCounter(
+            "bayou.gateway.connections.refused", registry.Refusals.Measure, "{connection}",
+            "Connections refused for `login`, `tls`, `tls_timeout` or `max_connections`, and pauses of a listener for `open_files`.");
+        meter.CreateObservableCounter(
+            "bayou.gateway.connections.slow", () => registry.GetTotals().SlowConsumerCount, "{connection}",
+            "Connections closed because they did not take their messages.");
+        meter.CreateObservableCounter(
+            "bayou.gateway.connections.stale", () => registry.GetTotals().StaleCount, "{connection}", "Connections closed because they did not answer pings.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.gateway.subscriptions", () => accounts.All.Sum(static account => account.Router.Tree.Count), "{subscription}",
+            "Subscriptions of clients, of other servers and of this server itself.");
+        meter.CreateObservableUpDownCounter("bayou.gateway.routes", () => mesh?.Routes.Length ?? 0, "{route}", "Connections to other servers.");
+        meter.CreateObservableCounter(
+            "bayou.gateway.messages.received", () => registry.GetTotals().InMessageCount, "{message}", "Messages from clients and other servers.");
+        meter.CreateObservableCounter("bayou.gateway.messages.sent", () => registry.GetTotals().OutMessageCount, "{message}",
+            "Messages to clients and other servers.");
+        meter.CreateObservableCounter("bayou.gateway.payload.received", () => registry.GetTotals().InBytes, "By", "Payload of the messages received.");
+        meter.CreateObservableCounter("bayou.gateway.payload.sent", () => registry.GetTotals().OutBytes, "By", "Payload of the messages sent.");
+        meter.CreateObservableCounter(
+            "bayou.gateway.limits.reached", accounts.Counts.Measure, "{time}",
+            "Times that a limit of an account has held up its clients. Attributes name both.");
+    }
+}

@@ -1,0 +1,60 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using Bayou.Gateway.Protocol;
+
+namespace Bayou.Gateway.Transports;
+
+/// <summary>A connection that this server made, rather than accepted.</summary>
+internal sealed class DialedTransport : IConnectionTransport, IAsyncDisposable
+{
+    private readonly Socket _socket;
+    private readonly Stream _stream;
+    private readonly SslStream? _secured;
+
+    /// <param name="socket">The socket under <paramref name="stream"/>.</param>
+    /// <param name="stream">The connection, encrypted or not. The transport takes ownership of the stream, which owns the socket.</param>
+    /// <param name="pool">Memory to read into.</param>
+    public DialedTransport(Socket socket, Stream stream, MemoryPool<byte> pool)
+    {
+        _socket = socket;
+        _stream = stream;
+        _secured = stream as SslStream;
+        RemoteEndPoint = socket.RemoteEndPoint as IPEndPoint;
+
+        // With zero-byte reads, an idle connection holds no buffer.
+        var options = new StreamPipeReaderOptions(pool, pool.MaxBufferSize, minimumReadSize: 4096, leaveOpen: true, useZeroByteReads: true);
+        Input = PipeReader.Create(_stream, options);
+    }
+
+    public IPEndPoint? RemoteEndPoint { get; }
+
+    public PipeReader Input { get; }
+
+    public ValueTask WriteAsync(ReadOnlyMemory<byte> bytes) => _secured is null ? _socket.SendAllAsync(bytes) : _secured.WriteAsync(bytes);
+
+    public void CancelRead() => Input.CancelPendingRead();
+
+    public async ValueTask EndOutputAsync(ClosedReason reason)
+    {
+        if (_secured is null)
+        {
+            _socket.Shutdown(SocketShutdown.Send);
+        }
+        else
+        {
+            await _secured.ShutdownAsync();
+        }
+    }
+
+    public void Abort() => _socket.Close(timeout: 0);
+
+    /// <summary>Closes the connection; the peer can still read the bytes already written.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await Input.CompleteAsync();
+        await _stream.DisposeAsync();
+    }
+}

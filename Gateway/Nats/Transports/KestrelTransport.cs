@@ -1,0 +1,64 @@
+using System.IO.Pipelines;
+using System.Net;
+using System.Net.Sockets;
+using Bayou.Gateway.Protocol;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+
+namespace Bayou.Gateway.Transports;
+
+/// <summary>A connection as Kestrel accepted it.</summary>
+/// <remarks>
+/// Input comes from Kestrel's pipe. Output goes straight to the socket where nothing (such as TLS) lies between: the outbound
+/// queue has gathered and counted the bytes already, and a second buffer would copy them once more and hide how many wait.
+/// </remarks>
+internal sealed class KestrelTransport : IConnectionTransport
+{
+    private readonly ConnectionContext _context;
+    private readonly PipeWriter _output;
+    private readonly Socket? _socket;
+
+    public KestrelTransport(ConnectionContext context)
+    {
+        _context = context;
+        _output = context.Transport.Output;
+        var isPlain = context.Features.Get<ITlsHandshakeFeature>() is null;
+        _socket = isPlain ? context.Features.Get<IConnectionSocketFeature>()?.Socket : null;
+    }
+
+    public IPEndPoint? RemoteEndPoint => _context.RemoteEndPoint as IPEndPoint;
+
+    public PipeReader Input => _context.Transport.Input;
+
+    public ValueTask WriteAsync(ReadOnlyMemory<byte> bytes) => _socket is null ? WriteToPipeAsync(bytes) : _socket.SendAllAsync(bytes);
+
+    public void CancelRead() => Input.CancelPendingRead();
+
+    public async ValueTask EndOutputAsync(ClosedReason reason)
+    {
+        if (_socket is not null)
+        {
+            _socket.Shutdown(SocketShutdown.Send);
+        }
+        else if (_context.Features.Get<ISslStreamFeature>() is { } encrypted)
+        {
+            await encrypted.SslStream.ShutdownAsync();
+        }
+        else
+        {
+            await _output.CompleteAsync();
+        }
+    }
+
+    public void Abort() => _context.Abort();
+
+    private async ValueTask WriteToPipeAsync(ReadOnlyMemory<byte> bytes)
+    {
+        var result = await _output.WriteAsync(bytes);
+        if (result.IsCompleted || result.IsCanceled)
+        {
+            throw new IOException("The connection takes no more bytes.");
+        }
+    }
+}

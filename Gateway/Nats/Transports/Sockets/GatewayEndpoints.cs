@@ -1,0 +1,61 @@
+using System.Net;
+using Bayou.Gateway.Settings;
+using Microsoft.AspNetCore.Connections;
+
+namespace Bayou.Gateway.Transports.Sockets;
+
+/// <summary>The actual listening addresses, including ports chosen by the system. Known once the host has started.</summary>
+public sealed class GatewayEndpoints
+{
+    private readonly GatewayListeners _listeners;
+
+    private readonly ConfiguredEndpoints _configured;
+
+    internal GatewayEndpoints(GatewayListeners listeners, ConfiguredEndpoints configured) => (_listeners, _configured) = (listeners, configured);
+
+    /// <summary>The endpoint for clients.</summary>
+    public IPEndPoint Client => Find(_listeners.Client) ?? throw new InvalidOperationException("The host has not started.");
+
+    /// <summary>The endpoint for WebSocket clients; null if not configured.</summary>
+    public IPEndPoint? WebSocket => Find(_listeners.WebSocket);
+
+    /// <summary>The monitoring endpoint; null if not configured.</summary>
+    public IPEndPoint? Monitoring => Find(_listeners.Monitoring);
+
+    /// <summary>The endpoint for routes; null without a cluster.</summary>
+    public IPEndPoint? Cluster => Find(_listeners.Cluster);
+
+    /// <summary>The endpoint of Orleans' dashboard; null if not configured.</summary>
+    public IPEndPoint? Dashboard => Find(_listeners.Dashboard);
+
+    /// <summary>Completes when every configured listener is open.</summary>
+    public Task ListeningAsync() => Task.WhenAll(
+        _listeners.Client,
+        _configured.WebSocket is null ? Task.CompletedTask : _listeners.WebSocket,
+        _configured.Monitoring is null ? Task.CompletedTask : _listeners.Monitoring,
+        _configured.Cluster is null ? Task.CompletedTask : _listeners.Cluster,
+        _configured.Dashboard is null ? Task.CompletedTask : _listeners.Dashboard);
+
+    private static IPEndPoint? Find(Task<IConnectionListener> listener) =>
+        listener.IsCompletedSuccessfully ? listener.Result.EndPoint as IPEndPoint : null;
+}
+
+/// <summary>The configured listening addresses. Listeners are told apart by the endpoint's reference, not by its value.</summary>
+internal sealed record ConfiguredEndpoints(IPEndPoint Client, IPEndPoint? Monitoring, IPEndPoint? Cluster, IPEndPoint? Dashboard)
+{
+    /// <summary>Whether clients connect to this server.</summary>
+    public bool TakesClients { get; private init; } = true;
+
+    /// <summary>The endpoint for WebSocket clients.</summary>
+    public IPEndPoint? WebSocket { get; private init; }
+
+    public static ConfiguredEndpoints Of(GatewayOptions options) => new(
+        new IPEndPoint(options.Host, options.Port),
+        options.MonitoringPort is { } port ? new IPEndPoint(options.MonitoringHost ?? options.Host, port) : null,
+        options.Cluster is { } cluster ? new IPEndPoint(cluster.Host, cluster.Port) : null,
+        options.Dashboard)
+    {
+        TakesClients = !options.Uplink.IsUsed,
+        WebSocket = options is { Uplink.IsUsed: false, WebSocket.Port: { } webSocket } ? new IPEndPoint(options.WebSocket.Host, webSocket) : null,
+    };
+}

@@ -1,0 +1,152 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Transports.Sockets;
+
+/// <summary>
+/// The server's listening sockets. Kestrel accepts from them, but this class opens them, so that their actual addresses are known and one can be
+/// closed while the others stay open.
+/// </summary>
+internal sealed class GatewayListeners(
+    ConfiguredEndpoints configured, SocketTransportFactory sockets, ConnectionLimiter room, TimeProvider time, ILogger<ThrottledListener> logger,
+    RefusalCounts refusals, ClientGate? gate = null, IRoutePort? routePort = null)
+    : IConnectionListenerFactory, IConnectionListenerFactorySelector
+{
+    private readonly TaskCompletionSource<IConnectionListener> _client = NewSource();
+    private readonly TaskCompletionSource<IConnectionListener> _webSocket = NewSource();
+    private readonly TaskCompletionSource<IConnectionListener> _monitoring = NewSource();
+    private readonly TaskCompletionSource<IConnectionListener> _cluster = NewSource();
+    private readonly TaskCompletionSource<IConnectionListener> _dashboard = NewSource();
+
+    /// <summary>The listener for clients, once it is open.</summary>
+    public Task<IConnectionListener> Client => _client.Task;
+
+    /// <inheritdoc cref="Client"/>
+    public Task<IConnectionListener> WebSocket => _webSocket.Task;
+
+    /// <inheritdoc cref="Client"/>
+    public Task<IConnectionListener> Monitoring => _monitoring.Task;
+
+    /// <inheritdoc cref="Client"/>
+    public Task<IConnectionListener> Cluster => _cluster.Task;
+
+    /// <inheritdoc cref="Client"/>
+    public Task<IConnectionListener> Dashboard => _dashboard.Task;
+
+    /// <summary>Accepts no more clients.</summary>
+    public async Task CloseToClientsAsync(CancellationToken cancellationToken)
+    {
+        foreach (var listener in (Task<IConnectionListener>[])[Client, WebSocket])
+        {
+            if (listener.IsCompletedSuccessfully)
+            {
+                await (await listener).UnbindAsync(cancellationToken);
+            }
+        }
+    }
+
+    public bool CanBind(EndPoint endpoint) => sockets.CanBind(endpoint);
+
+    public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
+    {
+        var known = Find(endpoint);
+        if (known == _client && !configured.TakesClients)
+        {
+            var absent = new AbsentListener(endpoint);
+            _client.TrySetResult(absent);
+            return absent;
+        }
+
+        try
+        {
+            var listener = await OpenAsync(endpoint, cancellationToken);
+            if (known is null)
+            {
+                return listener;
+            }
+
+            var passed = known == _client || known == _webSocket ? gate : null;
+            listener = new ThrottledListener(listener, (IPEndPoint)endpoint, KindOf(endpoint), room, time, logger, passed)
+            {
+                Refusals = refusals,
+                NeverWaits = known == _cluster,
+            };
+            known.TrySetResult(listener);
+            return listener;
+        }
+        catch (Exception exception) when (exception is AddressInUseException or SocketException)
+        {
+            // The other listeners will not be opened now. Fail every caller that waits for one at once, however long the rest of the host takes to start.
+            var failure = new IOException($"Failed to bind to address {endpoint}: {exception.Message}", exception);
+            foreach (var waited in (TaskCompletionSource<IConnectionListener>[])[_client, _webSocket, _monitoring, _cluster, _dashboard])
+            {
+                waited.TrySetException(failure);
+            }
+
+            throw;
+        }
+    }
+
+    /// <summary>Opens a listener. As in nats-server, the any address covers both IPv4 and IPv6 if the machine has both.</summary>
+    private async ValueTask<IConnectionListener> OpenAsync(EndPoint endpoint, CancellationToken cancellationToken)
+    {
+        if (endpoint is IPEndPoint { Port: var port } ip && ip.Address.Equals(IPAddress.Any) && Socket.OSSupportsIPv6)
+        {
+            try
+            {
+                return await OpenAtAsync(new IPEndPoint(IPAddress.IPv6Any, port));
+            }
+            catch (SocketException)
+            {
+                // The system supports IPv6 but forbids its use, so fall back to IPv4.
+            }
+        }
+
+        return await OpenAtAsync(endpoint);
+
+        ValueTask<IConnectionListener> OpenAtAsync(EndPoint address) => routePort is not null && ReferenceEquals(endpoint, configured.Cluster)
+            ? new(routePort.Open((IPEndPoint)address))
+            : sockets.BindAsync(address, cancellationToken);
+    }
+
+    private TaskCompletionSource<IConnectionListener>? Find(EndPoint endpoint) =>
+        ReferenceEquals(endpoint, configured.Client) ? _client
+        : ReferenceEquals(endpoint, configured.WebSocket) ? _webSocket
+        : ReferenceEquals(endpoint, configured.Monitoring) ? _monitoring
+        : ReferenceEquals(endpoint, configured.Cluster) ? _cluster
+        : ReferenceEquals(endpoint, configured.Dashboard) ? _dashboard
+        : null;
+
+    /// <summary>The name that nats-server's log uses for connections to this endpoint.</summary>
+    private string KindOf(EndPoint endpoint) =>
+        ReferenceEquals(endpoint, configured.Monitoring) ? "Monitoring"
+        : ReferenceEquals(endpoint, configured.Cluster) ? "Route"
+        : ReferenceEquals(endpoint, configured.Dashboard) ? "Dashboard"
+        : "Client";
+
+    private static TaskCompletionSource<IConnectionListener> NewSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+}
+
+/// <summary>
+/// Placeholder for the client listener on a server that has none: it opens no socket and never accepts a client. Without any address, Kestrel would choose one
+/// itself.
+/// </summary>
+internal sealed class AbsentListener(EndPoint endpoint) : IConnectionListener
+{
+    private readonly TaskCompletionSource<ConnectionContext?> _unbound = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public EndPoint EndPoint => endpoint;
+
+    public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default) => await _unbound.Task.WaitAsync(cancellationToken);
+
+    public ValueTask UnbindAsync(CancellationToken cancellationToken = default)
+    {
+        _unbound.TrySetResult(null);
+        return ValueTask.CompletedTask;
+    }
+
+    public ValueTask DisposeAsync() => UnbindAsync();
+}

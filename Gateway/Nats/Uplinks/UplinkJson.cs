@@ -1,8 +1,0 @@
-using System.Text.Json.Serialization;
-
-namespace Bayou.Gateway.Uplinks;
-
-[JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
-[JsonSerializable(typeof(UplinkInfo))]
-[JsonSerializable(typeof(UplinkConnect))]
-internal sealed partial class UplinkJson : JsonSerializerContext;
