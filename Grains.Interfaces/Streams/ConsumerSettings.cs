@@ -230,12 +230,16 @@ public sealed record ConsumerStats
     /// <summary>The first message that reached its delivery limit and is still unacknowledged; 0 for none.</summary>
     [Id(15)] public ulong FirstGivenUp { get; init; }
 
-    /// <summary>The first delivery is not acknowledged yet, so <see cref="AckFloor"/> only says where the consumer begins.</summary>
-    [Id(16)] public bool IsBeforeFirstAck { get; init; }
+    /// <summary>The ack floor for clients, which only acks and removals move; null from a leader of format level 3. Number 16 is taken.</summary>
+    [Id(19)] public ConsumerPlace? ShownFloor { get; init; }
 
     /// <summary>The pin of the client that gets all messages; null for none.</summary>
     [Id(17)] public ConsumerPin? Pin { get; init; }
 }
+
+/// <summary>A place in a consumer's deliveries: the number of a delivery, and the sequence of a message.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.ConsumerPlace")]
+public readonly record struct ConsumerPlace([property: Id(0)] ulong Deliveries, [property: Id(1)] ulong Sequence);
 
 /// <summary>The pin of a consumer's client.</summary>
 /// <param name="Id">Id that the client repeats in its pull requests.</param>

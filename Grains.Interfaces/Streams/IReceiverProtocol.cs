@@ -122,6 +122,9 @@ public enum ReceiverNotice
 
     /// <summary>The request's client lost its pin while the request waited.</summary>
     PinLost,
+
+    /// <summary>The request does not wait, and earlier ones want all messages that are left.</summary>
+    RequestsPending,
 }
 
 /// <summary>Changes of a consumer that are announced to clients.</summary>

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
@@ -172,6 +173,22 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         {
             Reopen(name, delivery);
             throw;
+        }
+    }
+
+    /// <summary>Moves the consumers that a purge concerns to what it has left, so that their lag is right although none has pulled since.</summary>
+    /// <param name="subject">The subjects that were purged.</param>
+    /// <param name="purgedTo">The sequence up to which no message of these subjects is left.</param>
+    public async Task PassPurgedAsync(string subject, ulong purgedTo)
+    {
+        foreach (var settings in await ListAsync())
+        {
+            var filters = settings.Filters is [] ? [ChannelPattern.All] : settings.Filters;
+            if (Array.Exists(filters, filter => ChannelPattern.Overlap(filter, subject)) && await FindAsync(settings.Name) is { } delivery)
+            {
+                var isAllPurged = Array.TrueForAll(filters, filter => ChannelPattern.Matches(subject, filter));
+                await delivery.PassPurgedAsync(isAllPurged ? purgedTo : channel.FirstSequence - 1);
+            }
         }
     }
 
@@ -522,12 +539,16 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         var after = settings.Start switch
         {
             ConsumerStart.New => last,
-            ConsumerStart.Last => newest?.Sequences is [.., var latest] ? latest - 1 : last,
-            ConsumerStart.LastPerSubject => newest?.Sequences is [var oldest, ..] ? oldest - 1 : last,
-            ConsumerStart.Time => channel.TryFindByTime(settings.StartTime, out var found) ? found - 1 : last,
+            ConsumerStart.Last => newest?.Sequences is [.., var latest] ? latest - 1 : 0,
+            ConsumerStart.LastPerSubject when channel.Stream?.MaxMessagesPerSubject == 1 => 0UL,
+            ConsumerStart.LastPerSubject => Math.Max(1, newest?.Sequences is [var oldest, ..] ? oldest : last) - 1,
+            ConsumerStart.Time => channel.TryFindByTime(settings.StartTime, out var found) ? FirstMatch(found) - 1 : last,
             _ => Math.Min(settings.StartAfter, ConsumerPlan.MaxPosition),
         };
         return new ConsumerStartState(Math.Max(after, first - 1), State: null, settings.Start == ConsumerStart.LastPerSubject ? newest : null, matches);
+
+        // nats-server shows the consumer just before its first message, unless that is the stream's last one or the filter has older ones.
+        ulong FirstMatch(ulong from) => channel.Stream is not null && matches?.Next(first) is { } next && next >= from && next < last ? next : from;
     }
 
     /// <summary>

@@ -28,7 +28,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// </summary>
     private const int MaxGivenUp = 1000;
 
-    /// <summary>How often to check whether messages that were given up have been deleted from the channel.</summary>
+    /// <summary>How often to check whether unacknowledged messages have been deleted from the channel.</summary>
     private static readonly long TidyPause = TimeSpan.FromSeconds(1).Ticks;
 
     private WantedMessages _selection;
@@ -133,7 +133,13 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 
     protected override long NextDue => Math.Min(
         Math.Min(Math.Min(_plan.NextDeadline ?? Never, _nextAt ?? Never), Math.Min(_receivers.NextDue(), AbandonedAt)),
-        Math.Min(_resumesAt, _group.PinEndsAt(Settings)));
+        Math.Min(Math.Min(_resumesAt, LooksForRoomAt), _group.PinEndsAt(Settings)));
+
+    /// <summary>
+    /// When a consumer without room checks whether the stream's limits have taken a pending message. With a filter it is woken only by its own subjects, and
+    /// messages of others can push that one out.
+    /// </summary>
+    private long LooksForRoomAt => HasIndex && !_plan.HasRoom && _receivers.Count > 0 ? _lastUse + TidyPause : Never;
 
     /// <summary>When the consumer ends unless a client uses it before. A pause does not count.</summary>
     private long AbandonedAt => _receivers.Count == 0 && Settings.InactiveThreshold > TimeSpan.Zero && _pausedUntil == 0
@@ -203,7 +209,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     {
         RequireRunning();
         KeepInUse();
-        _receivers.Add(order, Now);
+        _receivers.Add(order, order.HasToWait ? null : CountAvailable(), Now);
         if (_isClosed)
         {
             _receivers.Clear(ReceiverNotice.ServerShutdown);
@@ -246,6 +252,21 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>The consumer's position and counts.</summary>
     public Task<ConsumerStats> InspectAsync() => Turns.RunAsync(() => Task.FromResult(Inspect()));
 
+    /// <summary>Moves the position over purged messages: up to a sequence, but not over a message that the consumer has yet to get.</summary>
+    public Task<bool> PassPurgedAsync(ulong last) => Turns.RunAsync(() =>
+    {
+        if (IsStopped || _isHeld)
+        {
+            return Task.FromResult(false);
+        }
+
+        _gone.EndAll();
+        Pass(_selection.TryFindNext(_plan.LastSent, last, out var next) ? next - 1 : Math.Max(last, _searchedTo));
+        _plan.ShowPurged(last);
+        Pump();
+        return Task.FromResult(true);
+    });
+
     /// <summary>Takes the pin away from the pinned client, so that the next request without a pin gets one.</summary>
     public Task<bool> UnpinAsync() => Turns.RunAsync(() =>
     {
@@ -263,17 +284,21 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     {
         RequireRunning();
 
-        // Where acks remove messages, the floor lies before those that were given up: the reset must not count as their ack.
+        _gone.EndAll();
+
+        // Messages that were given up come again only where acks remove messages: there the reset must not count as their ack.
         var after = sequence > 0 ? Math.Min(sequence - 1, ConsumerPlan.MaxPosition)
-            : Channel.RemovesAcknowledged && _plan.FirstUnacknowledged is { } first ? first - 1
-            : _plan.AckFloor.Sequence;
+            : _plan.Failed.GivenUp.Count > 0 && !Channel.RemovesAcknowledged ? _plan.AckFloor.Sequence
+            : Math.Min(_plan.ShownFloor.Sequence, (_plan.FirstUnacknowledged ?? ulong.MaxValue) - 1);
         if (_number is { } number)
         {
             _isHeld = true;
             await Progress!.EndAsync();
 
-            // What a reset skips in a work queue stays there. In this order that holds even if the leader is lost between two entries.
-            await MarkPassedAsync(number, Channel.Stream?.Retention == StreamRetention.WorkQueue ? Math.Max(PassedTo, after) : PassedTo);
+            // What a reset skips in a work queue stays there, and so does all before a sequence that is yet to come. In this order that holds even if the
+            // leader is lost between two entries.
+            var keepsSkipped = Channel.Stream?.Retention == StreamRetention.WorkQueue || after > Channel.LastSequence;
+            await MarkPassedAsync(number, keepsSkipped ? Math.Max(PassedTo, after) : PassedTo);
             await Channel.ProposeAsync(new ChannelCommand { ResetConsumer = new ResetConsumer { Subscription = number, LastSent = after } });
             await MarkPassedAsync(number, Math.Min(PassedTo, after));
             RequireRunning();
@@ -354,11 +379,11 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         {
             Settings = Settings,
             DeliveryCount = _plan.Deliveries,
-            LastDelivered = _plan.LastSent,
+            LastDelivered = _plan.LastDelivered,
             LastDeliveryTime = _lastDeliveryTime,
             AckFloorCount = _plan.AckFloor.Deliveries,
             AckFloor = _plan.AckFloor.Sequence,
-            IsBeforeFirstAck = _plan.IsBeforeFirstAck,
+            ShownFloor = _plan.ShownFloor,
             FirstGivenUp = _plan.Failed.GivenUp.FirstOrDefault(),
             LastAckTime = _lastAckTime,
             AckPendingCount = _plan.PendingCount,
@@ -668,6 +693,9 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         after = Math.Max(after, Channel.FirstSequence - 1);
         return (ulong)newest + (_matches?.CountAfter(after) ?? Channel.CountBetween(after, Channel.LastSequence));
     }
+
+    /// <summary>Counts the messages that a pull could get, new or again; null if only the next turn can tell.</summary>
+    private ulong? CountAvailable() => _isHeld || _plan.NextDeadline <= Now || !IsSureToLead() ? null : CountPending(_plan.LastSent) + (ulong)_plan.DueCount;
 
     /// <summary>Ends no-wait pulls when no message is left.</summary>
     private void DismissHasty()

@@ -31,6 +31,10 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     private ConsumerSettings _settings;
     private ChannelPolicy _policy;
     private int _repeatedCount;
+    private ConsumerPlace _shownFloor;
+
+    /// <summary>The oldest pending message that has ended since <see cref="_shownFloor"/> was brought up to date.</summary>
+    private ulong _oldestEnded = ulong.MaxValue;
 
     /// <summary>Resumes from the state in the log. A client may still be working on a pending message, so its ack wait restarts.</summary>
     public ConsumerPlan(ConsumerSettings settings, SubscriptionSnapshot? state, ulong startAfter, long now)
@@ -55,9 +59,13 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         }
 
         _inheritedFloor = Deliveries - Math.Min(Deliveries, (ulong)_pending.Count);
+        (LastDelivered, _shownFloor) = (LastSent, new(AckFloor.Deliveries, AckFloor.Sequence));
     }
 
     public ulong LastSent { get; private set; }
+
+    /// <summary>The position that clients are shown. Unlike <see cref="LastSent"/>, it does not move over messages that the consumer does not want.</summary>
+    public ulong LastDelivered { get; private set; }
 
     public ulong MaybeSent { get; }
 
@@ -82,8 +90,11 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         Math.Min(_sequences.TryPeek(out _, out var pending) ? pending : ulong.MaxValue, Failed.GivenUp.Count > 0 ? Failed.GivenUp.First() : ulong.MaxValue)
             is < ulong.MaxValue and var first ? first : null;
 
-    /// <summary>Unacknowledged messages that were delivered more than once, or were given up.</summary>
-    public int RedeliveredCount => _repeatedCount + Failed.GivenUp.Count;
+    /// <summary>Unacknowledged messages that were delivered more than once, or were given up; none where nothing is delivered twice.</summary>
+    public int RedeliveredCount => _settings.MaxDeliveries == 1 ? 0 : _repeatedCount + Failed.GivenUp.Count;
+
+    /// <summary>Messages that are due for redelivery.</summary>
+    public int DueCount => _again.Count;
 
     /// <summary>Whether the limit on pending messages allows another new message.</summary>
     public bool HasRoom => _settings.MaxPending <= 0 || _pending.Count < _settings.MaxPending;
@@ -99,11 +110,21 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         ? (number > 0 ? (ulong)number - 1 : _inheritedFloor, sequence - 1)
         : (Deliveries, LastSent);
 
-    /// <summary>Whether nothing was delivered yet, or the first delivery waits for its ack.</summary>
-    public bool IsBeforeFirstAck => Deliveries == 0 || Deliveries == (ulong)_pending.Count || (_numbers.TryPeek(out var number, out _) && number == 1);
+    /// <summary>
+    /// The ack floor that clients are shown. As in nats-server only an ack or a removal moves it, so it may lie before <see cref="AckFloor"/>: behind it can be
+    /// messages that were passed over or given up.
+    /// </summary>
+    public ConsumerPlace ShownFloor
+    {
+        get
+        {
+            RaiseShownFloor();
+            return _shownFloor;
+        }
+    }
 
     /// <summary>
-    /// Applies new settings. Given-up messages are redelivered if the new delivery limit allows it. A changed ack wait or backoff also applies to pending
+    /// Applies new settings. Given-up messages stay so, whatever the new delivery limit is. A changed ack wait or backoff also applies to pending
     /// messages, counted from the start of their wait. At a new address they are due at once, unless their last delivery is made.
     /// </summary>
     public void Change(ConsumerSettings settings)
@@ -136,10 +157,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             }
         }
 
-        foreach (var sequence in Failed.Change(_policy))
-        {
-            Resume(sequence, dueAt: 0);
-        }
+        Failed.Change(_policy);
     }
 
     /// <summary>When the last ack wait of a pending message ends, or has ended; 0 if there is none.</summary>
@@ -167,11 +185,12 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public bool Send(ulong sequence, long now)
     {
         var deliveries = DeliveriesOf(sequence);
-        LastSent = Math.Max(LastSent, sequence);
+        (LastSent, LastDelivered) = (Math.Max(LastSent, sequence), Math.Max(LastDelivered, sequence));
         Deliveries++;
         WaitNoMore(sequence);
         if (_settings.Acks == ConsumerAcks.None)
         {
+            _shownFloor = new(Deliveries, LastDelivered);
             return true;
         }
 
@@ -183,13 +202,21 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>Marks a message after <see cref="LastSent"/> as sent by an earlier leader, and queues it for redelivery.</summary>
     public void Inherit(ulong sequence)
     {
-        LastSent = sequence;
+        LastSent = LastDelivered = sequence;
         Keep(sequence, new Sent { Deliveries = 1, DueAt = DeliveryPump.Never });
         _again.Add((0, sequence));
     }
 
     /// <summary>Skips the undelivered messages up to this sequence, which the consumer does not want.</summary>
     public void PassTo(ulong sequence) => LastSent = Math.Max(LastSent, sequence);
+
+    /// <summary>Shows the position as delivered, and messages up to a sequence as acknowledged, since a purge has taken them.</summary>
+    public void ShowPurged(ulong last)
+    {
+        LastDelivered = LastSent;
+        _shownFloor = _pending.Count == 0 ? new(Deliveries, LastDelivered)
+            : ShownFloor with { Sequence = Math.Max(ShownFloor.Sequence, Math.Min(last, AckFloor.Sequence)) };
+    }
 
     /// <summary>Applies an ack. Returns the range of messages that it settles, which for an ack of all begins at sequence 1; null for none.</summary>
     public SequenceRange? Take(in ConsumerAck ack, long now)
@@ -208,13 +235,8 @@ internal sealed class ConsumerPlan : IDeliveryProgress
                 SendAgain(ack, now);
                 return null;
             case AckMeaning.Done when _settings.Acks == ConsumerAcks.All:
-                var last = ack.Sequence;
-                while (_sequences.TryTake((long)last, out var sequence))
-                {
-                    End(sequence);
-                }
-
-                return new SequenceRange(1, last);
+                EndAllTo(ack.Sequence);
+                return new SequenceRange(1, ack.Sequence);
             default:
                 return End(ack.Sequence) ? new SequenceRange(ack.Sequence, ack.Sequence) : null;
         }
@@ -236,7 +258,18 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         var isGivenUp = Failed.IsGivenUp(sequence);
         WaitNoMore(sequence);
         Failed.Forget(sequence);
-        return Remove(sequence) || isGivenUp;
+        if (!Remove(sequence))
+        {
+            return isGivenUp;
+        }
+
+        _oldestEnded = Math.Min(_oldestEnded, sequence);
+        if (_pending.Count == 0)
+        {
+            RaiseShownFloor();
+        }
+
+        return true;
     }
 
     /// <summary>
@@ -251,6 +284,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             sent.Since = dueAt;
             if (sent.IsGivenUp || (!sent.IsCounted && Failed.Add(sequence)))
             {
+                RaiseShownFloor();
                 _givenUp.Add(sequence);
                 Remove(sequence);
             }
@@ -274,7 +308,32 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     private long WaitAfter(uint deliveries) =>
         _policy.WaitAfter(Math.Max(deliveries, 1) - 1, _settings.Backoff.Length > 0 ? TimeSpan.Zero : _settings.AckWait).Ticks;
 
-    /// <summary>Makes a message pending again that an earlier leader sent, or that was given up.</summary>
+    /// <summary>Moves the shown floor if the oldest pending message has ended. Not done for each ack, since it takes two searches.</summary>
+    private void RaiseShownFloor()
+    {
+        if (_oldestEnded < ulong.MaxValue && !(_sequences.TryPeek(out _, out var oldest) && oldest < _oldestEnded))
+        {
+            _shownFloor = new(AckFloor.Deliveries, _pending.Count == 0 ? LastDelivered : AckFloor.Sequence);
+        }
+
+        _oldestEnded = ulong.MaxValue;
+    }
+
+    private void EndAllTo(ulong last)
+    {
+        var number = _pending.TryGet(last, out var sent) ? sent.Number : 0;
+        while (_sequences.TryTake((long)last, out var sequence))
+        {
+            End(sequence);
+        }
+
+        if (number > 0)
+        {
+            (_shownFloor, _oldestEnded) = (new(number, last), ulong.MaxValue);
+        }
+    }
+
+    /// <summary>Makes a message pending again that an earlier leader sent.</summary>
     private void Resume(ulong sequence, long dueAt)
     {
         var failed = Failed.CountOf(sequence);

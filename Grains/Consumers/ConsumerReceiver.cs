@@ -61,7 +61,7 @@ internal sealed class ConsumerReceiver
     /// <summary>Whether the receiver has no room now.</summary>
     public bool IsBusy { get; set; }
 
-    public bool HasSome => Rest < Order?.Batch;
+    private bool HasSome => Rest < Order?.Batch;
 
     /// <summary>Whether this is a no-wait pull that ends when no message is left. One with a deadline waits for its first message until then.</summary>
     public bool IsHasty => Order is { HasToWait: false } && !IsBusy && (HasSome || !HasDeadline);

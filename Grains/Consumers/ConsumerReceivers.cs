@@ -100,16 +100,27 @@ internal sealed class ConsumerReceivers(
     }
 
     /// <summary>Adds a client's pull request. Messages and status replies go to the request's inbox.</summary>
-    public void Add(PullOrder order, long now)
+    /// <param name="order">The request.</param>
+    /// <param name="available">The messages that are left, for a request that does not wait; else null.</param>
+    /// <param name="now">The time.</param>
+    public void Add(PullOrder order, ulong? available, long now)
     {
         var request = new ConsumerReceiver(open(_settings, order.Inbox), order, now);
-        if (group.Admit(request, now))
+        if (!group.Admit(request, now))
         {
-            Admit(request, now);
+            Finish(request, ReceiverNotice.PinMismatch);
+        }
+        else if (available == 0 && !request.HasDeadline && IsThere(request, now))
+        {
+            Finish(request, ReceiverNotice.NoMessages);
+        }
+        else if (available > 0 && Count > 0 && IsThere(request, now) && IsWantedMore(available.Value, now))
+        {
+            Finish(request, ReceiverNotice.RequestsPending);
         }
         else
         {
-            Finish(request, ReceiverNotice.PinMismatch);
+            Admit(request, now);
         }
     }
 
@@ -237,7 +248,7 @@ internal sealed class ConsumerReceivers(
         foreach (var receiver in _hasty.Count == 0 ? [] : _hasty.ToArray())
         {
             Leave(receiver);
-            Finish(receiver, receiver.HasSome ? ReceiverNotice.Expired : ReceiverNotice.NoMessages);
+            Finish(receiver, ReceiverNotice.NoMessages);
         }
     }
 
@@ -269,6 +280,12 @@ internal sealed class ConsumerReceivers(
             Leave(receiver);
             Finish(receiver, receiver.Order is null ? null : reason);
         }
+    }
+
+    private bool IsWantedMore(ulong available, long now)
+    {
+        LookAtAll(now);
+        return (ulong)_free.Concat(_busy).Sum(static receiver => (long)receiver.Rest) > available;
     }
 
     private ConsumerReceiver? Choose(ulong pendingAfter, int unacknowledged) => _settings.Priority == PullPriority.None

@@ -11,6 +11,9 @@ public sealed class FailedDeliveries
     /// <summary>A subscription gets no new messages while this many given-up ones wait to be ended, as when the dead-letter channel takes none.</summary>
     private const int MaxWaiting = 1024;
 
+    /// <summary>The count of a message that was given up under a lower limit. The log has only counts, and no later limit is above this one.</summary>
+    private const uint Final = int.MaxValue;
+
     /// <summary>Shared by all subscriptions whose policy does not count deliveries, which is most of them, so that they allocate nothing.</summary>
     private static readonly FailedDeliveries Uncounted = new(ChannelPolicy.Default, new Dictionary<ulong, uint>());
 
@@ -54,13 +57,15 @@ public sealed class FailedDeliveries
         }
     }
 
-    /// <summary>Applies a new policy; returns the given-up messages that it allows to be delivered again.</summary>
-    internal IReadOnlyList<ulong> Change(ChannelPolicy policy)
+    /// <summary>Applies a new policy; messages that were given up stay so.</summary>
+    internal void Change(ChannelPolicy policy)
     {
         _policy = policy;
-        List<ulong> reprieved = [.. _givenUp.Where(sequence => !IsTooOften(CountOf(sequence)))];
-        _givenUp.ExceptWith(reprieved);
-        return reprieved;
+        foreach (var sequence in _givenUp.Where(sequence => !IsTooOften(CountOf(sequence))))
+        {
+            _counts[sequence] = Final;
+            _news.Add(sequence);
+        }
     }
 
     internal bool IsGivenUp(ulong sequence) => _givenUp.Contains(sequence);
@@ -89,5 +94,5 @@ public sealed class FailedDeliveries
         }
     }
 
-    private bool IsTooOften(uint count) => _policy.MaxDeliveries > 0 && count >= _policy.MaxDeliveries;
+    private bool IsTooOften(uint count) => count >= (_policy.MaxDeliveries > 0 ? (uint)_policy.MaxDeliveries : Final);
 }

@@ -28,7 +28,7 @@ internal static class StoppedInspection
             LastDelivered = plan.LastSent,
             AckFloorCount = plan.AckFloor.Deliveries,
             AckFloor = plan.AckFloor.Sequence,
-            IsBeforeFirstAck = plan.IsBeforeFirstAck,
+            ShownFloor = plan.ShownFloor,
             FirstGivenUp = plan.Failed.GivenUp.FirstOrDefault(),
             AckPendingCount = plan.PendingCount,
             RedeliveredCount = plan.RedeliveredCount,

@@ -62,7 +62,8 @@ internal sealed partial class StreamTail
             : headers.Features.HasFlag(PublishFeatures.Scheduler) && written.CountOf(EndedBy(record.Headers)) > 0 ? new(0, PublishRefusal.NoSchedule)
             : headers.Rollup == Rollup.All ? new(0, PublishRefusal.RollupInBatch, Detail: "all")
             : headers.Rollup == Rollup.Subject && earlier > 0 ? new(0, PublishRefusal.RollupInBatch, Detail: "sub")
-            : Settings.DiscardsNewPerSubject && earlier + _subjects.CountOf(subject) >= Settings.MaxMessagesPerSubject ? new(0, PublishRefusal.TooManyOfSubject)
+            : Settings.DiscardsNewPerSubject && earlier + _subjects.CountOf(subject) >= Settings.MaxMessagesPerSubject && !IsRollup(record)
+                ? new(0, PublishRefusal.TooManyOfSubject)
             : null;
     }
 
@@ -101,7 +102,7 @@ internal sealed partial class StreamTail
             return new(place, PublishRefusal.Duplicate, original);
         }
 
-        return Settings.DiscardsNew ? JudgeRoom(record, count, size + SizeOf(record, last + 1, now), place) : null;
+        return Settings.DiscardsNew ? JudgeRoom(record, count, size, SizeOf(record, last + 1, now), place) : null;
     }
 
     private PublishVerdict? Judge(in Record record, in PublishHeaders headers, ulong last, ulong count, ulong size, long now, int place)
@@ -159,20 +160,23 @@ internal sealed partial class StreamTail
             return new(place, PublishRefusal.NoSchedule);
         }
 
-        return Settings.DiscardsNew ? JudgeRoom(record, count, size + SizeOf(record, last + 1, now), place) : null;
+        return Settings.DiscardsNew ? JudgeRoom(record, count, size, SizeOf(record, last + 1, now), place) : null;
     }
 
-    /// <summary>Judges whether a message fits the limits. A message that replaces an older one of its subject needs no room.</summary>
-    private PublishVerdict? JudgeRoom(in Record record, ulong count, ulong size, int place)
+    /// <summary>Judges whether a message fits the limits. A message that replaces one of its subject needs no room, unless it is larger.</summary>
+    private PublishVerdict? JudgeRoom(in Record record, ulong count, ulong size, uint bytes, int place)
     {
-        var isSubjectFull = Settings.MaxMessagesPerSubject > 0 && _subjects.CountOf(SubjectOf(record)) >= Settings.MaxMessagesPerSubject;
-        return isSubjectFull && Settings.DiscardsNewPerSubject ? new(place, PublishRefusal.TooManyOfSubject)
-            : isSubjectFull ? null
-            : Settings.MaxMessages > 0 && count >= (ulong)Settings.MaxMessages ? new(place, PublishRefusal.TooManyMessages)
-            : Settings.MaxBytes > 0 && size > (ulong)Settings.MaxBytes
-                ? new(place, PublishRefusal.TooManyBytes)
+        var subject = SubjectOf(record);
+        var replaced = 0u;
+        var isSubjectFull = Settings.MaxMessagesPerSubject > 0 && _subjects.CountOf(subject) >= Settings.MaxMessagesPerSubject
+            && _subjects.TryFindOldest(subject, out _, out replaced);
+        return isSubjectFull && Settings.DiscardsNewPerSubject && !IsRollup(record) ? new(place, PublishRefusal.TooManyOfSubject)
+            : !isSubjectFull && Settings.MaxMessages > 0 && count >= (ulong)Settings.MaxMessages ? new(place, PublishRefusal.TooManyMessages)
+            : Settings.MaxBytes > 0 && size + bytes > (ulong)Settings.MaxBytes && bytes > replaced ? new(place, PublishRefusal.TooManyBytes)
             : null;
     }
+
+    private bool IsRollup(in Record record) => Settings.AllowsRollup && PublishHeaders.Read(record.Headers).Rollup is Rollup.Subject or Rollup.All;
 
     /// <summary>Whether a subject has messages, and its newest one is no schedule.</summary>
     private bool HasOtherThanSchedule(ReadOnlySpan<byte> subject) =>

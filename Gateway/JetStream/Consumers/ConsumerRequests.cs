@@ -235,7 +235,8 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
             ? unnamed with { Name = consumer.Settings.Name, IsShown = true }
             : SettingsCodec.ConfigOf(consumer.Settings) with { IsShown = true },
         Delivered = SequenceOf(consumer.DeliveryCount, consumer.LastDelivered, consumer.LastDeliveryTime),
-        AckFloor = SequenceOf(consumer.AckFloorCount, consumer.IsBeforeFirstAck ? 0 : consumer.AckFloor, consumer.LastAckTime),
+        AckFloor = SequenceOf(
+            consumer.ShownFloor?.Deliveries ?? consumer.AckFloorCount, consumer.ShownFloor?.Sequence ?? consumer.AckFloor, consumer.LastAckTime),
         Position = new(consumer.AckFloorCount, consumer.AckFloor, consumer.FirstGivenUp <= consumer.AckFloor ? consumer.FirstGivenUp : 0),
         AckPendingCount = consumer.AckPendingCount,
         RedeliveredCount = consumer.RedeliveredCount,

@@ -261,6 +261,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
                 ReceiverNotice.MessageTooLarge => status[..ConsumerStatus.WriteMessageTooLarge(status, pendingMessages, pendingBytes)],
                 ReceiverNotice.ServerShutdown => status[..ConsumerStatus.WriteServerShutdown(status, pendingMessages, pendingBytes)],
                 ReceiverNotice.PinLost => status[..ConsumerStatus.WritePinLost(status, pendingMessages, pendingBytes)],
+                ReceiverNotice.RequestsPending => ConsumerStatus.RequestsPending,
                 ReceiverNotice.PinMismatch => ConsumerStatus.PinMismatch,
                 ReceiverNotice.ConsumerDeleted => ConsumerStatus.ConsumerDeleted,
                 ReceiverNotice.LeadershipChange => ConsumerStatus.LeadershipChange,

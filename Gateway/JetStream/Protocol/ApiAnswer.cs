@@ -34,6 +34,7 @@ internal static class ApiAnswer
             ApiOperation.StreamPurge => new Refusal(error) { Purged = 0 },
             ApiOperation.StreamRestore => new Refusal(error) { DeliverSubject = "" },
             ApiOperation.ConsumerPause => new Refusal(error) { Paused = false, PauseUntil = DateTimeOffset.MinValue },
+            ApiOperation.ConsumerReset => new Refusal(error) { ResetSeq = 0 },
             _ => new Refusal(error),
         });
     }
@@ -62,6 +63,8 @@ internal sealed record Refusal(ApiError Error)
     public ulong? Purged { get; init; }
 
     public string? DeliverSubject { get; init; }
+
+    public ulong? ResetSeq { get; init; }
 
     public bool? Paused { get; init; }
 

@@ -99,6 +99,8 @@ internal static class ConsumerStatus
     /// <summary>No message is available for a no-wait pull.</summary>
     public static ReadOnlySpan<byte> NoMessages => "NATS/1.0 404 No Messages\r\n\r\n"u8;
 
+    public static ReadOnlySpan<byte> RequestsPending => "NATS/1.0 408 Requests Pending\r\n\r\n"u8;
+
     public static ReadOnlySpan<byte> ExceededMaxWaiting => "NATS/1.0 409 Exceeded MaxWaiting\r\n\r\n"u8;
 
     public static ReadOnlySpan<byte> ConsumerDeleted => "NATS/1.0 409 Consumer Deleted\r\n\r\n"u8;

@@ -12,6 +12,7 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
     private readonly SiloSockets _sockets;
     private readonly Entrance _silos;
     private readonly Entrance _gateways;
+    private readonly List<Socket> _reserved = [];
 
     /// <param name="advertised">The address in Orleans' names for this silo.</param>
     /// <param name="silos">Where to listen for silos; null where they call on the port of the routes alone.</param>
@@ -28,9 +29,8 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
         _silos = new Entrance(silos is null ? null : PeerPort.Open("silos", silos, time, logger), PortUse.Silo, doorkeeper);
         _gateways = new Entrance(gateways is null ? null : PeerPort.Open("gateways", gateways, time, logger), PortUse.Gateway, doorkeeper);
 
-        // Without a port the number is only a name. It is random, to tell apart servers that advertise the same address.
-        Silo = new IPEndPoint(advertised, _silos.Port ?? NumberBeside(_gateways.Port));
-        Gateway = new IPEndPoint(advertised, _gateways.Port ?? NumberBeside(Silo.Port));
+        Silo = new IPEndPoint(advertised, _silos.Port ?? ReserveNumber());
+        Gateway = new IPEndPoint(advertised, _gateways.Port ?? ReserveNumber());
     }
 
     /// <summary>Orleans' name for this silo among silos.</summary>
@@ -56,9 +56,20 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
     {
         await _silos.DisposeAsync();
         await _gateways.DisposeAsync();
+        _reserved.ForEach(static socket => socket.Dispose());
     }
 
-    private static int NumberBeside(int? other) => Random.Shared.Next(20_000, 32_000) is var number && number != other ? number : number + 1;
+    /// <summary>
+    /// Without a port the number is only a name, which tells apart servers that advertise the same address. A socket that never listens holds it, so that no
+    /// other server of this machine gets the same one.
+    /// </summary>
+    private int ReserveNumber()
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        _reserved.Add(socket);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        return ((IPEndPoint)socket.LocalEndPoint!).Port;
+    }
 
     private Entrance EntranceOf(PortUse use) => use == PortUse.Silo ? _silos : _gateways;
 

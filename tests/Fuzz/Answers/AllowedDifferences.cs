@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+
 namespace Bayou.Fuzz.Answers;
 
 /// <param name="Row">The first cell of the row in <c>docs/reference/compatibility.md</c> that gives the reason.</param>
@@ -47,6 +49,60 @@ internal static class AllowedDifferences
             && found.Steps.Any(static step => step.Request.Body.Contains("\"storage\":\"memory\"", StringComparison.Ordinal))),
 
         // Consumers and publishes.
+        new("repeated id with a wrong expectation", static found => found.TheySay("wrong last sequence") && found.OurError.Length == 0
+            && found.Answers.Any(static answer => (answer!["body"] as JsonObject)?["duplicate"] is not null)),
+        new("deleted messages of a stream that never had one", static found => found is { Theirs: "0", Ours: null, Path: "[0].body.state.deleted[0]" }
+            || (found is { Theirs: "1", Ours: null, Path: "[0].body.state.num_deleted" } && (ulong)found.Answers[0]!["body"]!["state"]!["last_seq"]! == 0)),
+        new("`no_wait` at `max_ack_pending`", static found => found is { Theirs: null, Ours: "404 No Messages" }
+            && found.Follows("\"max_ack_pending\":2"), EndsScript: true),
+        new("position after a rollup", static found => (found.IsPosition || found.IsAtAny(".ack_floor.consumer_seq", ".num_ack_pending", ".reset_seq"))
+            && found.Follows("Nats-Rollup"), EndsScript: true),
+        new("`num_pending`", static found => found.IsPendingCount && (found.Request.Operation == "publish" || found.HasMovedConsumer)),
+        new("`num_pending`", static found =>
+            found is { Theirs: "408 Requests Pending" or "409 Exceeded MaxWaiting", Ours: "404 No Messages", HasMovedConsumer: true }),
+        new("`first_seq` after a purge by sequence, or without a message", static found => found.IsAtAny(".first_seq", ".num_deleted")
+            && (found.Follows("PURGE.S {\"seq\"") || found.Ours == "0"), EndsScript: true),
+        new("ack floor after a pending message was removed", static found => found.IsAtAny(".ack_floor.stream_seq", ".reset_seq") && !found.IsLower
+            && found.HasRemovals && found.IsSame(".ack_floor.consumer_seq"), EndsScript: true),
+        new("`ack_policy: all` when a message is removed or ended", static found => found.Follows("\"ack_policy\":\"all\"")
+            && ((found.IsAt(".num_ack_pending") && !found.IsLower) || (found.IsAt(".reset_seq") && found.IsLower) || found.KeepsMore)
+            && (found.HasRemovals || found.Follows("+TERM")), EndsScript: true),
+        new("`ack_policy: all` after a redelivery", static found => found.Follows("\"ack_policy\":\"all\"") && found.Follows("$JS.ACK")
+            && found.HasRedelivered && (found.IsPosition || found.IsDelivery || found.IsAtAny(".num_ack_pending", ".ack_floor.consumer_seq")),
+            EndsScript: true),
+        new("position after a purge", static found => found.Follows("STREAM.PURGE") && !found.IsLower && found.IsAt(".ack_floor.consumer_seq")
+            && found.IsSame(".num_ack_pending"), EndsScript: true),
+        new("position after a purge", static found => found.Follows("STREAM.PURGE") && found.IsPosition && found.Follows("filter_subject")
+            && (found.Follows("expires") || found.Follows("Subscribe")) && found.IsSame(".delivered.consumer_seq"), EndsScript: true),
+        new("reset to the ack floor of a work queue or interest stream", static found => found.IsAt(".reset_seq") && found.IsLower && found.HasRefusedLast
+            && found.Follows("\"retention\""), EndsScript: true),
+        new("reset to the ack floor of a consumer with a filter", static found => found.IsAt(".reset_seq") && found.IsLower
+            && found.Request.Body.Length == 0 && found.Follows("filter_subject") && found.IsSame(".num_pending"), EndsScript: true),
+        new("another filter for `last_per_subject`", static found => found.IsDelivery && found.Follows("last_per_subject") && found.HasChangedFilter,
+            EndsScript: true),
+        new("purge of one of a consumer's subjects", static found => (found.IsPosition || found.IsPendingCount || found.IsDelivery)
+            && (found.Follows("filter_subjects") || found.Follows("last_per_subject"))
+            && (found.Follows("PURGE.S {\"filter\"") || found.Follows("Nats-Rollup")), EndsScript: true),
+        new("purge of messages that wait for an ack", static found =>
+            found is { Request.Operation: "STREAM.PURGE", Theirs: null, IsDelivery: true }, EndsScript: true),
+        new("removal of a pending message after a change of the filter", static found => found.IsAt(".num_ack_pending") && found.IsLower
+            && found is { HasChangedFilter: true, HasRemovals: true }, EndsScript: true),
+        new("answer to an update that lets messages flow", static found => found.Request.Operation == "CONSUMER.CREATE" && found.Answers.Count > 1
+            && (found.Path.Contains(".body.delivered.", StringComparison.Ordinal) || found.Path.Contains(".body.num_", StringComparison.Ordinal)
+                || found.Path.Contains(".body.ack_floor.", StringComparison.Ordinal))),
+        new("`-NAK` of the last delivery", static found => found.IsAtAny(".num_ack_pending", ".num_redelivered") && found.HasRefusedLast, EndsScript: true),
+        new("ack floor behind a message that was given up", static found => found.Path.Contains(".ack_floor.", StringComparison.Ordinal)
+            && !found.IsLower && found.HasRefusedLast, EndsScript: true),
+        new("messages of an interest stream that a consumer passes over", static found => found.Follows("\"interest\"") && found.KeepsMore
+            && (found.HasChangedFilter || found.Follows("CONSUMER.RESET") || found.Follows("deliver_policy")), EndsScript: true),
+        new("interest stream when a consumer with given-up messages is deleted", static found => found.Follows("\"interest\"")
+            && found.Follows("CONSUMER.DELETE") && found.HasRefusedLast
+            && ((found.IsAtAny(".state.messages", ".purged") && found.IsLower) || found.Ours == "404 Message Not Found" || found.WeSay("found")),
+            EndsScript: true),
+        new("`deliver_policy: last` when the last message is gone", static found => found.IsPosition && found.IsLower
+            && found.HasSent("\"deliver_policy\":\"last\""), EndsScript: true),
+        new("reset to a message that is gone", static found => found.TheySay("below start time") && found.OurError.Length == 0, EndsScript: true),
+        new("position after a change of leader", static found => found.HasNewLeader && (found.IsPosition || found.IsAt(".ack_floor.consumer_seq"))),
     ];
 
     /// <summary>The entry that covers a difference. A request that both servers refuse has changed neither, so its script goes on.</summary>

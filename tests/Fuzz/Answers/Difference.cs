@@ -9,12 +9,48 @@ namespace Bayou.Fuzz.Answers;
 /// <param name="Path">The place of the value, such as <c>[0].body.error.code</c>.</param>
 internal sealed record Difference(IReadOnlyList<Step> Steps, JsonArray Answers, string Path, string? Theirs, string? Ours)
 {
+    /// <summary>Whether the stream's leader has changed since the script began.</summary>
+    public bool HasNewLeader { get; init; }
+
     public Request Request => Steps[^1].Request;
 
     /// <summary>The text of nats-server's refusal in this step; empty for none.</summary>
     public string TheirError => ErrorOf(Steps[^1].Answers);
 
     public string OurError => ErrorOf(Answers);
+
+    /// <summary>Whether the value is a sequence of the stream that says how far a consumer is.</summary>
+    public bool IsPosition => IsAt(".delivered.stream_seq") || IsAt(".ack_floor.stream_seq");
+
+    /// <summary>Whether only the count of undelivered messages differs, in a consumer's info or at the end of an ack subject.</summary>
+    public bool IsPendingCount => IsAt(".num_pending")
+        || (IsAt(".reply") && Theirs?[..Theirs.LastIndexOf('.')] == Ours?[..Ours.LastIndexOf('.')]);
+
+    /// <summary>Whether the value tells which message a client was sent, if any.</summary>
+    public bool IsDelivery => IsAt(".reply");
+
+    /// <summary>Whether Bayou's number is the lower one. A number that is left out is 0.</summary>
+    public bool IsLower => ulong.TryParse(Theirs, out var theirs) && ulong.TryParse(Ours ?? "0", out var ours) && ours < theirs;
+
+    /// <summary>Whether Bayou shows messages in the stream that nats-server has removed.</summary>
+    public bool KeepsMore => (IsAtAny(".state.messages", ".purged") && !IsLower) || (IsPendingCount && !IsLower) || (IsDelivery && Ours is not null)
+        || (IsPosition && IsLower && Request.Operation == "CONSUMER.CREATE")
+        || Theirs == "404 Message Not Found" || TheySay("not found") || TheySay("no message found") || WeSay("maximum");
+
+    /// <summary>Whether a client has sent <c>-NAK</c> to a consumer with a limit of deliveries.</summary>
+    public bool HasRefusedLast => Steps.Any(step => step.Request.Body == "-NAK" && SettingsOf(step.Request.Subject.Split('.')[3]).Any(static config =>
+        (int?)config["max_deliver"] > 0));
+
+    /// <summary>Whether a consumer's place has changed otherwise than by deliveries.</summary>
+    public bool HasMovedConsumer => Follows("CONSUMER.RESET") || Follows("opt_start_seq") || Follows("STREAM.PURGE") || HasChangedFilter;
+
+    /// <summary>Whether limits or requests may have removed messages.</summary>
+    public bool HasRemovals => Follows("\"max_msgs") || Follows("\"max_bytes\":300") || Follows("STREAM.PURGE") || Follows("MSG.DELETE");
+
+    public bool HasRedelivered => Steps.Any(static step => step.Answers.Any(static answer => ((string?)answer!["reply"])?.Split('.')[4] is not (null or "1")));
+
+    public bool HasChangedFilter => ((string[])["A", "B"]).Any(consumer =>
+        SettingsOf(consumer).DistinctBy(static config => $"{config["filter_subject"]} {config["filter_subjects"]}").Count() > 1);
 
     public string Kind => Finding.Show(TheirError == OurError
         ? $"{Request.Operation}: {string.Concat(Path.Where(static sign => !char.IsAsciiDigit(sign)))}"
@@ -31,7 +67,15 @@ internal sealed record Difference(IReadOnlyList<Step> Steps, JsonArray Answers, 
 
     public bool IsAt(string end) => Path.EndsWith(end, StringComparison.Ordinal);
 
+    public bool IsAtAny(params string[] ends) => Array.Exists(ends, IsAt);
+
+    /// <summary>Whether another value of this step is the same in both answers.</summary>
+    public bool IsSame(string end) => !Between(Steps, Answers).Any(other => other.IsAt(end));
+
     public bool HasSent(string text) => Request.Body.Contains(text, StringComparison.Ordinal);
+
+    /// <summary>Whether this or an earlier request had a text in its subject, its headers or its body.</summary>
+    public bool Follows(string text) => Steps.Any(step => step.Request.ToString().Contains(text, StringComparison.Ordinal));
 
     public bool TheySay(string text) => TheirError.Contains(text, StringComparison.Ordinal);
 
@@ -40,6 +84,11 @@ internal sealed record Difference(IReadOnlyList<Step> Steps, JsonArray Answers, 
     public bool BothSay(string text) => TheySay(text) && WeSay(text);
 
     public override string ToString() => Finding.Show($"{Path}: nats-server {Theirs ?? "nothing"}, Bayou {Ours ?? "nothing"}");
+
+    /// <summary>All settings that a consumer has had, as nats-server showed them.</summary>
+    private IEnumerable<JsonNode> SettingsOf(string consumer) => Steps
+        .Where(step => step.Request.Subject == $"{Request.Api}CONSUMER.CREATE.S.{consumer}")
+        .SelectMany(static step => step.Answers.Select(static answer => (answer!["body"] as JsonObject)?["config"])).OfType<JsonNode>();
 
     private static string ErrorOf(JsonArray answers) =>
         string.Concat(answers.Select(static answer => (string?)(answer!["body"] as JsonObject)?["error"]?["description"]));

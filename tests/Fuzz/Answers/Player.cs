@@ -18,7 +18,7 @@ internal sealed class Player(Conversation conversation, Transcript transcript, R
     {
         for (var step = 0; step < transcript.Steps.Count; step++)
         {
-            if (plan.Servers > 1 && step > 0 && dice.OneIn(15))
+            if (plan.Servers > 1 && step > 0 && transcript.Steps[step].IsAtRest && dice.OneIn(10))
             {
                 await ChangeLeaderAsync();
             }
@@ -52,7 +52,8 @@ internal sealed class Player(Conversation conversation, Transcript transcript, R
         {
             var answers = await SendAsync(step);
             var differences = Difference.Between([.. transcript.Steps.Take(step + 1)], answers)
-                .Where(difference => plan.Servers == 1 || !difference.Path.EndsWith(".num_replicas", StringComparison.Ordinal)).ToList();
+                .Where(difference => plan.Servers == 1 || !difference.IsAt(".num_replicas"))
+                .Select(difference => difference with { HasNewLeader = Counts.ContainsKey("new leaders") }).ToList();
             var allowances = differences.ConvertAll(AllowedDifferences.Find);
             if (transcript.Steps[step].Request.Kind != RequestKind.Read || answers.Count != 1 || clock.Elapsed > plan.Timeout
                 || !allowances.Contains(null) || allowances.Exists(static allowance => allowance is { EndsScript: true }))
@@ -67,7 +68,7 @@ internal sealed class Player(Conversation conversation, Transcript transcript, R
 
     private async Task<JsonArray> SendAsync(int step)
     {
-        var (request, expected) = transcript.Steps[step];
+        var (request, expected, _) = transcript.Steps[step];
         await conversation.SendAsync(
             step, request with { Body = request.Body.Replace("\"num_replicas\":1", $"\"num_replicas\":{plan.Servers}", StringComparison.Ordinal) });
         List<JsonObject> answers = [];

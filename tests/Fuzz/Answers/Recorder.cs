@@ -11,12 +11,18 @@ internal delegate Task Script(Recorder server, Dice dice);
 /// <summary>Plays a script on nats-server, and writes down its answers.</summary>
 internal sealed class Recorder(Conversation conversation)
 {
+    /// <summary>A step with deliveries is over after a few silences of this length. Nothing else says that nats-server has sent all that it will.</summary>
+    private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(8);
+
+    /// <summary>Time for nats-server to tell its consumers of the last step, which it does after the answer.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(4);
+
     private readonly List<Step> _steps = [];
 
     public static string? Program => Environment.GetEnvironmentVariable("BAYOU_NATS_SERVER") is { Length: > 0 } named ? named : null;
 
-    /// <summary>The silence after which a step is over. Nothing else says that nats-server has sent all that it will.</summary>
-    public TimeSpan Silence { get; set; }
+    /// <summary>Follows the pulls and deliveries of a script that has any.</summary>
+    public ClientState? Client { get; set; }
 
     /// <summary>Starts nats-server, and plays some scripts on it.</summary>
     public static async Task<List<Transcript>> RecordAsync(Script script, Dice dice, int count)
@@ -49,16 +55,39 @@ internal sealed class Recorder(Conversation conversation)
 
     public async Task<JsonArray> SendAsync(Request request)
     {
+        if (Client is not null)
+        {
+            await Task.Delay(Pause);
+        }
+
+        var isAtRest = Client?.IsAtRest ?? false;
+        Client?.OnSent(Conversation.InboxOf(_steps.Count), request);
         await conversation.SendAsync(_steps.Count, request);
         List<JsonObject> answers = [];
         var isOwed = request.Kind is RequestKind.Change or RequestKind.Read;
-        while (await conversation.NextAsync(isOwed ? Timeouts.Long : Silence) is { } answer)
+        while ((await conversation.NextAsync(isOwed ? Timeouts.Long : TimeSpan.Zero) ?? await ListenAsync()) is { } answer)
         {
             answers.Add(answer);
+            Client?.OnAnswer(answer);
             isOwed &= (string?)answer["to"] != Conversation.InboxOf(_steps.Count);
         }
 
-        _steps.Add(new(request, Conversation.Sort(answers)));
+        _steps.Add(new(request, Conversation.Sort(answers), isAtRest));
         return isOwed ? throw new TimeoutException($"nats-server does not answer {request}") : _steps[^1].Answers;
+    }
+
+    /// <summary>Waits for a delivery. The requests make the wait longer when the machine is busy.</summary>
+    private async Task<JsonObject?> ListenAsync()
+    {
+        for (var round = 0; round < 3 && Client is { IsListening: true }; round++)
+        {
+            await conversation.AskAsync("INFO");
+            if (await conversation.NextAsync(Silence) is { } answer)
+            {
+                return answer;
+            }
+        }
+
+        return null;
     }
 }

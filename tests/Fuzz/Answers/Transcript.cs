@@ -22,7 +22,8 @@ internal sealed record Transcript(IReadOnlyList<Step> Steps)
 
 /// <param name="Request">What was sent.</param>
 /// <param name="Answers">All that came before the next request, as <see cref="Answer"/> writes it.</param>
-internal sealed record Step(Request Request, JsonArray Answers);
+/// <param name="IsAtRest">Whether the leader may change before this step.</param>
+internal sealed record Step(Request Request, JsonArray Answers, bool IsAtRest);
 
 /// <param name="Headers">Lines of headers, each with its line end.</param>
 internal sealed record Request(string Subject, string Body = "", string Headers = "", RequestKind Kind = RequestKind.Change)

@@ -166,7 +166,7 @@ await check({
   async answers_to_requests({ nc, js, jsm }) {
     const name = await stream({ js, jsm }, 3, { max_msg_size: 1000 });
     const reader = await consumer({ js, jsm }, name, { max_batch: 50, max_expires: seconds(5), max_waiting: 2 });
-    assert.deepEqual(await ask(nc, name, { batch: 5, no_wait: true }, 4), ["1", "2", "3", "408 Request Timeout"]);
+    assert.deepEqual(await ask(nc, name, { batch: 5, no_wait: true }, 4), ["1", "2", "3", "404 No Messages"]);
     assert.deepEqual(await ask(nc, name, { batch: 5, no_wait: true }, 1), ["404 No Messages"]);
     assert.deepEqual(await ask(nc, name, { batch: 5, expires: milliseconds(50) }, 1), ["408 Request Timeout"]);
     assert.deepEqual(await ask(nc, name, { batch: 51 }, 1), ["409 Exceeded MaxRequestBatch of 50"]);
@@ -178,7 +178,7 @@ await check({
     const waiting = ask(nc, name, { batch: 3, no_wait: true, expires: seconds(4) }, 2);
     await until(async () => (await reader.info()).num_waiting === 1, "the request");
     await fill(js, name, 4, 4);
-    assert.deepEqual(await waiting, ["4", "408 Request Timeout"]);
+    assert.deepEqual(await waiting, ["4", "404 No Messages"]);
     assert.deepEqual(await ask(nc, name, { batch: 1 }, 1, "none"), ["503 "]);
   },
 
@@ -442,14 +442,14 @@ await check({
     await assert.rejects(nc.request(message.msg.reply, "+ACK"), /no responders/i);
   },
 
-  async floor_of_acks_begins_with_the_first_ack({ js, jsm }) {
+  async floor_of_acks_begins_before_the_start({ js, jsm }) {
     const name = await stream({ js, jsm }, 6);
     const reader = await consumer({ js, jsm }, name, { deliver_policy: DeliverPolicy.StartSequence, opt_start_seq: 5 });
     const floors = [(await reader.info()).ack_floor.stream_seq];
     const [first] = await fetch(reader, 2);
     floors.push((await reader.info()).ack_floor.stream_seq);
     await first.ackAck();
-    assert.deepEqual([...floors, (await reader.info()).ack_floor.stream_seq], [0, 0, 5]);
+    assert.deepEqual([...floors, (await reader.info()).ack_floor.stream_seq], [4, 4, 5]);
   },
 
   async work_queue_has_room_after_an_ack({ js, jsm }) {

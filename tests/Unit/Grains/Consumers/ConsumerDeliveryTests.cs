@@ -170,6 +170,19 @@ public sealed class ConsumerDeliveryTests
     }
 
     [Fact]
+    public async Task FilteredConsumerWithoutRoom_GoesOn_WhenOtherSubjectsPushOutItsPendingMessage()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(maxMessages: 2);
+        var consumer = await fixture.CreateAsync(Puller with { Filters = ["s.1"], MaxPending = 1, AckWait = TimeSpan.FromHours(1) });
+        await fixture.PublishAsync("s.1", "s.1");
+        await consumer.PullAsync(Order("inbox", batch: 2));
+        await fixture.Inboxes["inbox"].ReceiveAsync(1);
+        await fixture.PublishAsync("s.2");
+        fixture.Time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal([1UL, 2], (await fixture.Inboxes["inbox"].ReceiveAsync(2)).Select(static arrival => arrival.Sequence));
+    }
+
+    [Fact]
     public async Task MessageThatWasGivenUp_MayBeDeleted_OrReadByAnotherConsumer()
     {
         await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
@@ -181,7 +194,7 @@ public sealed class ConsumerDeliveryTests
         await consumer.InspectAsync();
         Assert.Equal(3, fixture.Inboxes.GivenUp.Count);
         await fixture.RemoveAsync(2, "deleted");
-        Assert.Equal((2, 0), ((await consumer.InspectAsync()).RedeliveredCount, (await consumer.InspectAsync()).AckPendingCount));
+        Assert.Equal((1UL, 0), ((await consumer.InspectAsync()).FirstGivenUp, (await consumer.InspectAsync()).AckPendingCount));
         Assert.True(await fixture.Consumers.DeleteAsync(Puller.Name));
         consumer = await fixture.CreateAsync(Puller);
         await consumer.PullAsync(Order("again", batch: 3));
@@ -198,7 +211,7 @@ public sealed class ConsumerDeliveryTests
         await fixture.Inboxes["inbox"].ReceiveAsync(1005);
         fixture.Time.Advance(Puller.AckWait);
         var figures = await consumer.InspectAsync();
-        Assert.Equal((0, 1000, 6UL), (figures.AckPendingCount, figures.RedeliveredCount, figures.FirstGivenUp));
+        Assert.Equal((0, 1005UL, 6UL), (figures.AckPendingCount, figures.LastDelivered, figures.FirstGivenUp));
     }
 
     /// <summary>A backup has this number, and the restored consumer counts on from it.</summary>

@@ -52,13 +52,14 @@ internal sealed class ConsumerFixture : IAsyncDisposable
     public SubscriptionLink Links => _host.Subscriptions;
 
     /// <summary>Creates a stream of everything below <c>s.</c>.</summary>
-    public static async Task<ConsumerFixture> StartAsync(StreamRetention retention = StreamRetention.Limits, ReplicationOptions? options = null)
+    public static async Task<ConsumerFixture> StartAsync(
+        StreamRetention retention = StreamRetention.Limits, ReplicationOptions? options = null, long maxMessages = 0)
     {
         var fixture = new ConsumerFixture(options ?? new ReplicationOptions());
         fixture._host.Start();
         await fixture._host.ReadyAsync(Cancellation);
         Assert.Null(await fixture._host.RequireLevelAsync(FormatLevels.Streams));
-        var stream = new StreamSettings { Name = "S", Channel = "*S", Subjects = ["s.>"], Retention = retention, Replicas = 1 };
+        var stream = new StreamSettings { Name = "S", Channel = "*S", Subjects = ["s.>"], Retention = retention, Replicas = 1, MaxMessages = maxMessages };
         Assert.Null((await fixture._host.CreateStreamAsync(stream)).Error);
         fixture._channel = (await fixture._host.OpenChannelAsync(new ChannelName("*S"), maxChannels: 0)).Channel!;
         await fixture._channel.QueryStreamAsync(static _ => true);

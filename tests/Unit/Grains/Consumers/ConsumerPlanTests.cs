@@ -93,26 +93,45 @@ public sealed class ConsumerPlanTests
         Assert.Null(plan.Take(new ConsumerAck(1), 11 * Second));
     }
 
-    [Fact]
-    public void AMessageThatWasGivenUp_GoesOutAgainWhenItMayGoOutMoreOften()
+    [Theory]
+    [InlineData(2)]
+    [InlineData(0)]
+    public void AMessageThatWasGivenUp_StaysSoUnderAHigherLimit_AndANewLeader(int limit)
     {
         var plan = PlanWith(Settings with { MaxDeliveries = 1 }, sent: 1);
         Assert.Equal([1], plan.Expire(5 * Second));
-        plan.Change(Settings with { MaxDeliveries = 2 });
-        Assert.Empty(plan.Expire(5 * Second));
-        Assert.True(plan.TryPeekAgain(out _));
-        plan.Send(1, 5 * Second);
-        Assert.Equal([1], plan.Expire(10 * Second));
+        plan.Failed.ClearNews();
+        plan.Change(Settings with { MaxDeliveries = limit });
+        var logged = new SubscriptionSnapshot(
+            "worker", "", new ClientId(""), 1, 1, [new(1, 1)], plan.Failed.News.ToDictionary(static sequence => sequence, plan.Failed.CountOf), []);
+        foreach (var leader in new[] { plan, new ConsumerPlan(Settings with { MaxDeliveries = limit }, logged, startAfter: 0, now: 0) })
+        {
+            Assert.Empty(leader.Expire(100 * Second));
+            Assert.Equal((0, 0, 1UL), (leader.DueCount, leader.PendingCount, leader.FirstUnacknowledged));
+        }
     }
 
     [Fact]
-    public void AMessageThatItsClientWantedAgainInVain_GoesOutWhenItMayGoOutMoreOften()
+    public void WithOneDelivery_NothingCountsAsRedelivered_AndTheShownFloorStays()
     {
         var plan = PlanWith(Settings with { MaxDeliveries = 1 }, sent: 1);
-        plan.Take(new ConsumerAck(1, AckMeaning.Again), now: 0);
-        plan.Change(Settings with { MaxDeliveries = 2 });
-        Assert.Empty(plan.Expire(0));
-        Assert.True(plan.TryPeekAgain(out _));
+        Assert.Equal([1], plan.Expire(5 * Second));
+        Assert.Equal((0, new ConsumerPlace(0, 0)), (plan.RedeliveredCount, plan.ShownFloor));
+    }
+
+    [Fact]
+    public void ShownPosition_IgnoresMessagesThatWerePassedOver()
+    {
+        var plan = new ConsumerPlan(Settings, state: null, startAfter: 2, now: 0);
+        plan.Send(5, now: 0);
+        plan.Send(8, now: 0);
+        plan.PassTo(12);
+        Assert.Equal((8UL, new ConsumerPlace(0, 2)), (plan.LastDelivered, plan.ShownFloor));
+        plan.Take(new ConsumerAck(5), now: 0);
+        Assert.Equal(new ConsumerPlace(1, 7), plan.ShownFloor);
+        plan.Take(new ConsumerAck(8), now: 0);
+        plan.Send(13, now: 0);
+        Assert.Equal(new ConsumerPlace(2, 8), plan.ShownFloor);
     }
 
     [Fact]
