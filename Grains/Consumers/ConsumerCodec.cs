@@ -1,64 +1,34 @@
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
-using Google.Protobuf;
+using Riok.Mapperly.Abstractions;
 
 namespace Bayou.Grains.Consumers;
 
-/// <summary>Converts between consumer settings and their records in the channel's log.</summary>
-internal static class ConsumerCodec
+/// <summary>
+/// Converts between consumer settings and their records in the channel's log. Fields are copied by name, and one without a counterpart fails the build. The
+/// settings that say where a new consumer begins are not stored: from then on the log has its position instead.
+/// </summary>
+[Mapper, UseStaticMapper(typeof(StoredFields))]
+internal static partial class ConsumerCodec
 {
-    public static ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil, ulong passedTo = 0) => new()
-    {
-        Protocol = consumer.Protocol,
-        Filters = { consumer.Filters },
-        AckPolicy = (uint)consumer.Acks,
-        AckWait = consumer.AckWait.Ticks,
-        Backoff = { consumer.Backoff.Select(static wait => wait.Ticks) },
-        MaxDeliveries = consumer.MaxDeliveries,
-        MaxPending = consumer.MaxPending,
-        Address = consumer.Address,
-        NewestUntil = newestUntil,
-        InactiveThreshold = consumer.InactiveThreshold.Ticks,
-        MaxWaiting = consumer.MaxWaiting,
-        Created = consumer.Created,
-        Config = ByteString.CopyFrom(consumer.Config),
-        Stream = consumer.Stream,
-        Heartbeat = consumer.Heartbeat.Ticks,
-        HasFlowControl = consumer.HasFlowControl,
-        IsPaced = consumer.IsPaced,
-        SampledAcks = consumer.SampledAcks,
-        BytesPerSecond = consumer.BytesPerSecond,
-        IsVolatile = consumer.IsVolatile,
-        PausedUntil = consumer.PausedUntil,
-        Priority = (uint)consumer.Priority,
-        PinTimeout = consumer.PinTimeout.Ticks,
-        PassedTo = passedTo,
-    };
+    public static ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil) => ToRecord(consumer, newestUntil, passedTo: 0);
 
-    public static ConsumerSettings ToSettings(ConsumerRecord record, string name) => new()
-    {
-        Name = name,
-        Protocol = record.Protocol,
-        Filters = [.. record.Filters],
-        Acks = (ConsumerAcks)record.AckPolicy,
-        AckWait = TimeSpan.FromTicks(record.AckWait),
-        Backoff = [.. record.Backoff.Select(TimeSpan.FromTicks)],
-        MaxDeliveries = record.MaxDeliveries,
-        MaxPending = record.MaxPending,
-        Address = record.Address,
-        InactiveThreshold = TimeSpan.FromTicks(record.InactiveThreshold),
-        MaxWaiting = record.MaxWaiting,
-        Created = record.Created,
-        Config = record.Config.ToByteArray(),
-        Stream = record.Stream,
-        Heartbeat = TimeSpan.FromTicks(record.Heartbeat),
-        HasFlowControl = record.HasFlowControl,
-        IsPaced = record.IsPaced,
-        SampledAcks = record.SampledAcks,
-        BytesPerSecond = record.BytesPerSecond,
-        IsVolatile = record.IsVolatile,
-        PausedUntil = record.PausedUntil,
-        Priority = (PullPriority)record.Priority,
-        PinTimeout = TimeSpan.FromTicks(record.PinTimeout),
-    };
+    [MapProperty(nameof(ConsumerSettings.Acks), nameof(ConsumerRecord.AckPolicy))]
+    [MapperIgnoreSource(nameof(ConsumerSettings.Name))]
+    [MapperIgnoreSource(nameof(ConsumerSettings.Start))]
+    [MapperIgnoreSource(nameof(ConsumerSettings.StartAfter))]
+    [MapperIgnoreSource(nameof(ConsumerSettings.StartTime))]
+    [MapperIgnoreSource(nameof(ConsumerSettings.StartDeliveries))]
+    [MapperIgnoreSource(nameof(ConsumerSettings.TakesOver))]
+    public static partial ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil, ulong passedTo);
+
+    [MapProperty(nameof(ConsumerRecord.AckPolicy), nameof(ConsumerSettings.Acks))]
+    [MapperIgnoreSource(nameof(ConsumerRecord.NewestUntil))]
+    [MapperIgnoreSource(nameof(ConsumerRecord.PassedTo))]
+    [MapperIgnoreTarget(nameof(ConsumerSettings.Start))]
+    [MapperIgnoreTarget(nameof(ConsumerSettings.StartAfter))]
+    [MapperIgnoreTarget(nameof(ConsumerSettings.StartTime))]
+    [MapperIgnoreTarget(nameof(ConsumerSettings.StartDeliveries))]
+    [MapperIgnoreTarget(nameof(ConsumerSettings.TakesOver))]
+    public static partial ConsumerSettings ToSettings(ConsumerRecord record, string name);
 }
