@@ -21,6 +21,7 @@ public sealed record BucketSummary
 
     public long? MaxValueBytes { get; init; }
 
+    /// <summary>Number of replicas that the bucket is to have.</summary>
     public int Replicas { get; init; }
 }
 

@@ -24,6 +24,7 @@ public sealed record ConnectedClient
 
     [Id(1)] public required string Server { get; init; }
 
+    /// <summary>The connection's id; 0 for a session of NATS Streaming without a connection.</summary>
     [Id(2)] public required ulong Cid { get; init; }
 
     [Id(3)] public string? Name { get; init; }

@@ -14,6 +14,7 @@ public sealed record MirroredChannel
 {
     public required string Name { get; init; }
 
+    /// <summary>The stage; none if copying has not begun, or if the channel has messages of its own and is left alone.</summary>
     public required MirrorStage Stage { get; init; }
 
     /// <summary>Sequence of the newest message here; 0 for none.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -37,6 +38,7 @@ internal sealed record CloseClientRequest : IActionRequest
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record CreateChannelRequest : IActionRequest
 {
+    [Required]
     public string? Channel { get; init; }
 
     public bool DryRun { get; init; }
@@ -46,6 +48,7 @@ internal sealed record CreateChannelRequest : IActionRequest
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record DeleteChannelRequest : IActionRequest
 {
+    [Required]
     public string? Channel { get; init; }
 
     /// <summary>Delete the channel even if clients receive from it.</summary>
@@ -54,12 +57,14 @@ internal sealed record DeleteChannelRequest : IActionRequest
     public bool DryRun { get; init; }
 }
 
-/// <summary>The body of <c>/bayou/channels/delete_durable</c>.</summary>
+/// <summary>The body of <c>/bayou/channels/delete_durable</c>. Client or queue group are needed where several durables have the name.</summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record DeleteDurableRequest : IActionRequest
 {
+    [Required]
     public string? Channel { get; init; }
 
+    [Required]
     public string? DurableName { get; init; }
 
     /// <summary>The client that owns the durable; not for a queue group.</summary>
@@ -78,8 +83,10 @@ internal sealed record DeleteDurableRequest : IActionRequest
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record DeleteMessageRequest : IActionRequest
 {
+    [Required]
     public string? Channel { get; init; }
 
+    [Required]
     public ulong? Sequence { get; init; }
 
     public bool DryRun { get; init; }
@@ -89,6 +96,7 @@ internal sealed record DeleteMessageRequest : IActionRequest
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record PublishMessageRequest : IActionRequest
 {
+    [Required]
     public string? Channel { get; init; }
 
     public string? Text { get; init; }
@@ -102,6 +110,7 @@ internal sealed record PublishMessageRequest : IActionRequest
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record PurgeChannelRequest : IActionRequest
 {
+    [Required]
     public string? Channel { get; init; }
 
     /// <summary>Messages below this sequence are removed.</summary>

@@ -20,9 +20,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
     /// <summary>HTTP methods of pages. Health probes use HEAD.</summary>
     public static readonly string[] Reading = [HttpMethods.Get, HttpMethods.Head];
 
-    private const int MaxRequestBytes = 64 * 1024;
-
-    private static readonly JsonSerializerOptions Json = new()
+    public static readonly JsonSerializerOptions Json = new()
     {
         WriteIndented = true,
         PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
@@ -30,6 +28,8 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower) },
     };
+
+    private const int MaxRequestBytes = 64 * 1024;
 
     /// <summary>The JSON names of the properties that a request may have.</summary>
     public static IReadOnlyList<string> PropertiesOf(Type request) =>
@@ -48,10 +48,12 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
     /// <param name="path">The page's path.</param>
     /// <param name="read">Builds the report; throws <see cref="MonitoringQueryException"/> if the query is invalid.</param>
     public static void MapPage<T>(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Task<T>> read)
-        where T : Report => endpoints.MapMethods(path, Reading, context => AnswerAsync(endpoints, context, async query => await read(query)));
+        where T : Report => endpoints.MapMethods(path, Reading, context => AnswerAsync(endpoints, context, async query => await read(query)))
+            .WithMetadata(new EndpointContent(EndpointKind.Page, typeof(T)));
 
     /// <summary>Maps a page that shows stored contents, for administrators only.</summary>
-    public void MapContents(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Task<IResult>> read) =>
+    /// <typeparam name="T">The report that the page answers with, or <see cref="Stream"/> for bytes.</typeparam>
+    public void MapContents<T>(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Task<IResult>> read) =>
         endpoints.MapMethods(path, Reading, async context =>
         {
             if (await IsRefusedAsync(context, isReading: true))
@@ -65,7 +67,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
             headers["Cross-Origin-Resource-Policy"] = "same-origin";
             headers.CacheControl = "no-store";
             await AnswerAsync(endpoints, context, read);
-        });
+        }).WithMetadata(new EndpointContent(EndpointKind.Contents, typeof(T)));
 
     /// <summary>Maps an action, for administrators only.</summary>
     public void MapAction<TRequest>(IEndpointRouteBuilder endpoints, string path, Func<TRequest, Task<AdminResult>> act)
@@ -97,7 +99,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
             var result = await TryAsync(act, request);
             result = result.Outcome == AdminOutcome.Unavailable ? result with { Message = WithCause(endpoints, result.Message) } : result;
             await WriteAsync(context, StatusOf(result.Outcome), ActionReport.Of(result, request.DryRun));
-        });
+        }).WithMetadata(new EndpointContent(EndpointKind.Action, typeof(TRequest)));
 
     /// <summary>Maps a file download, for administrators only. <paramref name="write"/> writes the file to the given stream.</summary>
     public void MapFile(IEndpointRouteBuilder endpoints, string path, Func<IQueryCollection, Stream, CancellationToken, Task> write) =>
@@ -128,7 +130,7 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
 
                 await Unreadable(endpoints, exception).ExecuteAsync(context);
             }
-        });
+        }).WithMetadata(new EndpointContent(EndpointKind.File, typeof(Stream)));
 
     public static IResult Answer<T>(int statusCode, T content) =>
         Results.Text(Encoding.UTF8.GetBytes(JsonSerializer.Serialize(content, Json) + "\n"), "application/json", statusCode);
@@ -234,4 +236,17 @@ internal sealed class AdministrationResponder(AdministrationAccess access)
     };
 
     private static Task WriteAsync<T>(HttpContext context, int statusCode, T content) => Answer(statusCode, content).ExecuteAsync(context);
+}
+
+/// <summary>Metadata of an endpoint, from which a test prints <c>openapi.json</c>.</summary>
+/// <param name="Kind">How the endpoint was mapped, which decides its access rules and errors.</param>
+/// <param name="Type">The request of an action, and the answer of everything else.</param>
+internal sealed record EndpointContent(EndpointKind Kind, Type Type);
+
+internal enum EndpointKind
+{
+    Page,
+    Contents,
+    Action,
+    File,
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel.DataAnnotations;
 using System.Text;
 using System.Text.Json.Serialization;
 using Bayou.Gateway.SystemServices.Monitoring;
@@ -27,8 +28,8 @@ internal sealed class BucketEndpoints(IBucketAdministration administration)
     public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
     {
         AdministrationResponder.MapPage(endpoints, "/bayou/buckets", ListAsync);
-        responder.MapContents(endpoints, "/bayou/buckets/keys", ReadKeysAsync);
-        responder.MapContents(endpoints, "/bayou/buckets/revisions", ReadRevisionsAsync);
+        responder.MapContents<KeysReport>(endpoints, "/bayou/buckets/keys", ReadKeysAsync);
+        responder.MapContents<KeysReport>(endpoints, "/bayou/buckets/revisions", ReadRevisionsAsync);
         responder.MapAction<PutKeyRequest>(endpoints, "/bayou/buckets/put", Put);
         responder.MapAction<DeleteKeyRequest>(endpoints, "/bayou/buckets/delete_key", Delete);
     }
@@ -109,29 +110,35 @@ internal sealed record BucketsReport : PagedReport
     };
 }
 
-/// <summary>The body of <c>/bayou/buckets/delete_key</c>.</summary>
+/// <summary>The body of <c>/bayou/buckets/delete_key</c>. The bucket keeps earlier values, as it does after a change.</summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record DeleteKeyRequest : IActionRequest
 {
+    [Required]
     public string? Bucket { get; init; }
 
+    [Required]
     public string? Key { get; init; }
 
     /// <summary>The key's current revision.</summary>
+    [Required]
     public ulong? Revision { get; init; }
 
     public bool DryRun { get; init; }
 }
 
-/// <summary>The body of <c>/bayou/buckets/put</c>; the value is either text or bytes.</summary>
+/// <summary>The body of <c>/bayou/buckets/put</c>; the value is either text or bytes. The new revision is <c>effect.last_seq</c> of the answer.</summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record PutKeyRequest : IActionRequest
 {
+    [Required]
     public string? Bucket { get; init; }
 
+    [Required]
     public string? Key { get; init; }
 
     /// <summary>The revision that the value replaces; 0 for a new key.</summary>
+    [Required]
     public ulong? Revision { get; init; }
 
     public string? Text { get; init; }

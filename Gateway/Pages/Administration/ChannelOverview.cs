@@ -7,10 +7,13 @@ internal sealed record ChannelOverview
 {
     public required string Name { get; init; }
 
+    /// <summary>Messages that the channel holds.</summary>
     public required long Messages { get; init; }
 
+    /// <summary>Their size, as limits count it.</summary>
     public required long Bytes { get; init; }
 
+    /// <summary>Sequence of the oldest message; one more than the last sequence if there is none, 0 if there never was one.</summary>
     public required ulong FirstSeq { get; init; }
 
     public required ulong LastSeq { get; init; }

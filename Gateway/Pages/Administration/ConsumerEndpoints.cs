@@ -1,3 +1,4 @@
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Bayou.Gateway.Protocol;
@@ -18,7 +19,7 @@ internal sealed class ConsumerEndpoints(
     /// <summary>Maps <c>GET /bayou/consumer</c>, and <c>POST /bayou/consumers/create</c>, <c>update</c>, <c>pause</c> and <c>delete</c>.</summary>
     public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
     {
-        responder.MapContents(endpoints, "/bayou/consumer", ReadAsync);
+        responder.MapContents<ConsumerReport>(endpoints, "/bayou/consumer", ReadAsync);
         MapAction<ConsumerConfigRequest>("create", CreateAsync);
         MapAction<ConsumerConfigRequest>("update", UpdateAsync);
         MapAction<PauseConsumerRequest>("pause", PauseAsync);
@@ -146,6 +147,7 @@ internal sealed record ConsumerReport : Report
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal record ConsumerRequest : StreamRequest
 {
+    [Required]
     public string? Consumer { get; init; }
 }
 

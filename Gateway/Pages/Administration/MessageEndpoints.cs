@@ -12,8 +12,8 @@ internal sealed class MessageEndpoints(IMessageAdministration administration, IC
     /// <summary>Maps <c>GET /bayou/messages</c>, <c>GET /bayou/messages/payload</c> and <c>POST /bayou/messages/resend</c>.</summary>
     public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
     {
-        responder.MapContents(endpoints, "/bayou/messages", ReadAsync);
-        responder.MapContents(endpoints, "/bayou/messages/payload", ReadPayloadAsync);
+        responder.MapContents<MessagesReport>(endpoints, "/bayou/messages", ReadAsync);
+        responder.MapContents<Stream>(endpoints, "/bayou/messages/payload", ReadPayloadAsync);
         responder.MapAction<ResendRequest>(endpoints, "/bayou/messages/resend", new MessageResend(administration, channels, jetStream).ExecuteAsync);
     }
 

@@ -1,3 +1,4 @@
+using System.ComponentModel.DataAnnotations;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Bayou.Gateway.Protocol;
@@ -11,6 +12,7 @@ internal sealed record MessageReport
     public required ulong Sequence { get; init; }
 
     /// <summary>When the message was stored.</summary>
+    [DataType(DataType.DateTime)]
     public required string Time { get; init; }
 
     /// <summary>The subject of a stream's message.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces;
@@ -11,7 +12,7 @@ namespace Bayou.Gateway.Pages.Administration;
 /// <summary>Publishes stored messages again: dead letters to where they came from, others to where they are.</summary>
 internal sealed class MessageResend(IMessageAdministration messages, IChannelAdministration channels, JetStreamCalls jetStream)
 {
-    private const int MaxCount = 100;
+    public const int MaxCount = 100;
 
     private static readonly SearchValues<char> NotInSubjects = SearchValues.Create("*> \t\r\n");
 
@@ -173,12 +174,18 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
 
 /// <summary>The body of <c>/bayou/messages/resend</c>, which names a stream or a channel.</summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-internal sealed record ResendRequest : StreamRequest
+internal sealed record ResendRequest : IActionRequest
 {
     public string? Channel { get; init; }
 
+    [Required]
+    [Length(1, MessageResend.MaxCount)]
     public IReadOnlyList<ulong>? Sequences { get; init; }
 
     /// <summary>Another subject or, for the messages of a channel, another channel.</summary>
     public string? To { get; init; }
+
+    public string? Stream { get; init; }
+
+    public bool DryRun { get; init; }
 }

@@ -1,15 +1,18 @@
+using System.ComponentModel.DataAnnotations;
 using System.Globalization;
 using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces.Administration;
 
 namespace Bayou.Gateway.Pages.Administration;
 
-/// <summary>The body of <c>/bayou/channels/move_durable</c>.</summary>
+/// <summary>The body of <c>/bayou/channels/move_durable</c>. Client or queue group are needed where several durables have the name.</summary>
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record MoveDurableRequest : IActionRequest
 {
+    [Required]
     public string? Channel { get; init; }
 
+    [Required]
     public string? DurableName { get; init; }
 
     /// <summary>The client that owns the durable; not for a queue group.</summary>
@@ -19,6 +22,7 @@ internal sealed record MoveDurableRequest : IActionRequest
     public string? QueueGroup { get; init; }
 
     /// <summary>Where the durable continues: <c>first</c>, <c>newest</c>, a sequence or a time.</summary>
+    [Required]
     public string? To { get; init; }
 
     public bool DryRun { get; init; }

@@ -11,8 +11,8 @@ internal sealed class ObjectEndpoints(IObjectAdministration administration)
     public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
     {
         AdministrationResponder.MapPage(endpoints, "/bayou/object_stores", ListAsync);
-        responder.MapContents(endpoints, "/bayou/object_stores/objects", ReadAsync);
-        responder.MapContents(endpoints, "/bayou/object_stores/content", OpenAsync);
+        responder.MapContents<ObjectsReport>(endpoints, "/bayou/object_stores/objects", ReadAsync);
+        responder.MapContents<Stream>(endpoints, "/bayou/object_stores/content", OpenAsync);
     }
 
     private async Task<BucketsReport> ListAsync(IQueryCollection query)

@@ -1,3 +1,4 @@
+using System.ComponentModel.DataAnnotations;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Administration;
 
@@ -32,4 +33,4 @@ internal sealed record ObjectsReport : Report
 /// <param name="Time">When it was stored, or deleted.</param>
 /// <param name="Deleted">Whether the object was deleted, so that only its name is left.</param>
 /// <param name="Link">For a link, the store and the object that it points to.</param>
-internal sealed record ObjectReport(string Name, long Size, string Time, bool? Deleted, string? Link);
+internal sealed record ObjectReport(string Name, long Size, [property: DataType(DataType.DateTime)] string Time, bool? Deleted, string? Link);

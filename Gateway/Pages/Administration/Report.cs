@@ -1,3 +1,4 @@
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Serialization;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
@@ -9,10 +10,12 @@ namespace Bayou.Gateway.Pages.Administration;
 /// <summary>The envelope of every page under <c>/bayou</c>: which server answered, and when.</summary>
 internal abstract record Report : IResult
 {
+    /// <summary>The server that answers.</summary>
     [JsonPropertyOrder(-2)]
     public string ServerId { get; init; } = "";
 
     [JsonPropertyOrder(-2)]
+    [DataType(DataType.DateTime)]
     public string Now { get; init; } = "";
 
     /// <summary>Fills in the envelope, and answers with the report.</summary>
@@ -31,9 +34,11 @@ internal abstract record Report : IResult
 /// <summary>The envelope of a page that shows a part of a list.</summary>
 internal abstract record PagedReport : Report
 {
+    /// <summary>Items left out at the beginning.</summary>
     [JsonPropertyOrder(-1)]
     public required int Offset { get; init; }
 
+    /// <summary>Largest number of items on a page.</summary>
     [JsonPropertyOrder(-1)]
     public required int Limit { get; init; }
 

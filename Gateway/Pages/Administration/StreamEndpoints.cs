@@ -1,3 +1,4 @@
+using System.ComponentModel.DataAnnotations;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces;
@@ -125,6 +126,7 @@ internal sealed record StreamReport : Report
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal record StreamRequest : IActionRequest
 {
+    [Required]
     public string? Stream { get; init; }
 
     public bool DryRun { get; init; }

@@ -110,8 +110,10 @@ internal sealed record ConsumerOverview
 
     public required ulong LastSent { get; init; }
 
+    /// <summary>Messages not delivered yet.</summary>
     public required ulong Lag { get; init; }
 
+    /// <summary>Messages delivered and not acknowledged.</summary>
     public required ulong Pending { get; init; }
 
     /// <summary>For how long it has had work and finished no message.</summary>

@@ -9,10 +9,13 @@ internal sealed record SubscriptionOverview
 {
     public required string Channel { get; init; }
 
+    /// <summary>The durable's name; null if the subscription is not durable.</summary>
     public string? DurableName { get; init; }
 
+    /// <summary>The queue group; null for a subscription of one client.</summary>
     public string? QueueGroup { get; init; }
 
+    /// <summary>Offline is a durable without a receiver; stalled means that every receiver has as much in flight as it may.</summary>
     public required SubscriptionHealth State { get; init; }
 
     /// <summary>Sequence of the last message that was sent to any member.</summary>

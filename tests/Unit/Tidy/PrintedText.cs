@@ -23,14 +23,19 @@ internal static class PrintedText
             var start = before.IndexOf(begin, StringComparison.Ordinal) + begin.Length;
             Assert.True(start >= begin.Length, $"{page} has no line {begin}");
             var end = before.IndexOf("<!-- end -->", start, StringComparison.Ordinal);
-            var text = print(before[start..end]);
-            if (Environment.GetEnvironmentVariable("BAYOU_PRINT_PAGES") == "1")
-            {
-                File.WriteAllText(SourceTree.Absolute(page), before[..start] + text + before[end..]);
-                return;
-            }
-
-            Assert.True(before[start..end] == text, $"{page} is not what the code says. Print it anew: BAYOU_PRINT_PAGES=1 ./test.sh Unit 'Printed*'");
+            CheckFile(page, before[..start] + print(before[start..end]) + before[end..]);
         }
+    }
+
+    /// <summary>Compares a file that is printed as a whole with the given text, or writes it.</summary>
+    public static void CheckFile(string path, string text)
+    {
+        if (Environment.GetEnvironmentVariable("BAYOU_PRINT_PAGES") == "1")
+        {
+            File.WriteAllText(SourceTree.Absolute(path), text);
+            return;
+        }
+
+        Assert.True(SourceTree.Read(path) == text, $"{path} is not what the code says. Print it anew: BAYOU_PRINT_PAGES=1 ./test.sh Unit 'Printed*'");
     }
 }

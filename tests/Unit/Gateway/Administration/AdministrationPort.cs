@@ -38,6 +38,18 @@ internal sealed class AdministrationPort
             (endpoint.Metadata.GetRequiredMetadata<HttpMethodMetadata>().HttpMethods, endpoint.RoutePattern.RawText!))];
     }
 
+    /// <summary>The pages and actions, with the types that they take or give.</summary>
+    public IEnumerable<(string Method, string Path, EndpointContent Content)> Contents()
+    {
+        using var services = Services();
+        return
+        [
+            .. from endpoint in Map(services)
+               from content in endpoint.Metadata.OfType<EndpointContent>()
+               select (endpoint.Metadata.GetRequiredMetadata<HttpMethodMetadata>().HttpMethods[0], endpoint.RoutePattern.RawText!, content),
+        ];
+    }
+
     public async Task<(int Status, JsonElement Content)> SendAsync(
         string method, string path, string query = "", string body = "",
         string contentType = "application/json", string? origin = null, string remote = "127.0.0.1", string host = "127.0.0.1")
