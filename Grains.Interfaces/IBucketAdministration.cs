@@ -9,7 +9,7 @@ namespace Bayou.Grains.Interfaces;
 public interface IBucketAdministration
 {
     /// <summary>A page of the buckets, sorted by name.</summary>
-    Task<FigurePage<BucketSummary>> ListAsync(int offset, int limit);
+    Task<StatsPage<BucketSummary>> ListAsync(int offset, int limit);
 
     /// <summary>Keys with their newest values; null if there is no such bucket.</summary>
     Task<EntryPage<KeyEntry>?> ReadAsync(string bucket, KeySelection selection);
@@ -28,7 +28,7 @@ public interface IBucketAdministration
 public interface IObjectAdministration
 {
     /// <summary>A page of the object stores, sorted by name.</summary>
-    Task<FigurePage<BucketSummary>> ListAsync(int offset, int limit);
+    Task<StatsPage<BucketSummary>> ListAsync(int offset, int limit);
 
     /// <summary>A page of a store's objects, after the <see cref="EntryPage{T}.Next"/> of the previous page; null if there is no such store.</summary>
     Task<EntryPage<StoredObject>?> ReadAsync(string store, string? after, int limit);

@@ -10,7 +10,7 @@ namespace Bayou.Grains.Interfaces;
 public interface IChannelAdministration
 {
     /// <summary>A page of the channels that match a pattern, sorted ordinally by name, with their subscriptions.</summary>
-    Task<FigurePage<ChannelStats>> ListAsync(string pattern, int offset, int limit);
+    Task<StatsPage<ChannelStats>> ListAsync(string pattern, int offset, int limit);
 
     /// <summary>The figures of all channels and streams, with one call for each server.</summary>
     Task<Census> CountAsync();

@@ -21,15 +21,15 @@ public interface IMonitoringGrain : IGrainWithIntegerKey
 
     /// <summary>A page of the channels' names, sorted ordinally.</summary>
     [Alias("GetChannelNames")]
-    Task<FigurePage<string>> GetChannelNamesAsync(int offset, int limit);
+    Task<StatsPage<string>> GetChannelNamesAsync(int offset, int limit);
 
     /// <summary>A page of the channels, sorted ordinally by name, with their subscriptions.</summary>
     [Alias("GetChannels")]
-    Task<FigurePage<ChannelStats>> GetChannelsAsync(int offset, int limit);
+    Task<StatsPage<ChannelStats>> GetChannelsAsync(int offset, int limit);
 
     /// <summary>A page of the channels that match a pattern or name, sorted ordinally by name, with their subscriptions.</summary>
     [Alias("FindChannels")]
-    Task<FigurePage<ChannelStats>> FindChannelsAsync(string pattern, int offset, int limit);
+    Task<StatsPage<ChannelStats>> FindChannelsAsync(string pattern, int offset, int limit);
 
     /// <summary>One channel, or null; with its subscriptions where asked.</summary>
     [Alias("GetChannel")]
@@ -37,7 +37,7 @@ public interface IMonitoringGrain : IGrainWithIntegerKey
 
     /// <summary>A page of the sessions, sorted ordinally by client id; with their subscriptions where asked.</summary>
     [Alias("GetClients")]
-    Task<FigurePage<ClientStats>> GetClientsAsync(int offset, int limit, bool withSubscriptions);
+    Task<StatsPage<ClientStats>> GetClientsAsync(int offset, int limit, bool withSubscriptions);
 
     /// <summary>The heartbeat inbox of each session, by client id.</summary>
     [Alias("GetHeartbeatInboxes")]

@@ -62,7 +62,7 @@ public static class GrainServices
             fail,
             provider.GetService<PayloadCipher>())
         {
-            Rooms = provider.GetRequiredService<QuotaTrackers>(),
+            Quotas = provider.GetRequiredService<QuotaTrackers>(),
         });
         return services.AddSingleton<IChannelPorts>(provider => provider.GetRequiredService<ReplicaHost>());
     }

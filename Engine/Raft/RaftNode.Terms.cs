@@ -10,7 +10,7 @@ public sealed partial class RaftNode
     /// <exception cref="ArgumentException">The message is of a kind that only a storage thread may send or receive.</exception>
     public void Step(in RaftMessage message)
     {
-        CheckOrigin(message);
+        CheckSender(message);
         if (IsResponseOfStranger(message))
         {
             _observer?.OnStrangerIgnored(this, message);
@@ -57,7 +57,7 @@ public sealed partial class RaftNode
         }
     }
 
-    private static void CheckOrigin(in RaftMessage message)
+    private static void CheckSender(in RaftMessage message)
     {
         var isFromThread = RaftMessage.IsStorageThread(message.From);
         var isThreadKind = message.Kind is MessageKind.StorageAppendResponse or MessageKind.StorageApplyResponse;

@@ -15,7 +15,7 @@ internal sealed record ReplicaServices(
     ReplicationOptions Options,
     IReplicationObserver Observer)
 {
-    private readonly long _origin = Time.GetTimestamp();
+    private readonly long _started = Time.GetTimestamp();
 
     /// <summary>Which formats may be written.</summary>
     public ClusterLevel Level { get; } = new(Store.KnownLevel, Store.Level);
@@ -39,7 +39,7 @@ internal sealed record ReplicaServices(
     public TaskCompletionSource SettingsKnown { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Time since the start, in ticks of 100 ns; never goes back.</summary>
-    public long Now => Time.GetElapsedTime(_origin).Ticks;
+    public long Now => Time.GetElapsedTime(_started).Ticks;
 
     /// <summary>Whether this silo's wall clock agrees with the other silos' clocks, so that it may be used to judge the age of messages.</summary>
     public bool IsClockTrusted => Liveness.OwnClockAhead().Duration() <= Options.MaxClockDeviation;

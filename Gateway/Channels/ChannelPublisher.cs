@@ -49,7 +49,7 @@ public sealed partial class ChannelPublisher(
     /// Random id of this publisher, by which the channel recognises repeated batches. Each publisher needs its own: a later publisher for the same channel
     /// numbers its batches from 1 again, and they must not be mistaken for repeats of these.
     /// </summary>
-    private readonly ulong _origin = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+    private readonly ulong _producerId = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
     private OpenBatch _open = new(encryption, channels.HasReplicas);
     private ulong _nextNumber = 1;
 
@@ -200,7 +200,7 @@ public sealed partial class ChannelPublisher(
                 Volatile.Write(ref _waitingSince, channels.Time.GetTimestamp());
             }
 
-            var bytes = new BatchBytes(batch.Build(_origin, _nextNumber++, ahead: _underWay.Count));
+            var bytes = new BatchBytes(batch.Build(_producerId, _nextNumber++, ahead: _underWay.Count));
             _underWay.Enqueue(batch);
             call = _route.Append(bytes);
             return true;

@@ -31,7 +31,7 @@ internal readonly ref struct PubMsg
     /// <summary>Message as the channel gets it, if it <see cref="HasValidContent"/>.</summary>
     public NewRecord Message => NewRecord.Of(subject: [], ReplyTo, Guid, Headers, Data);
 
-    private ReadOnlySpan<byte> Headers => ServerVoice.IsDeadLetter(ReplyTo) ? ServerVoice.ClientHeaders : [];
+    private ReadOnlySpan<byte> Headers => ReservedHeaders.IsDeadLetter(ReplyTo) ? ReservedHeaders.ClientHeaders : [];
 
     /// <summary>The <see cref="NewRecord.Cost"/> of what the channel gets.</summary>
     public int Cost => Delay.IsEmpty ? Message.Cost : CostOfSchedule();

@@ -43,7 +43,7 @@ public interface IServerReplicas
 }
 
 /// <summary>A stream as one of its replicas has it.</summary>
-public sealed record StreamReplica(StreamSettings Stream, StreamStats Figures, bool IsLeading);
+public sealed record StreamReplica(StreamSettings Stream, StreamStats Stats, bool IsLeading);
 
 /// <summary>Reasons why a replica cannot serve.</summary>
 public enum ReplicaTrouble

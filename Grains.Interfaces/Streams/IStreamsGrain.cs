@@ -33,7 +33,7 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     /// force first, if all servers know it. A caller that <paramref name="takesRemoved"/> may be told of deletions without the full list.
     /// </summary>
     [Alias("Watch")]
-    Task<StreamNews> WatchAsync(ulong version, int count, int wantedLevel = 0, bool takesRemoved = false);
+    Task<CatalogUpdate> WatchAsync(ulong version, int count, int wantedLevel = 0, bool takesRemoved = false);
 
     /// <summary>Puts a format level into force. Returns null once it is, or the reason why it cannot be, which names the server to upgrade.</summary>
     [Alias("RequireLevel")]
@@ -107,7 +107,7 @@ public enum StreamOutcome
 /// <param name="Level">The format level in force; 0 from an older server.</param>
 /// <param name="Removed">The streams that were deleted last, as many as the caller has too many.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamNews")]
-public sealed record StreamNews(
+public sealed record CatalogUpdate(
     [property: Id(0)] ulong Version, [property: Id(1)] StreamSettings[] Changed, [property: Id(2)] bool IsComplete, [property: Id(3)] int Count,
     [property: Id(4)] int ServerCount = 0, [property: Id(5)] int Level = 0, [property: Id(6)] StreamVersion[]? Removed = null)
 {

@@ -105,7 +105,7 @@ public ref struct PublishHeaders
         : name.SequenceEqual("Batch-Id"u8) ? PublishFeatures.Batch
         : name.StartsWith("Trace-"u8) || name.SequenceEqual("Required-Api-Level"u8) ? PublishFeatures.Passing
         : name.SequenceEqual("Request-Info"u8) ? PublishFeatures.Requester
-        : ServerVoice.IsReserved(name) ? PublishFeatures.Reserved
+        : ReservedHeaders.IsReserved(name) ? PublishFeatures.Reserved
         : PublishFeatures.None;
 
     /// <summary>Parses the value of a counter, or its increment; null if it is no integer, or too long to be added quickly.</summary>
@@ -145,10 +145,10 @@ public enum PublishFeatures
     /// <summary>Headers for the way to the stream, which are not stored: those of tracing, and <c>Nats-Required-Api-Level</c>.</summary>
     Passing = 32,
 
-    /// <summary>Headers that only the server may write: see <see cref="ServerVoice"/>.</summary>
+    /// <summary>Headers that only the server may write: see <see cref="ReservedHeaders"/>.</summary>
     Reserved = 1 << 8,
 
-    /// <summary><c>Nats-Request-Info</c>, by which a service import names the sender: see <see cref="ServerVoice.WithoutRequester"/>.</summary>
+    /// <summary><c>Nats-Request-Info</c>, by which a service import names the sender: see <see cref="ReservedHeaders.WithoutRequester"/>.</summary>
     Requester = 1 << 9,
 }
 

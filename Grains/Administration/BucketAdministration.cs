@@ -23,7 +23,7 @@ public sealed partial class BucketAdministration(
     private readonly BucketStreams _streams = new(grains, time, "KV_", static stream => stream.MaxMessagesPerSubject is > 0 and <= MaxHistory);
     private readonly RecordEncryption _encryption = RecordEncryption.OfPayloads(cipher);
 
-    public Task<FigurePage<BucketSummary>> ListAsync(int offset, int limit) => _streams.ListAsync(offset, limit);
+    public Task<StatsPage<BucketSummary>> ListAsync(int offset, int limit) => _streams.ListAsync(offset, limit);
 
     public async Task<EntryPage<KeyEntry>?> ReadAsync(string bucket, KeySelection selection)
     {

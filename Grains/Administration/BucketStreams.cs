@@ -32,18 +32,18 @@ internal sealed class BucketStreams(IGrainFactory grains, TimeProvider time, str
     /// <param name="offset">Number of buckets to skip.</param>
     /// <param name="limit">Maximum number of buckets.</param>
     /// <param name="entries">Gives the pattern of the subjects that count as entries; null if all subjects do.</param>
-    public async Task<FigurePage<BucketSummary>> ListAsync(int offset, int limit, Func<StreamSettings, string>? entries = null)
+    public async Task<StatsPage<BucketSummary>> ListAsync(int offset, int limit, Func<StreamSettings, string>? entries = null)
     {
         var all = (await Streams.ListAsync()).Where(IsBucket).ToList();
         return new(all.Count, await Task.WhenAll(all.Skip(offset).Take(limit).Select(async stream =>
         {
             // The huge offset counts the subjects without listing any.
-            var figures = await TryInspectAsync(stream, entries is null ? new StreamQuestion() : new StreamQuestion(entries(stream), Offset: int.MaxValue));
+            var stats = await TryInspectAsync(stream, entries is null ? new StreamQuestion() : new StreamQuestion(entries(stream), Offset: int.MaxValue));
             return new BucketSummary
             {
                 Name = NameOf(ChannelKey.Parse(stream.Name)),
-                Entries = entries is null ? figures?.SubjectCount : figures?.FoundSubjectCount,
-                Bytes = figures?.Bytes,
+                Entries = entries is null ? stats?.SubjectCount : stats?.FoundSubjectCount,
+                Bytes = stats?.Bytes,
                 History = LimitOf(stream.MaxMessagesPerSubject),
                 MaxAge = LimitOf((long)Math.Ceiling(stream.MaxAge.TotalSeconds)),
                 MaxBytes = LimitOf(stream.MaxBytes),
@@ -65,12 +65,12 @@ internal sealed class BucketStreams(IGrainFactory grains, TimeProvider time, str
         where T : class
     {
         var question = new StreamQuestion(prefix + pattern, Behind: after is null ? null : prefix + after, Limit: limit);
-        if (await InspectAsync(stream, question) is not { } figures)
+        if (await InspectAsync(stream, question) is not { } stats)
         {
             return null;
         }
 
-        var subjects = figures.Subjects.Keys.Order(StringComparer.Ordinal).ToList();
+        var subjects = stats.Subjects.Keys.Order(StringComparer.Ordinal).ToList();
         var entries = new List<T>();
         foreach (var subject in subjects)
         {
@@ -81,7 +81,7 @@ internal sealed class BucketStreams(IGrainFactory grains, TimeProvider time, str
             }
         }
 
-        return new EntryPage<T>(stream.Channel, figures.FoundSubjectCount > limit ? subjects[^1][prefix.Length..] : null, entries);
+        return new EntryPage<T>(stream.Channel, stats.FoundSubjectCount > limit ? subjects[^1][prefix.Length..] : null, entries);
     }
 
     /// <summary>Reads one message as it is stored; null if none matches.</summary>

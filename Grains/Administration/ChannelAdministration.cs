@@ -21,7 +21,7 @@ public sealed partial class ChannelAdministration(
 {
     private volatile Counting? _counting;
 
-    public Task<FigurePage<ChannelStats>> ListAsync(string pattern, int offset, int limit) =>
+    public Task<StatsPage<ChannelStats>> ListAsync(string pattern, int offset, int limit) =>
         grains.GetGrain<IMonitoringGrain>(0).FindChannelsAsync(pattern, offset, limit);
 
     /// <summary>The requests of one refresh of a page come together, and share a census unless channels have come or gone.</summary>

@@ -44,7 +44,7 @@ public sealed partial class ClientAdministration(IGrainFactory grains, GatewayDi
     {
         try
         {
-            if (await grains.GetGrain<IMonitoringGrain>(0).GetClientAsync(new ClientId(client), withSubscriptions: false) is not { } figures
+            if (await grains.GetGrain<IMonitoringGrain>(0).GetClientAsync(new ClientId(client), withSubscriptions: false) is not { } stats
                 || (!dryRun && !await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IClientGrain>(client).CutOffAsync())))
             {
                 return new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Client {client} has no session." };
@@ -55,7 +55,7 @@ public sealed partial class ClientAdministration(IGrainFactory grains, GatewayDi
                 LogClosed(client);
             }
 
-            var subscriptions = figures.SubscriptionCount == 1 ? "1 subscription" : $"{figures.SubscriptionCount} subscriptions";
+            var subscriptions = stats.SubscriptionCount == 1 ? "1 subscription" : $"{stats.SubscriptionCount} subscriptions";
             return new AdminResult
             {
                 Outcome = AdminOutcome.Done,

@@ -31,7 +31,7 @@ public sealed partial class ClusterAdministration
         return await ChangeAsync(node, dryRun, PlanRemoval);
     }
 
-    private Change PlanRemoval(ClusterKnowledge known, ClusterSummary summary, SiloNumber silo)
+    private Change PlanRemoval(ClusterView known, ClusterSummary summary, SiloNumber silo)
     {
         var (node, isLost) = (known.NameOf(silo), !known.IsAlive(silo));
         var command = new MetadataCommand { RemoveSilo = new RemoveSilo { Silo = silo.Value } };
@@ -52,7 +52,7 @@ public sealed partial class ClusterAdministration
     }
 
     /// <summary>Only one server leaves at a time. If the one before is lost too, it goes at once, without waiting for new copies.</summary>
-    private async Task<AdminResult> MakeWayAsync(string node, ClusterKnowledge known, ClusterSummary summary)
+    private async Task<AdminResult> MakeWayAsync(string node, ClusterView known, ClusterSummary summary)
     {
         foreach (var silo in known.Metadata.Silos.Leaving.Where(silo => !known.IsAlive(silo) && known.NameOf(silo) != node))
         {

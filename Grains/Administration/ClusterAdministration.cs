@@ -49,7 +49,7 @@ public sealed partial class ClusterAdministration(
     public Task<AdminResult> DrainAsync(string node, bool dryRun) => ChangeAsync(node, dryRun, (known, _, silo) =>
     {
         var entry = known.Metadata.Silos.All[silo];
-        var staying = ClusterPicture.CountOnlyReplicas(known, silo) is > 0 and var count
+        var staying = ClusterSummarizer.CountOnlyReplicas(known, silo) is > 0 and var count
             ? $" Channels and streams that have their only replica there stay, and are away while it is: {count}."
             : "";
         return entry.IsDrained ? Change.None($"{node} is drained already.{staying}")
@@ -101,7 +101,7 @@ public sealed partial class ClusterAdministration(
             : new AdminResult { Outcome = AdminOutcome.Done, Message = change.Message, Moves = moves, Warnings = change.Warnings };
     });
 
-    private static AdminResult NotFound(string node, ClusterKnowledge known)
+    private static AdminResult NotFound(string node, ClusterView known)
     {
         var isGone = known.Metadata.Silos.All.Values.Any(entry => entry.Identity.Name == node);
         return new AdminResult
@@ -114,7 +114,7 @@ public sealed partial class ClusterAdministration(
         };
     }
 
-    private async Task<AdminResult> DecideAsync(Func<ClusterKnowledge, ClusterSummary, Task<AdminResult>> decide)
+    private async Task<AdminResult> DecideAsync(Func<ClusterView, ClusterSummary, Task<AdminResult>> decide)
     {
         if (!host.IsFormed)
         {
@@ -133,7 +133,7 @@ public sealed partial class ClusterAdministration(
         }
     }
 
-    private async Task<(ClusterKnowledge Known, ClusterSummary Summary)> LookAsync()
+    private async Task<(ClusterView Known, ClusterSummary Summary)> LookAsync()
     {
         var metadata = await host.Metadata.QueryAsync(machine => machine.Copy());
         foreach (var rename in host.Metadata.Renames(metadata))
@@ -146,11 +146,11 @@ public sealed partial class ClusterAdministration(
         var alive = metadata.Silos.Present.Where(silo => StateOf(silo, own) != SiloState.Dead).ToDictionary(silo => metadata.Silos.All[silo].Identity.Name);
         var unanswered = new List<string>();
         var answers = await silos.AskAsync(alive.Keys, unanswered, _ => replicas.ReadAsync(), (_, silo) => silo.DescribeReplicasAsync());
-        var known = new ClusterKnowledge(own, metadata, silo => StateOf(silo, own), answers.ToDictionary(answer => alive[answer.Key], answer => answer.Value))
+        var known = new ClusterView(own, metadata, silo => StateOf(silo, own), answers.ToDictionary(answer => alive[answer.Key], answer => answer.Value))
         {
             LevelOf = silo => silo == own ? host.Services.Level.Known : host.Services.Level.KnownBy(silo),
         };
-        return (known, ClusterPicture.Of(known, addresses.AddressOf, unanswered));
+        return (known, ClusterSummarizer.Of(known, addresses.AddressOf, unanswered));
     }
 
     private SiloState StateOf(SiloNumber silo, SiloNumber own) =>
@@ -158,7 +158,7 @@ public sealed partial class ClusterAdministration(
         : host.Services.Liveness.IsDead(silo) ? SiloState.Dead
         : SiloState.Unknown;
 
-    private delegate Change Planner(ClusterKnowledge known, ClusterSummary summary, SiloNumber silo);
+    private delegate Change Planner(ClusterView known, ClusterSummary summary, SiloNumber silo);
 
     /// <summary>A planned change: a command, or the reason why there is none.</summary>
     private sealed record Change(MetadataCommand? Command, string Message)
@@ -177,7 +177,7 @@ public sealed partial class ClusterAdministration(
 }
 
 /// <summary>A silo's knowledge of its cluster: the metadata, which silos are alive, and the replica figures of the silos that answered.</summary>
-internal sealed record ClusterKnowledge(
+internal sealed record ClusterView(
     SiloNumber Own,
     MetadataStateMachine Metadata,
     Func<SiloNumber, SiloState> StateOf,
@@ -197,11 +197,11 @@ internal sealed record ClusterKnowledge(
         (_replicas ??= Answers.Values.SelectMany(static all => all).ToDictionary(static one => (one.Group, one.Replica))).GetValueOrDefault((group, replica));
 
     /// <summary>Whether a replica was added to its group, and has got nothing of it yet.</summary>
-    public bool IsBlank(ulong group, ulong replica) => Find(group, replica) is { AppliedIndex: 0, Term: 0 } figures && !figures.Voters.Contains(replica);
+    public bool IsBlank(ulong group, ulong replica) => Find(group, replica) is { AppliedIndex: 0, Term: 0 } stats && !stats.Voters.Contains(replica);
 
     /// <summary>Whether a replica has no vote yet, so that it has at most a part of its group.</summary>
-    public bool IsVoteless(ulong group, ulong replica) => Find(group, replica) is { IsDamaged: false } figures && figures.AppliedIndex >= figures.CommitIndex
-        && !figures.Voters.Concat(figures.VotersOutgoing).Contains(replica);
+    public bool IsVoteless(ulong group, ulong replica) => Find(group, replica) is { IsDamaged: false } stats && stats.AppliedIndex >= stats.CommitIndex
+        && !stats.Voters.Concat(stats.VotersOutgoing).Contains(replica);
 
     /// <summary>Whether more than half of these voters are alive; also true if there are no voters.</summary>
     public bool HasMajority(IReadOnlyCollection<ulong> voters) =>

@@ -24,7 +24,7 @@ public sealed class ObjectAdministration(IGrainFactory grains, TimeProvider time
     private readonly BucketStreams _streams = new(grains, time, "OBJ_", static _ => true);
     private readonly RecordEncryption _encryption = RecordEncryption.OfPayloads(cipher);
 
-    public Task<FigurePage<BucketSummary>> ListAsync(int offset, int limit) =>
+    public Task<StatsPage<BucketSummary>> ListAsync(int offset, int limit) =>
         _streams.ListAsync(offset, limit, stream => $"{PrefixOf(stream, 'M')}{ChannelPattern.All}");
 
     public async Task<EntryPage<StoredObject>?> ReadAsync(string store, string? after, int limit) =>

@@ -21,7 +21,7 @@ public sealed class OperatorPublisher(ReplicaHost host, IPublishPort port, TimeP
             return Task.FromResult(new PublishResult(0, $"the message cannot be stored: {fault.Describe()}"));
         }
 
-        // The batch gets a random origin of its own, so that the channel recognises a retry.
+        // The batch gets a random producer id of its own, so that the channel recognises a retry.
         var builder = new RecordBatchBuilder(host.Registry.Encryption);
         builder.Add(record);
         var batch = builder.Build(producerId: (ulong)host.Services.Random.NextInt64(1, long.MaxValue), batchNumber: 1);

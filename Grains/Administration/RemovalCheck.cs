@@ -20,7 +20,7 @@ internal static class RemovalCheck
     /// <param name="silo">The silo that is to leave.</param>
     /// <param name="after">The metadata as it would be after the removal.</param>
     /// <param name="known">The cluster as it is.</param>
-    public static string? Obstacle(SiloNumber silo, MetadataStateMachine after, ClusterKnowledge known)
+    public static string? Obstacle(SiloNumber silo, MetadataStateMachine after, ClusterView known)
     {
         var before = known.Metadata;
         var name = known.NameOf(silo);
@@ -59,7 +59,7 @@ internal static class RemovalCheck
     }
 
     /// <summary>Finds the effect of a lost silo's removal on the channels that cannot replace its replicas by themselves.</summary>
-    public static Losses LossesOf(SiloNumber silo, MetadataStateMachine after, ClusterKnowledge known, ClusterSummary summary)
+    public static Losses LossesOf(SiloNumber silo, MetadataStateMachine after, ClusterView known, ClusterSummary summary)
     {
         var losses = new Losses([], [], []);
         var withoutQuorum = summary.Groups.Where(static group => !group.Quorum).Select(static group => group.Group).ToHashSet();

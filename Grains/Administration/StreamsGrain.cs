@@ -79,7 +79,7 @@ public sealed partial class StreamsGrain(
             : [.. streams.Concat(channels).DistinctBy(static stream => stream.Name).OrderBy(static stream => stream.Name, StringComparer.Ordinal)]);
     }
 
-    public async Task<StreamNews> WatchAsync(ulong version, int count, int wantedLevel = 0, bool takesRemoved = false)
+    public async Task<CatalogUpdate> WatchAsync(ulong version, int count, int wantedLevel = 0, bool takesRemoved = false)
     {
         var isRaised = wantedLevel > host.Level && await host.RequireLevelAsync(wantedLevel) is null;
         if (count < 0)
@@ -102,7 +102,7 @@ public sealed partial class StreamsGrain(
 
                 // Completes the pending WhenAny. Else the task for the next change, which may never come, would keep it in memory.
                 stopping.TrySetResult();
-                return new StreamNews(
+                return new CatalogUpdate(
                     known, all ?? news, IsComplete: all is not null, all?.Length ?? total, host.Services.Peers.Current.Silos.Count, host.Level, removed)
                 {
                     KnownLevel = host.Services.Level.KnownByAll(host.Services.Peers.Current.Silos.Keys),

@@ -20,7 +20,7 @@ namespace Bayou.Grains.ChannelReplicas;
 /// </summary>
 internal sealed class ChannelRegistry(
     StreamingOptions streaming, ReplicaServices services, UnclaimedGroups unclaimed, Func<GroupId, ReplicaWorker> workerOf, MetadataReports reports,
-    ChannelNotices notices, Action<ChannelReplica> onLed, Func<string, int, bool, QuotaTracker?> findRoom, PayloadCipher? cipher = null)
+    ChannelNotices notices, Action<ChannelReplica> onLed, Func<string, int, bool, QuotaTracker?> findQuota, PayloadCipher? cipher = null)
 {
     private readonly ConcurrentDictionary<GroupId, ChannelReplica> _byGroup = new();
     private readonly ConcurrentDictionary<ChannelName, ChannelReplica> _byName = new();
@@ -354,7 +354,7 @@ internal sealed class ChannelRegistry(
             Encryption = Encryption,
             Events = Events,
             Republishing = Republishing[placement.Group.Value % (ulong)Republishing.Length],
-            FindRoom = () => findRoom(name.Value, PlacementOf(name)?.Replicas.Count ?? 1, PlacementOf(name)?.Stream?.IsInMemory() == true),
+            FindQuota = () => findQuota(name.Value, PlacementOf(name)?.Replicas.Count ?? 1, PlacementOf(name)?.Stream?.IsInMemory() == true),
         };
         channel.Replica.Stopping = IsolatesFaults ? exception => notices.Stopped(name, exception) : null;
         if (placement.Stream is { } stream)

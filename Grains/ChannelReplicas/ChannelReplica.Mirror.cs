@@ -71,7 +71,7 @@ public sealed partial class ChannelReplica
             return new ReplicaUnavailableException("The disk is nearly full.") { Reason = ReplicaUnavailability.DiskNearlyFull };
         }
 
-        if (isBatch && Room?.TryTake(1) == false)
+        if (isBatch && Quota?.TryTake(1) == false)
         {
             return new ReplicaUnavailableException("The account has stored as much as it may.") { Reason = ReplicaUnavailability.AccountFull };
         }

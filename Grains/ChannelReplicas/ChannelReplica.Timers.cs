@@ -65,7 +65,7 @@ public sealed partial class ChannelReplica
     private void PrepareTimers(ulong term, List<ReadOnlyMemory<byte>> commands)
     {
         var now = NowNanoseconds;
-        var hasRoom = !_tail!.IsMirror && !_services.Store.IsNearlyFull && Room?.TryTake(1) != false;
+        var hasRoom = !_tail!.IsMirror && !_services.Store.IsNearlyFull && Quota?.TryTake(1) != false;
         if (_tail.Stream?.Timers is { } timers && timers.NextDue <= now && timers.Run(now, hasRoom) is { IsEmpty: false } batch)
         {
             Prepare(batch, term, now, commands, isOwn: true);

@@ -110,10 +110,10 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     internal RecordEncryption Encryption { get; init; } = RecordEncryption.None;
 
     /// <summary>Finds the storage room of the channel's account; null for no limit.</summary>
-    internal Func<QuotaTracker?> FindRoom { get; init; } = static () => null;
+    internal Func<QuotaTracker?> FindQuota { get; init; } = static () => null;
 
     /// <summary>The storage room of the channel's account, while this replica leads.</summary>
-    internal QuotaTracker? Room { get; private set; }
+    internal QuotaTracker? Quota { get; private set; }
 
     /// <summary>Counts the messages that the channel's subscriptions give up.</summary>
     internal GivenUpCount GivenUp { get; init; } = new();
@@ -293,7 +293,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
         ReplicaUnavailability? reason = _tail!.IsMirror ? ReplicaUnavailability.Mirror
             : _services.Store.IsNearlyFull ? ReplicaUnavailability.DiskNearlyFull
             : CannotDelay(proposal.Header) ? ReplicaUnavailability.NoDelays
-            : Room?.TryTake(proposal.Header.Bytes.Length) == false ? ReplicaUnavailability.AccountFull
+            : Quota?.TryTake(proposal.Header.Bytes.Length) == false ? ReplicaUnavailability.AccountFull
             : null;
         if (reason is not null)
         {
@@ -343,7 +343,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
 
     void IReplicatedStateMachine.OnLeading(ulong term)
     {
-        Room = FindRoom();
+        Quota = FindQuota();
         _tail = new LeaderTail(_machine, _log, Limits, _nameBytes, Policy.DeduplicationWindow) { Encryption = Encryption, Report = Report };
         _compactionNext = 0;
         if (_stream is { } stream)
@@ -384,7 +384,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
             _replica.Propose(EndOfMirror.ToByteArray());
         }
 
-        if (_machine.Origins.Count > MaxSilentProducers && SilentProducers() is { } forget)
+        if (_machine.Producers.Count > MaxSilentProducers && SilentProducers() is { } forget)
         {
             _replica.Propose(new ChannelCommand { ForgetOrigins = forget }.ToByteArray());
         }
@@ -602,9 +602,9 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine, IChannelPo
     private ForgetOrigins? SilentProducers()
     {
         var silentSince = NowNanoseconds - (ProducerSilence.Ticks * 100);
-        var silent = _machine.Origins
-            .Where(origin => origin.Value.LastTimestamp < silentSince && !_orders.ContainsKey(origin.Key))
-            .Select(origin => origin.Key)
+        var silent = _machine.Producers
+            .Where(producer => producer.Value.LastTimestamp < silentSince && !_orders.ContainsKey(producer.Key))
+            .Select(producer => producer.Key)
             .ToArray();
         return silent.Length == 0 ? null : new ForgetOrigins { Origins = { silent } };
     }

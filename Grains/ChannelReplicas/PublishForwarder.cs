@@ -89,7 +89,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
     {
         // Copy the batch: the gateway reuses its buffer after a timeout, and the worker may run later than that.
         var content = new Publish { Group = group.Value, Request = request, Batch = ByteString.CopyFrom(batch.Bytes.Span) };
-        return new WorkerAction(worker => worker.Outbox.Add(target, PeerLane.Append, ChannelWord.Publish, content));
+        return new WorkerAction(worker => worker.Outbox.Add(target, PeerLane.Append, ChannelFrames.Publish, content));
     }
 
     private static async Task AnswerAsync(ChannelReplica channel, SiloNumber from, Publish publish)
@@ -109,6 +109,6 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
         }
 
         var answer = Encode(publish.Request, result);
-        channel.Replica.Post(new WorkerAction(worker => worker.Outbox.Add(from, PeerLane.Append, ChannelWord.PublishAnswer, answer)));
+        channel.Replica.Post(new WorkerAction(worker => worker.Outbox.Add(from, PeerLane.Append, ChannelFrames.PublishAnswer, answer)));
     }
 }

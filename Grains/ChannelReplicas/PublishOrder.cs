@@ -8,14 +8,14 @@ namespace Bayou.Grains.ChannelReplicas;
 /// gateway that got no answer repeats its call here or at another leader. Each batch has a number, and says how many batches were under way ahead of it.
 /// Invariants: a waiting batch has a number above <see cref="_last"/> + 1; a number is proposed once.
 /// </summary>
-internal sealed class PublishOrder(ChannelStateMachine machine, ulong origin)
+internal sealed class PublishOrder(ChannelStateMachine machine, ulong producerId)
 {
     /// <summary>Most batches that may wait: more than any gateway has under way at a time.</summary>
     private const int MaxWaiting = 64;
 
     private readonly SortedDictionary<ulong, PublishProposal> _waiting = [];
     private readonly Dictionary<ulong, PublishProposal> _proposed = [];
-    private ulong _last = machine.FindOrigin(origin)?.LastNumber ?? 0;
+    private ulong _last = machine.FindProducer(producerId)?.LastNumber ?? 0;
 
     /// <summary>
     /// Adds to <paramref name="due"/> the batch, unless an earlier one is missing, and the batches that waited for it. True if the batch repeats one that is
@@ -74,7 +74,7 @@ internal sealed class PublishOrder(ChannelStateMachine machine, ulong origin)
             return true;
         }
 
-        if (machine.FindOrigin(origin) is { } stored && stored.TryFind(number, out var firstSequence, out var verdicts))
+        if (machine.FindProducer(producerId) is { } stored && stored.TryFind(number, out var firstSequence, out var verdicts))
         {
             batch.Complete(new StoredBatch(firstSequence, verdicts));
             return true;

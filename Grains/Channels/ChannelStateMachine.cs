@@ -124,13 +124,13 @@ public sealed class ChannelStateMachine
     internal SubscriptionState? FindConsumer(string name) => _consumers.Find(queueGroup: string.Empty, name, new ClientId(string.Empty));
 
     /// <summary>The remembered batches of a gateway; null if there are none.</summary>
-    internal ProducerState? FindOrigin(ulong producer) => _producers.GetValueOrDefault(producer);
+    internal ProducerState? FindProducer(ulong producer) => _producers.GetValueOrDefault(producer);
 
     /// <summary>The publishers' ids of the newest messages, where the policy uses them to recognise repeated publishes.</summary>
     internal RecentMessages Recent => _recent;
 
     /// <summary>The gateways whose batches are remembered.</summary>
-    internal IReadOnlyDictionary<ulong, ProducerState> Origins => _producers;
+    internal IReadOnlyDictionary<ulong, ProducerState> Producers => _producers;
 
     /// <summary>Whether a batch begins right after the last message of a channel that has not ended.</summary>
     public bool ComesNext(in RecordBatch batch) => !IsEnded && batch.BaseSequence == LastSequence + 1;

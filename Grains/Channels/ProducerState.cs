@@ -57,9 +57,9 @@ internal sealed class ProducerState
         return state;
     }
 
-    public OriginRecord ToRecord(ulong origin)
+    public OriginRecord ToRecord(ulong producerId)
     {
-        var record = new OriginRecord { Origin = origin, LastNumber = LastNumber, LastTimestamp = LastTimestamp };
+        var record = new OriginRecord { Origin = producerId, LastNumber = LastNumber, LastTimestamp = LastTimestamp };
         foreach (var (number, firstSequence, verdicts) in _results)
         {
             record.Results.Add(new BatchResult { Number = number, FirstSequence = firstSequence, Verdicts = UnsafeByteOperations.UnsafeWrap(verdicts) });

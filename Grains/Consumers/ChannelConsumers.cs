@@ -109,7 +109,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         }
 
         var count = await channel.QueryAsync(static machine => machine.LastingConsumerCount) + VolatileCount;
-        if ((channel.Limits.MaxSubscriptions > 0 && count >= channel.Limits.MaxSubscriptions) || channel.Room?.AllowsConsumer(count) == false)
+        if ((channel.Limits.MaxSubscriptions > 0 && count >= channel.Limits.MaxSubscriptions) || channel.Quota?.AllowsConsumer(count) == false)
         {
             return new ConsumerChange(ConsumerOutcome.TooMany);
         }

@@ -115,13 +115,13 @@ public sealed partial class StreamFeeds(
         var end = new CancellationTokenSource();
         var listening = channel.ListenForEnd(() => _ = end.CancelAsync());
         var origins = stream.Mirror is { } mirror ? [mirror] : stream.Sources;
-        SourceStats[] figures = [.. origins.Select(static _ => new SourceStats())];
-        channel.Feeds = figures;
+        SourceStats[] stats = [.. origins.Select(static _ => new SourceStats())];
+        channel.Feeds = stats;
         var deduplicates = stream.Sources.Length > 0 && _protocols.Any(protocol => protocol.DeduplicatesSources(stream));
         var feeds = new List<Task>();
         foreach (var (place, origin) in origins.Index())
         {
-            var reader = new UpstreamReader(stream.Name, origin, grains, time, SuitsCopies, news => figures[place] = news);
+            var reader = new UpstreamReader(stream.Name, origin, grains, time, SuitsCopies, news => stats[place] = news);
             UpstreamFeed feed = stream.Mirror is null
                 ? new SourceFeed(channel, stream, reader, time, deduplicates)
                 : new MirrorFeed(channel, stream, reader, time);

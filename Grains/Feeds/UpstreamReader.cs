@@ -89,10 +89,10 @@ internal sealed class UpstreamReader(
     }
 
     /// <summary>Shows why the origin cannot be read, and has the next try look for it again.</summary>
-    private InvalidOperationException Fail(SourceStats figures, string reason)
+    private InvalidOperationException Fail(SourceStats stats, string reason)
     {
         _channel = null;
-        show(figures);
+        show(stats);
         return new InvalidOperationException(reason);
     }
 }

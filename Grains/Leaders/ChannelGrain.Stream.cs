@@ -31,10 +31,10 @@ public sealed partial class ChannelGrain : IStreamGrain
 
         // A change of settings is answered with these figures. By then no message may still be removed under the former settings.
         await host.Metadata.PassBarrierAsync();
-        var figures = await StreamInspection.ReadAsync(host, deliveries, channel, question);
+        var stats = await StreamInspection.ReadAsync(host, deliveries, channel, question);
         return (StreamStats?)(question.GoneIdsAfter is { } after && await channel.HasIdsBeforeAsync(ulong.MaxValue)
-            ? figures with { GoneIds = await ReadAsync(() => channel.ReadGoneIds(after)) }
-            : figures);
+            ? stats with { GoneIds = await ReadAsync(() => channel.ReadGoneIds(after)) }
+            : stats);
     });
 
     public Task<StoredMessage?> ReadAsync(MessageQuery query) =>

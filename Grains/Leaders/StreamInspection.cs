@@ -22,23 +22,23 @@ internal static class StreamInspection
         await channel.WhenRemovedAsync();
         await channel.FinishPromotionAsync();
         var sources = question.WantsMemory && channel.Stream is not null ? await channel.ReadSourcesAsync() : null;
-        var figures = await channel.QueryAsync(machine => Read(host, deliveries, channel, machine, question) with
+        var stats = await channel.QueryAsync(machine => Read(host, deliveries, channel, machine, question) with
         {
             Memory = sources is null ? null : new(sources, [.. machine.Schedules.ToRecords().Select(static time => new NextFiring(time.Sequence, time.Next))]),
         });
-        figures = WithFirstTime(figures, channel);
+        stats = WithFirstTime(stats, channel);
         if (question.ConsumerLimit > 0)
         {
             var (count, page) = await deliveries.ConsumersOf(channel.Group)!.InspectAsync(question.ConsumerOffset, question.ConsumerLimit);
-            figures = figures with
+            stats = stats with
             {
                 ConsumerCount = count,
-                Consumers = [.. page.Select(consumer => WithGroup(consumer, figures.Group!))],
+                Consumers = [.. page.Select(consumer => WithGroup(consumer, stats.Group!))],
             };
         }
 
-        return channel.Stream is null ? WithSubject(figures, channel.Subjects.Default, question)
-            : await channel.QueryStreamAsync(stream => WithSubjects(figures, stream, question));
+        return channel.Stream is null ? WithSubject(stats, channel.Subjects.Default, question)
+            : await channel.QueryStreamAsync(stream => WithSubjects(stats, stream, question));
     }
 
     /// <summary>The figures of a stream that has stopped. Only a leader knows its subjects.</summary>
@@ -57,7 +57,7 @@ internal static class StreamInspection
         var found = await channels[0].Replica.Worker.ReadAsync(() => Array.ConvertAll(channels, channel =>
             channel.ReadSettled((machine, stream) => WithSubjects(Read(host, deliveries, channel, machine, question), stream, question))
             ?? channel.ReadBlank(machine => Read(host, deliveries, channel, machine, question))));
-        return [.. found.Zip(channels, static (figures, channel) => figures is null ? null : WithFirstTime(figures, channel))];
+        return [.. found.Zip(channels, static (stats, channel) => stats is null ? null : WithFirstTime(stats, channel))];
     }
 
     /// <summary>On the channel's worker.</summary>
@@ -85,21 +85,21 @@ internal static class StreamInspection
     }
 
     /// <summary>May read from the disk, so not on the worker.</summary>
-    private static StreamStats WithFirstTime(StreamStats figures, ChannelReplica channel) =>
-        figures.LastSequence == 0 ? figures : figures with { FirstTimestamp = MessageLookup.Read(channel, figures.FirstSequence)?.Timestamp ?? 0 };
+    private static StreamStats WithFirstTime(StreamStats stats, ChannelReplica channel) =>
+        stats.LastSequence == 0 ? stats : stats with { FirstTimestamp = MessageLookup.Read(channel, stats.FirstSequence)?.Timestamp ?? 0 };
 
     /// <summary>All messages of a channel of NATS Streaming have the same subject.</summary>
-    private static StreamStats WithSubject(StreamStats figures, ReadOnlySpan<byte> subject, StreamQuestion question)
+    private static StreamStats WithSubject(StreamStats stats, ReadOnlySpan<byte> subject, StreamQuestion question)
     {
-        var isFound = figures.Messages > 0 && question.SubjectFilter is { } filter && new SubjectFilter(Encoding.UTF8.GetBytes(filter)).Matches(subject);
-        return !isFound ? figures : figures with
+        var isFound = stats.Messages > 0 && question.SubjectFilter is { } filter && new SubjectFilter(Encoding.UTF8.GetBytes(filter)).Matches(subject);
+        return !isFound ? stats : stats with
         {
-            Subjects = question.Offset > 0 ? [] : new() { [Encoding.UTF8.GetString(subject)] = figures.Messages },
+            Subjects = question.Offset > 0 ? [] : new() { [Encoding.UTF8.GetString(subject)] = stats.Messages },
             FoundSubjectCount = 1,
         };
     }
 
-    private static StreamStats WithSubjects(StreamStats figures, StreamTail stream, StreamQuestion question)
+    private static StreamStats WithSubjects(StreamStats stats, StreamTail stream, StreamQuestion question)
     {
         var (found, counts) = (0L, new Dictionary<string, long>(StringComparer.Ordinal));
         if (question.SubjectFilter is { } filter)
@@ -115,7 +115,7 @@ internal static class StreamInspection
             }
         }
 
-        return figures with { SubjectCount = stream.Subjects.SubjectCount, Subjects = counts, FoundSubjectCount = found };
+        return stats with { SubjectCount = stream.Subjects.SubjectCount, Subjects = counts, FoundSubjectCount = found };
     }
 
     /// <summary>Adds the channel's replicas to a consumer's figures, also in the form that older gateways read.</summary>

@@ -46,7 +46,7 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
 
         var resumesOffline = found.Existing is not null && found.Members.Count == 0;
         var isFull = channel.Limits.MaxSubscriptions > 0 && found.SubscriptionCount >= channel.Limits.MaxSubscriptions;
-        if (!resumesOffline && (isFull || channel.Room?.AllowsConsumer(found.SubscriptionCount) == false))
+        if (!resumesOffline && (isFull || channel.Quota?.AllowsConsumer(found.SubscriptionCount) == false))
         {
             return SubscribeResult.Refused(Refusals.TooManySubscriptions);
         }

@@ -155,6 +155,6 @@ public sealed partial class ImportWriter
             machine.Apply(new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = subscription.Number } });
         }
 
-        machine.Apply(new ChannelCommand { ForgetOrigins = new ForgetOrigins { Origins = { machine.Origins.Keys } } });
+        machine.Apply(new ChannelCommand { ForgetOrigins = new ForgetOrigins { Origins = { machine.Producers.Keys } } });
     }
 }

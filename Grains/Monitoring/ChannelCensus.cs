@@ -32,7 +32,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
     private volatile ChannelCount[] _last = [];
 
     /// <summary>The last sighting of each reader that was behind. Only the one reading that is under way uses it.</summary>
-    private Dictionary<(GroupId Group, ulong Number), Sighting> _sightings = [];
+    private Dictionary<(GroupId Group, ulong Number), ReaderSample> _sightings = [];
 
     /// <summary>The backlogs of the last reading, for instruments, which cannot wait. Begins the next one.</summary>
     public IEnumerable<Backlog> LastBacklogs
@@ -73,7 +73,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
     private async Task<ChannelCount[]> ReadAllAsync()
     {
         var (begun, now) = (time.GetTimestamp(), UnixTime.ToNanoseconds(time.GetUtcNow()));
-        var (counts, sightings) = (new List<ChannelCount>(), new Dictionary<(GroupId, ulong), Sighting>());
+        var (counts, sightings) = (new List<ChannelCount>(), new Dictionary<(GroupId, ulong), ReaderSample>());
         foreach (var turn in host.Answered.GroupBy(static channel => channel.Replica.Worker).SelectMany(static channels => channels.Chunk(ChannelsPerTurn)))
         {
             var counted = await turn[0].Replica.Worker.ReadAsync(() => Array.ConvertAll(turn, channel => Count(channel, now)));
@@ -129,7 +129,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
         }),
     ];
 
-    private async Task<Sighting> SightAsync(ChannelReplica channel, ChannelCount count, ReaderCount reader, long now)
+    private async Task<ReaderSample> SightAsync(ChannelReplica channel, ChannelCount count, ReaderCount reader, long now)
     {
         var before = _sightings.GetValueOrDefault((channel.Group, reader.Number));
         var (finished, range) = (reader.LastSent - reader.Pending, (reader.LastSent, count.LastSequence, reader.Lag));
@@ -138,7 +138,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
             : await CountMatchesAsync(channel, reader.Name);
         var hasWork = (lag ?? 0) + reader.Pending > 0 && !reader.IsPaused;
         var since = hasWork && before is { HasWork: true } && before.Finished == finished ? before.Since : now;
-        return new Sighting(range, reader.Filters, lag, finished, hasWork, since);
+        return new ReaderSample(range, reader.Filters, lag, finished, hasWork, since);
     }
 
     /// <summary>Only a leader knows which messages match a filter; null without one.</summary>
@@ -146,8 +146,8 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
     {
         try
         {
-            return channel.IsLeading && deliveries.ConsumersOf(channel.Group) is { } consumers && await consumers.InspectAsync(consumer) is [var figures]
-                ? figures.PendingCount
+            return channel.IsLeading && deliveries.ConsumersOf(channel.Group) is { } consumers && await consumers.InspectAsync(consumer) is [var stats]
+                ? stats.PendingCount
                 : null;
         }
         catch (ReplicaUnavailableException)
@@ -162,7 +162,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
     /// <param name="Finished">Messages that were sent and are no longer pending.</param>
     /// <param name="HasWork">Whether messages wait for the reader, and it is not paused.</param>
     /// <param name="Since">The timestamp since which it has had work and finished none.</param>
-    private sealed record Sighting((ulong After, ulong Last, ulong Count) Range, string[] Filters, ulong? Lag, ulong Finished, bool HasWork, long Since);
+    private sealed record ReaderSample((ulong After, ulong Last, ulong Count) Range, string[] Filters, ulong? Lag, ulong Finished, bool HasWork, long Since);
 }
 
 /// <summary>The work that a subscription or consumer has left.</summary>

@@ -87,8 +87,8 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
         }
 
         var id = new SubscriptionId(summary.Group, summary.Number);
-        var figures = await InspectAsync(id) ?? summary.Logged;
-        return summary.Members.Select(member => summary.View(member, figures));
+        var stats = await InspectAsync(id) ?? summary.Logged;
+        return summary.Members.Select(member => summary.View(member, stats));
     }
 
     /// <summary>A subscription's live figures; null while the channel's leadership moves, so that one channel does not fail a whole page.</summary>

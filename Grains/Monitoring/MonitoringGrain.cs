@@ -28,34 +28,34 @@ public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions,
     public Task<LimitStats> GetLimitsAsync() => Task.FromResult(
         new LimitStats(options.MaxChannels, options.Limits, ChannelLimitsResolver.ResolveEntries(options)));
 
-    public async Task<FigurePage<string>> GetChannelNamesAsync(int offset, int limit)
+    public async Task<StatsPage<string>> GetChannelNamesAsync(int offset, int limit)
     {
         var channels = await ListAsync();
-        return new FigurePage<string>(channels.Count, [.. channels.Skip(offset).Take(limit).Select(channel => channel.Name)]);
+        return new StatsPage<string>(channels.Count, [.. channels.Skip(offset).Take(limit).Select(channel => channel.Name)]);
     }
 
-    public Task<FigurePage<ChannelStats>> GetChannelsAsync(int offset, int limit) => FindChannelsAsync(ChannelPattern.All, offset, limit);
+    public Task<StatsPage<ChannelStats>> GetChannelsAsync(int offset, int limit) => FindChannelsAsync(ChannelPattern.All, offset, limit);
 
-    public async Task<FigurePage<ChannelStats>> FindChannelsAsync(string pattern, int offset, int limit)
+    public async Task<StatsPage<ChannelStats>> FindChannelsAsync(string pattern, int offset, int limit)
     {
         var channels = (await ListAsync()).Where(channel => ChannelPattern.Matches(pattern, channel.Name)).ToList();
         var unanswered = new List<string>();
         var page = await ReadAsync(channels.Skip(offset).Take(limit), unanswered, withSubscriptions: true);
-        return new FigurePage<ChannelStats>(channels.Count, page) { Unanswered = unanswered };
+        return new StatsPage<ChannelStats>(channels.Count, page) { Unanswered = unanswered };
     }
 
     public async Task<ChannelStats?> GetChannelAsync(ChannelName channel, bool withSubscriptions)
     {
         var known = (await ListAsync()).Where(listed => listed.Name == channel.Value);
-        return await ReadAsync(known, [], withSubscriptions) is [var figures] ? figures : null;
+        return await ReadAsync(known, [], withSubscriptions) is [var stats] ? stats : null;
     }
 
-    public async Task<FigurePage<ClientStats>> GetClientsAsync(int offset, int limit, bool withSubscriptions)
+    public async Task<StatsPage<ClientStats>> GetClientsAsync(int offset, int limit, bool withSubscriptions)
     {
         var all = await sessions.ListAsync();
         var unanswered = new List<string>();
         var page = await ReadSessionsAsync([.. all.Skip(offset).Take(limit)], unanswered, withSubscriptions);
-        return new FigurePage<ClientStats>(all.Count, page) { Unanswered = unanswered };
+        return new StatsPage<ClientStats>(all.Count, page) { Unanswered = unanswered };
     }
 
     public async Task<Dictionary<string, string>> GetHeartbeatInboxesAsync() =>

@@ -53,7 +53,7 @@ internal sealed class ServerReplicas : IServerReplicas
     {
         var barrier = _host.Metadata.PassBarrierAsync();
         await barrier.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var figures = new StreamStats?[streams.Count];
+        var stats = new StreamStats?[streams.Count];
         if (barrier.IsCompletedSuccessfully)
         {
             // A server alone leads every stream as soon as it is asked.
@@ -65,12 +65,12 @@ internal sealed class ServerReplicas : IServerReplicas
                 var found = await InspectOnOneWorkerAsync([.. turn.Select(static stream => stream.Channel)]);
                 foreach (var (stream, one) in turn.Zip(found))
                 {
-                    figures[stream.Place] = one;
+                    stats[stream.Place] = one;
                 }
             }));
         }
 
-        return figures;
+        return stats;
     }
 
     public IReadOnlyList<(StreamSettings Stream, ReplicaTrouble Trouble)> FindTroubles() =>
@@ -93,7 +93,7 @@ internal sealed class ServerReplicas : IServerReplicas
     private async Task<StreamStats?[]> InspectOnOneWorkerAsync(ChannelReplica[] channels)
     {
         var settled = await StreamInspection.ReadSettledAsync(_host, _deliveries(), channels);
-        return await Task.WhenAll(settled.Zip(channels, async (figures, channel) => figures ?? await WakeAndInspectAsync(channel)));
+        return await Task.WhenAll(settled.Zip(channels, async (stats, channel) => stats ?? await WakeAndInspectAsync(channel)));
     }
 
     private async Task<StreamStats?> WakeAndInspectAsync(ChannelReplica channel)

@@ -49,14 +49,14 @@ internal sealed record SubscriptionSummary
         : null;
 
     /// <summary>The view of a member, with its subscription's current figures.</summary>
-    public MemberView View(MemberState member, SubscriptionStats figures)
+    public MemberView View(MemberState member, SubscriptionStats stats)
     {
-        var live = figures.Members.FirstOrDefault(candidate => candidate.Member == member.Id);
-        var lastSent = QueueGroup.Length > 0 ? live?.LastSent ?? 0 : figures.LastSent;
+        var live = stats.Members.FirstOrDefault(candidate => candidate.Member == member.Id);
+        var lastSent = QueueGroup.Length > 0 ? live?.LastSent ?? 0 : stats.LastSent;
         return View(member, lastSent, live?.PendingCount ?? 0, live?.IsStalled ?? false) with
         {
-            SubscriptionLastSent = figures.LastSent,
-            SubscriptionPendingCount = figures.PendingCount,
+            SubscriptionLastSent = stats.LastSent,
+            SubscriptionPendingCount = stats.PendingCount,
         };
     }
 

@@ -94,7 +94,7 @@ public sealed partial class ReplicaHost
             return MetadataResult.Refused(obstacle);
         }
 
-        var quota = Rooms?.QuotaOf(name.Value, Math.Min(_services.Options.Replicas, _services.Peers.Current.Silos.Count));
+        var quota = Quotas?.QuotaOf(name.Value, Math.Min(_services.Options.Replicas, _services.Peers.Current.Silos.Count));
         return quota is { MaxBytes: 0 }
             ? MetadataResult.Refused(Refusals.AccountFull)
             : Note(name.Value, quota, await Metadata.CreateChannelAsync(name.Value, maxChannels, _services.Options.Replicas, quota));
@@ -106,7 +106,7 @@ public sealed partial class ReplicaHost
     /// <summary>Creates a stream, if its account may have one more.</summary>
     internal async Task<MetadataResult> CreateStreamAsync(StreamSettings stream)
     {
-        var quota = Rooms?.QuotaOf(stream.Name, stream.Replicas);
+        var quota = Quotas?.QuotaOf(stream.Name, stream.Replicas);
         return Note(stream.Name, quota, await Metadata.CreateStreamAsync(stream, quota));
     }
 
@@ -147,7 +147,7 @@ public sealed partial class ReplicaHost
     {
         if (quota?.MaxChannels is not null && (result.StreamOutcome == StreamOutcome.TooMany || result.Error == Refusals.TooManyChannels))
         {
-            Rooms!.CountRefusedChannel(channel);
+            Quotas!.CountRefusedChannel(channel);
         }
 
         return result;

@@ -158,7 +158,7 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
     {
         switch (kind)
         {
-            case ChannelWord.Publish:
+            case ChannelFrames.Publish:
                 var publish = Publish.Parser.ParseFrom(content.Span);
                 if (FindChannel(new GroupId(publish.Group)) is { } channel)
                 {
@@ -166,10 +166,10 @@ public sealed partial class ReplicaHost : ILinkReceiver, IFrameReceiver
                 }
 
                 break;
-            case ChannelWord.PublishAnswer:
+            case ChannelFrames.PublishAnswer:
                 _channels.Forwarder.OnResult(PublishAnswer.Parser.ParseFrom(content.Span));
                 break;
-            case ChannelWord.Subscription:
+            case ChannelFrames.Subscription:
                 Subscriptions.OnWord(from, SubscriptionWord.Parser.ParseFrom(content.Span));
                 break;
         }

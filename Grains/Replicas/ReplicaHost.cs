@@ -87,7 +87,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         _unclaimed = new UnclaimedGroups(store);
         _channels =
             new ChannelRegistry(streaming, _services, _unclaimed, WorkerOf, new MetadataReports(() => Metadata, logger), new ChannelNotices(logger),
-                OnChannelLed, (channel, replicas, isInMemory) => Rooms?.Find(channel, replicas, isInMemory), cipher)
+                OnChannelLed, (channel, replicas, isInMemory) => Quotas?.Find(channel, replicas, isInMemory), cipher)
             {
                 IsolatesFaults = environment.IsolatesFaults,
             };
@@ -163,7 +163,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     public event Action<OutdatedDataException>? Outdated;
 
     /// <summary>Tracks the storage that accounts have left; null if no account has limits.</summary>
-    internal QuotaTrackers? Rooms { get; init; }
+    internal QuotaTrackers? Quotas { get; init; }
 
     /// <summary>Services for the replicas of this silo.</summary>
     internal ReplicaServices Services => _services;

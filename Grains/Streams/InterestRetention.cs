@@ -19,12 +19,12 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
     private readonly RecordReader _reader = new(reader);
     private readonly RangeSet _due = new();
-    private readonly List<Need> _found = [];
+    private readonly List<InterestedReader> _found = [];
 
     /// <summary>The entries of <see cref="_needs"/> by the numbers of their consumers, and by the names of their copying streams.</summary>
-    private readonly Dictionary<ulong, Need> _consumers = [];
+    private readonly Dictionary<ulong, InterestedReader> _consumers = [];
 
-    private Dictionary<string, Need> _copiers = new(StringComparer.Ordinal);
+    private Dictionary<string, InterestedReader> _copiers = new(StringComparer.Ordinal);
 
     /// <summary>Messages that are due, and finished although no position shows it.</summary>
     private readonly List<Finished> _finished = [];
@@ -33,7 +33,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     private readonly RangeSet _acknowledged = new();
 
     /// <summary>Each consumer and copying stream, filed by the subjects that it wants.</summary>
-    private FilterTree<Need>? _needs;
+    private FilterTree<InterestedReader>? _needs;
     private bool _isUnreadable;
 
     /// <summary>Whether there are messages to check. After a read failure, checking resumes when a consumer progresses or changes.</summary>
@@ -56,13 +56,14 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
             }
 
             _copiers = value.DistinctBy(static copier => copier.Name).ToDictionary(
-                static copier => copier.Name, copier => _copiers.GetValueOrDefault(copier.Name) ?? new Need(FilterOf(copier.Filters), subscription: null),
+                static copier => copier.Name,
+                copier => _copiers.GetValueOrDefault(copier.Name) ?? new InterestedReader(FilterOf(copier.Filters), subscription: null),
                 StringComparer.Ordinal);
             OnConsumersChanged();
         }
     }
 
-    private FilterTree<Need> Needs => _needs ??= CollectNeeds();
+    private FilterTree<InterestedReader> Needs => _needs ??= CollectNeeds();
 
     /// <summary>Whether a consumer or a copying stream wants messages of a subject.</summary>
     public bool IsWanted(ReadOnlySpan<byte> subject) => FindNeeds(subject).Count > 0;
@@ -244,7 +245,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     /// A consumer is about to go, or to change. What it has acknowledged must still be removed. If it goes from a stream of interest, so must all that only it
     /// wanted, unless it is volatile: how far a volatile consumer has read is not known.
     /// </summary>
-    private void OnLeaving(Need need, SubscriptionState consumer, bool isRemoved)
+    private void OnLeaving(InterestedReader need, SubscriptionState consumer, bool isRemoved)
     {
         var isOfInterest = stream.Settings.Retention == StreamRetention.Interest;
         if (isRemoved || !isOfInterest)
@@ -285,16 +286,16 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         _due.Add(new SequenceRange(first, last));
     }
 
-    private List<Need> FindNeeds(ReadOnlySpan<byte> subject)
+    private List<InterestedReader> FindNeeds(ReadOnlySpan<byte> subject)
     {
         _found.Clear();
         Needs.Find(subject, _found);
         return _found;
     }
 
-    private FilterTree<Need> CollectNeeds()
+    private FilterTree<InterestedReader> CollectNeeds()
     {
-        var (needs, known) = (new FilterTree<Need>(), _consumers.ToDictionary());
+        var (needs, known) = (new FilterTree<InterestedReader>(), _consumers.ToDictionary());
         _consumers.Clear();
         foreach (var consumer in machine.Consumers.Concat(machine.Subscriptions))
         {
@@ -313,7 +314,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     /// Whatever a consumer acknowledges from now on counts, even if a reset has not lowered its mark yet. Subscribers of NATS Streaming, which may share the
     /// stream, get every message, and the log does not say where they began: in a work queue only that counts.
     /// </summary>
-    private Need NeedOf(SubscriptionState consumer) => new(FilterOf(consumer.Consumer?.Filters ?? []), consumer)
+    private InterestedReader NeedOf(SubscriptionState consumer) => new(FilterOf(consumer.Consumer?.Filters ?? []), consumer)
     {
         PassedTo = Math.Min(consumer.LastSent, consumer.Consumer?.PassedTo ?? (stream.Settings.Retention == StreamRetention.WorkQueue ? ulong.MaxValue : 0)),
     };
@@ -321,7 +322,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     private static SubjectFilter FilterOf(IReadOnlyList<string> filters) => SubjectFilter.Of(filters) ?? SubjectFilter.All;
 
     /// <summary>A reader of the stream: a consumer, a subscription of NATS Streaming or, without a subscription, a copying stream.</summary>
-    private sealed class Need(SubjectFilter filter, SubscriptionState? subscription)
+    private sealed class InterestedReader(SubjectFilter filter, SubscriptionState? subscription)
     {
         public SubjectFilter Filter => filter;
 
@@ -342,5 +343,5 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     /// <param name="Filter">The subjects of the messages.</param>
     /// <param name="Sequences">Their sequences, among those of other subjects.</param>
     /// <param name="By">A reader that has stored them, whatever its position says; null for none.</param>
-    private sealed record Finished(SubjectFilter Filter, RangeSet Sequences, Need? By);
+    private sealed record Finished(SubjectFilter Filter, RangeSet Sequences, InterestedReader? By);
 }

@@ -8,16 +8,16 @@ namespace Bayou.Replication.Peers;
 /// Directory of the silos in the cluster: those in the metadata applied here, plus newer silos that have been heard and that the metadata does not list yet.
 /// Readers see a consistent picture; the metadata group's worker replaces it.
 /// </summary>
-internal sealed class PeerDirectory(PeerDirectory.Picture initial)
+internal sealed class PeerDirectory(PeerDirectory.ClusterSnapshot initial)
 {
-    private Picture _current = initial;
+    private ClusterSnapshot _current = initial;
 
-    public Picture Current => Volatile.Read(ref _current);
+    public ClusterSnapshot Current => Volatile.Read(ref _current);
 
-    public void Replace(Picture picture) => Volatile.Write(ref _current, picture);
+    public void Replace(ClusterSnapshot picture) => Volatile.Write(ref _current, picture);
 
     /// <summary>One state of the cluster, as this silo knows it.</summary>
-    public sealed record Picture(string OwnName, Guid OwnSilo, SiloStart Start)
+    public sealed record ClusterSnapshot(string OwnName, Guid OwnSilo, SiloStart Start)
     {
         public Guid Cluster { get; init; }
 
@@ -62,7 +62,7 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
         /// A copy in which these silos replace all silos numbered up to <paramref name="newest"/>. Newer silos known here stay, since the source of the list is
         /// behind.
         /// </summary>
-        public Picture With(IEnumerable<KeyValuePair<SiloNumber, PeerIdentity>> silos, SiloNumber newest)
+        public ClusterSnapshot With(IEnumerable<KeyValuePair<SiloNumber, PeerIdentity>> silos, SiloNumber newest)
         {
             var newer = Silos.Where(silo => silo.Key.CompareTo(newest) > 0).ToList();
             var names = newer.Select(static silo => silo.Value.Name).ToHashSet(StringComparer.Ordinal);
@@ -75,7 +75,7 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
         }
 
         /// <summary>A copy in which a silo has a new name.</summary>
-        public Picture WithName(Guid silo, string name) =>
+        public ClusterSnapshot WithName(Guid silo, string name) =>
             (this with { Renamed = Renamed.RemoveRange(Renamed.Where(pair => pair.Value == name).Select(static pair => pair.Key)).SetItem(silo, name) })
                 .With(Silos, Newest);
 
@@ -94,7 +94,7 @@ internal sealed class PeerDirectory(PeerDirectory.Picture initial)
         /// A copy in which a newcomer replaces the older silo of the same name. <see cref="Newest"/> stays, since newcomers with smaller numbers may still be
         /// unknown here.
         /// </summary>
-        public Picture WithNewcomer(string name, in FrameHeader header) => NumberOf(name).CompareTo(header.From) > 0 ? this : this with
+        public ClusterSnapshot WithNewcomer(string name, in FrameHeader header) => NumberOf(name).CompareTo(header.From) > 0 ? this : this with
         {
             Silos = Silos
                 .Where(silo => silo.Value.Name != name)

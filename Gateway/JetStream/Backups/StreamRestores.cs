@@ -50,8 +50,8 @@ internal sealed partial class StreamRestores(
         }
 
         var subject = $"{Prefix}{name}.{Guid.NewGuid():N}";
-        var room = await FindRoomAsync(config);
-        var restore = new Restore(request.State, config, room, TemporaryFile.Create()) { TellEnd = advisories.TellTransfer(name, call, state: null) };
+        var quota = await FindRoomAsync(config);
+        var restore = new Restore(request.State, config, quota, TemporaryFile.Create()) { TellEnd = advisories.TellTransfer(name, call, state: null) };
         _restores[subject] = restore;
         restore.Deadline = time.CreateTimer(_ => Abandon(subject, restore), state: null, TimeLimit, Timeout.InfiniteTimeSpan);
         return ApiAnswer.Write(ApiOperation.StreamRestore, new RestoreResult(subject));
@@ -115,10 +115,10 @@ internal sealed partial class StreamRestores(
 
     private ApiError? Append(Restore restore, ReadOnlySpan<byte> chunk)
     {
-        var room = restore.Room.Without(TakenBeside(restore));
+        var quota = restore.Quota.Without(TakenBeside(restore));
         try
         {
-            if (chunk.Length <= room.ForUpload - restore.Bytes)
+            if (chunk.Length <= quota.ForUpload - restore.Bytes)
             {
                 restore.File.Write(chunk);
                 restore.Bytes += chunk.Length;
@@ -127,7 +127,7 @@ internal sealed partial class StreamRestores(
 
             restore.Bytes = 0;
             restore.File.SetLength(0);
-            return room.ErrorOf(restore.Config);
+            return quota.ErrorOf(restore.Config);
         }
         catch (IOException exception)
         {
@@ -191,11 +191,11 @@ internal sealed partial class StreamRestores(
     private async Task AnswerAsync(string subject, Restore restore, byte[] replyTo)
     {
         byte[] answer;
-        var (bytes, room) = (restore.Bytes, restore.Room);
+        var (bytes, quota) = (restore.Bytes, restore.Quota);
         try
         {
-            room = await FindRoomAsync(restore.Config);
-            answer = (restore.Refusal ?? await RestoreAsync(restore, Read(restore, room))) is { } error
+            quota = await FindRoomAsync(restore.Config);
+            answer = (restore.Refusal ?? await RestoreAsync(restore, Read(restore, quota))) is { } error
                 ? ApiAnswer.Refuse(ApiOperation.StreamCreate, error)
                 : ApiAnswer.Write(ApiOperation.StreamCreate, await streams.DescribeAsync(
                     (await streams.FindAsync(restore.Config.Name))!, new StreamQuestion(FollowsChange: true)));
@@ -203,7 +203,7 @@ internal sealed partial class StreamRestores(
         }
         catch (QuotaExceededException)
         {
-            answer = ApiAnswer.Refuse(ApiOperation.StreamCreate, room.ErrorOf(restore.Config));
+            answer = ApiAnswer.Refuse(ApiOperation.StreamCreate, quota.ErrorOf(restore.Config));
         }
         catch (Exception exception) when (exception is InvalidDataException or EndOfStreamException)
         {
@@ -220,15 +220,15 @@ internal sealed partial class StreamRestores(
     }
 
     /// <summary>Checks a backup, and takes the room for its messages before the first of them is stored.</summary>
-    private StreamBackupReader Read(Restore restore, RestoreQuota room)
+    private StreamBackupReader Read(Restore restore, RestoreQuota quota)
     {
-        var backup = new StreamBackupReader(restore.File, room.ForMessages);
-        if (room.ForMessages < long.MaxValue)
+        var backup = new StreamBackupReader(restore.File, quota.ForMessages);
+        if (quota.ForMessages < long.MaxValue)
         {
             var bytes = backup.Measure(restore.State.FirstSequence);
             lock (_gate)
             {
-                restore.Bytes = bytes <= room.Without(TakenBeside(restore)).ForMessages ? bytes : throw new QuotaExceededException();
+                restore.Bytes = bytes <= quota.Without(TakenBeside(restore)).ForMessages ? bytes : throw new QuotaExceededException();
             }
         }
 
@@ -390,7 +390,7 @@ internal sealed partial class StreamRestores(
     private partial void LogWithoutPositions(string stream);
 
     /// <summary>A backup that is being received or restored.</summary>
-    private sealed record Restore(StreamState State, StreamConfig Config, RestoreQuota Room, FileStream File)
+    private sealed record Restore(StreamState State, StreamConfig Config, RestoreQuota Quota, FileStream File)
     {
         /// <summary>Announces the end of the restore, with the bytes of the backup.</summary>
         public required Action<long?> TellEnd { get; init; }

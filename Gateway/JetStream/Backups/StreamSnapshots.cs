@@ -49,14 +49,14 @@ internal sealed class StreamSnapshots(
         }
 
         // Consumers are read first: a consumer that is ahead of the backup's messages would miss messages published after a restore.
-        var (places, channel, figures) = await streams.UnlessAbsentAsync(stream!, async () => (
+        var (places, channel, stats) = await streams.UnlessAbsentAsync(stream!, async () => (
             request.NoConsumers ? [] : await consumers.DescribeAllAsync(stream!),
             await FindChannelAsync(stream!),
             await InspectAsync(stream!, new StreamQuestion(WantsMemory: true))));
-        var info = streams.Describe(stream!, figures);
+        var info = streams.Describe(stream!, stats);
         answer(ApiAnswer.Write(ApiOperation.StreamSnapshot, new SnapshotResult(info.Config, info.State)));
         var tellEnd = advisories.TellTransfer(name, call, info.State);
-        await SendAsync(request, stream!, info, places, channel, figures?.Memory);
+        await SendAsync(request, stream!, info, places, channel, stats?.Memory);
         tellEnd(null);
     }
 

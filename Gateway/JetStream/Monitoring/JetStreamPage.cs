@@ -52,9 +52,9 @@ internal sealed class JetStreamPage(
 
     public async Task<byte[]?> BuildAsync(IQueryCollection query)
     {
-        var (wishes, isForLeader) = (JszOptions.Of(query), query.GetBool("leader-only"));
+        var (options, isForLeader) = (JszOptions.Of(query), query.GetBool("leader-only"));
         var (offset, limit) = (Math.Max(0, query.GetInt("offset")), query.GetInt("limit") is > 0 and var given ? given : DefaultLimit);
-        var hasAccounts = query.GetBool("accounts") || wishes.HasStreams;
+        var hasAccounts = query.GetBool("accounts") || options.HasStreams;
         var meta = await DescribeMetaAsync();
         if (isForLeader && (replicas is null || meta is { Replicas: null }))
         {
@@ -67,18 +67,18 @@ internal sealed class JetStreamPage(
         string[]? shown = query["acc"].ToString() is { Length: > 0 } one ? catalog.HasJetStream(one) || names.Contains(one) ? [one] : []
             : hasAccounts ? [.. names.Skip(offset).Take(limit)]
             : null;
-        var led = wishes.HasGroups ? here.Where(static replica => replica.IsLeading).ToList() : null;
+        var led = options.HasGroups ? here.Where(static replica => replica.IsLeading).ToList() : null;
         var totals = Sum(here);
         return ApiJson.Write(Report(totals) with
         {
             Config = RoomOf(totals),
             Streams = here.Count,
             StreamsLeader = led?.Count,
-            Consumers = here.Sum(static replica => replica.Figures.ConsumerCount),
-            ConsumersLeader = led?.Sum(static replica => replica.Figures.ConsumerCount),
-            Messages = here.Sum(static replica => replica.Figures.Messages),
+            Consumers = here.Sum(static replica => replica.Stats.ConsumerCount),
+            ConsumersLeader = led?.Sum(static replica => replica.Stats.ConsumerCount),
+            Messages = here.Sum(static replica => replica.Stats.Messages),
             MetaCluster = meta,
-            AccountDetails = shown is null ? null : await Task.WhenAll(shown.Select(name => DescribeAsync(name, [.. byAccount[name]], wishes))),
+            AccountDetails = shown is null ? null : await Task.WhenAll(shown.Select(name => DescribeAsync(name, [.. byAccount[name]], options))),
             Total = names.Count,
         });
     }
@@ -107,11 +107,11 @@ internal sealed class JetStreamPage(
             identity.Name);
     }
 
-    private static async Task<StreamDetail> AskLeaderAsync(JetStreamApi account, StreamSettings stream, JszOptions wishes) =>
-        StreamDetail.Of(await account.Streams.DescribeAsync(stream), wishes.HasConsumers ? await account.Consumers.DescribeAllAsync(stream) : null, wishes);
+    private static async Task<StreamDetail> AskLeaderAsync(JetStreamApi account, StreamSettings stream, JszOptions options) =>
+        StreamDetail.Of(await account.Streams.DescribeAsync(stream), options.HasConsumers ? await account.Consumers.DescribeAllAsync(stream) : null, options);
 
     private static long BytesOf(IEnumerable<StreamReplica> here, bool isInMemory) =>
-        here.Where(replica => replica.Stream.IsInMemory() == isInMemory).Sum(static replica => (long)replica.Figures.Bytes);
+        here.Where(replica => replica.Stream.IsInMemory() == isInMemory).Sum(static replica => (long)replica.Stats.Bytes);
 
     private static long ReservedBy(IEnumerable<StreamReplica> here, bool isInMemory) => StorageRules.Sum(
         here.Where(replica => replica.Stream.IsCapturing && replica.Stream.IsInMemory() == isInMemory).Select(static replica => replica.Stream.MaxBytes));
@@ -149,11 +149,11 @@ internal sealed class JetStreamPage(
         return size < 2 ? null : new MetaClusterInfo(settings.Options.Cluster?.Name, leader, group!.Reign is null ? null : PeerInfo.Of(group), size);
     }
 
-    private async Task<JetStreamAccount> DescribeAsync(string name, IReadOnlyList<StreamReplica> here, JszOptions wishes)
+    private async Task<JetStreamAccount> DescribeAsync(string name, IReadOnlyList<StreamReplica> here, JszOptions options)
     {
         var account = find(name);
-        var details = wishes.HasStreams
-            ? Task.WhenAll(here.Where(replica => replica.IsLeading || !wishes.IsLedOnly).Select(replica => DescribeAsync(account, replica, wishes)))
+        var details = options.HasStreams
+            ? Task.WhenAll(here.Where(replica => replica.IsLeading || !options.IsLedOnly).Select(replica => DescribeAsync(account, replica, options)))
             : null;
         var info = await TryAsync(account.Streams.DescribeAccountAsync);
         return new JetStreamAccount
@@ -170,11 +170,11 @@ internal sealed class JetStreamPage(
         };
     }
 
-    private async Task<StreamDetail> DescribeAsync(JetStreamApi account, StreamReplica replica, JszOptions wishes)
+    private async Task<StreamDetail> DescribeAsync(JetStreamApi account, StreamReplica replica, JszOptions options)
     {
         var stream = AccountStreams.Shown(replica.Stream);
-        var detail = await TryAsync(() => AskLeaderAsync(account, stream, wishes)) ?? StreamDetail.Of(
-            account.Streams.Describe(stream, replica.Figures with { Group = await replicas!.DescribeAsync(stream.Channel) }), consumers: null, wishes);
+        var detail = await TryAsync(() => AskLeaderAsync(account, stream, options)) ?? StreamDetail.Of(
+            account.Streams.Describe(stream, replica.Stats with { Group = await replicas!.DescribeAsync(stream.Channel) }), consumers: null, options);
 
         // As with nats-server, only the leader counts what is still to be delivered: dashboards add it up over all servers.
         return detail.Cluster?.Replicas?.Any(follower => follower.Name == replicas!.Name) != true ? detail : detail with

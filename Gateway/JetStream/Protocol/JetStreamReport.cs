@@ -120,18 +120,18 @@ internal sealed record StreamDetail
     /// <summary>Consumers are in the group of their stream. Each gets a name of its own for it, since tools tell consumers apart by that.</summary>
     public IReadOnlyList<ConsumerGroup>? ConsumerRaftGroups { get; init; }
 
-    public static StreamDetail Of(StreamInfo info, IReadOnlyList<ConsumerInfo>? consumers, JszOptions wishes) => new()
+    public static StreamDetail Of(StreamInfo info, IReadOnlyList<ConsumerInfo>? consumers, JszOptions options) => new()
     {
         Name = info.Config.Name,
         Created = info.Created,
         Cluster = info.Cluster,
-        Config = wishes.HasConfig ? info.Config : null,
+        Config = options.HasConfig ? info.Config : null,
         State = info.State,
         ConsumerDetail = consumers,
         Mirror = info.Mirror,
         Sources = info.Sources,
-        StreamRaftGroup = wishes.HasGroups ? info.Cluster?.RaftGroup : null,
-        ConsumerRaftGroups = wishes.HasGroups && info.Cluster?.RaftGroup is { } group
+        StreamRaftGroup = options.HasGroups ? info.Cluster?.RaftGroup : null,
+        ConsumerRaftGroups = options.HasGroups && info.Cluster?.RaftGroup is { } group
             ? consumers?.Select(consumer => new ConsumerGroup(consumer.Name, $"{group}-{consumer.Name}")).ToList()
             : null,
     };

@@ -42,9 +42,9 @@ internal static partial class SettingsCodec
     private static SubjectMapping? TransformOf(TransformConfig? transform) =>
         transform is { Destination.Length: > 0 } ? new(transform.Source, transform.Destination) : null;
 
-    private static StreamSource? MirrorOf(SourceConfig? mirror) => mirror?.ToOrigin();
+    private static StreamSource? MirrorOf(SourceConfig? mirror) => mirror?.ToSource();
 
-    private static StreamSource[] SourcesOf(IReadOnlyList<SourceConfig>? sources) => [.. (sources ?? []).Select(static source => source.ToOrigin())];
+    private static StreamSource[] SourcesOf(IReadOnlyList<SourceConfig>? sources) => [.. (sources ?? []).Select(static source => source.ToSource())];
 
     private static string[]? TagsOf(Placement? placement) => placement?.Tags?.ToArray();
 

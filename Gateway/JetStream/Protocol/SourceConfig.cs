@@ -27,7 +27,7 @@ internal sealed record SourceConfig
     /// <summary>A consumer that the user has made on the origin, and that selects the messages.</summary>
     public SourceConsumer? Consumer { get; init; }
 
-    public StreamSource ToOrigin() => new()
+    public StreamSource ToSource() => new()
     {
         Name = Name,
         Consumer = Consumer?.Name ?? "",
@@ -77,12 +77,12 @@ internal sealed record SourceInfo
 
     public IReadOnlyList<TransformConfig>? SubjectTransforms { get; init; }
 
-    public static SourceInfo Of(SourceConfig origin, SourceStats? figures, DateTimeOffset now, bool isMirror = false) => new()
+    public static SourceInfo Of(SourceConfig origin, SourceStats? stats, DateTimeOffset now, bool isMirror = false) => new()
     {
         Name = origin.Name,
-        Lag = figures?.Lag ?? 0,
-        Active = figures is { LastActive: > 0 and var last } ? Math.Max(0, UnixTime.ToNanoseconds(now) - last) : -1,
-        Error = figures switch
+        Lag = stats?.Lag ?? 0,
+        Active = stats is { LastActive: > 0 and var last } ? Math.Max(0, UnixTime.ToNanoseconds(now) - last) : -1,
+        Error = stats switch
         {
             { LacksConsumer: true } => ApiErrors.ConsumerNotFound,
             { IsMissing: true } => ApiErrors.StreamNotFound,

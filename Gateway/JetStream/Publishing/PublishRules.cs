@@ -34,9 +34,9 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
         }
 
         var block = isPlain ? message.Headers : Complete(message.Headers, headers);
-        if (headers.Features.HasFlag(PublishFeatures.Reserved) || (ServerVoice.IsEvent(subject) && message.Publisher is not null))
+        if (headers.Features.HasFlag(PublishFeatures.Reserved) || (ReservedHeaders.IsEvent(subject) && message.Publisher is not null))
         {
-            block = ServerVoice.Disarm(block, subject, isFromClient: message.Publisher is not null);
+            block = ReservedHeaders.Disarm(block, subject, isFromClient: message.Publisher is not null);
         }
 
         block = HeaderBlock.HasStatus(block) ? HeaderBlock.WithoutStatus(block) : block;

@@ -45,7 +45,7 @@ internal sealed class StreamPublisher(
         if (headers.Features.HasFlag(PublishFeatures.Requester))
         {
             // Before all checks: the header is neither stored nor counted against a limit.
-            OnMessage(message with { Headers = ServerVoice.WithoutRequester(message.Headers) });
+            OnMessage(message with { Headers = ReservedHeaders.WithoutRequester(message.Headers) });
         }
         else if (headers.Features.HasFlag(PublishFeatures.Batch))
         {
@@ -71,7 +71,7 @@ internal sealed class StreamPublisher(
     /// <inheritdoc/>
     public TracedStore? Trace(in PublishedMessage message)
     {
-        var sent = message with { Headers = ServerVoice.WithoutRequester(message.Headers) };
+        var sent = message with { Headers = ReservedHeaders.WithoutRequester(message.Headers) };
         var refusal = _rules.Prepare(sent, PublishHeaders.Read(sent.Headers), out var stored);
         return new TracedStore(stream.Name, refusal is null ? Encoding.UTF8.GetString(stored.Subject) : null, refusal?.Description);
     }
@@ -110,7 +110,8 @@ internal sealed class StreamPublisher(
     /// <summary>Sends a message on its way to the stream; false if too much waits already. On the read loop of <paramref name="sender"/>, if any.</summary>
     public bool TryStore(IPublisher? sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
-        var (connection, channel) = (sender is not null ? StreamingConnection.Of(sender) : ServerVoice.IsEvent(message.Subject) ? _events : _server, Open());
+        var connection = sender is not null ? StreamingConnection.Of(sender) : ReservedHeaders.IsEvent(message.Subject) ? _events : _server;
+        var channel = Open();
         connection.OnPublishIssued(message.Cost);
         if (channel.TryAdd(connection, message, ackInbox))
         {
@@ -177,7 +178,7 @@ internal sealed class StreamPublisher(
 
     private void TellUnheard(in PublishedMessage message, string reason)
     {
-        if ((_rules.Config.NoAck || message.ReplyTo.IsEmpty) && (message.Publisher is not null || !ServerVoice.IsEvent(message.ShownSubject)))
+        if ((_rules.Config.NoAck || message.ReplyTo.IsEmpty) && (message.Publisher is not null || !ReservedHeaders.IsEvent(message.ShownSubject)))
         {
             Announce(reason, count: 1);
         }

@@ -64,7 +64,7 @@ internal static class FeatureRules
     public static bool NeedsCurrentLevel(StreamConfig config)
     {
         var origins = config.Origins;
-        var mappings = origins.SelectMany(static origin => origin.ToOrigin().Mappings)
+        var mappings = origins.SelectMany(static origin => origin.ToSource().Mappings)
             .Append(new(config.SubjectTransform?.Source ?? "", config.SubjectTransform?.Destination ?? ""))
             .Append(new(config.Republish?.Source ?? "", config.Republish?.Destination ?? ""));
         return config.AllowTtl || config.AllowSchedules || config.IsCounter || config.AllowAtomic || origins.Any(static origin => origin.Consumer is not null)

@@ -57,7 +57,7 @@ internal static class SourceRules
         {
             _ when config.AllowSchedules => SourceWithMsgSchedules,
             _ when !IsStream(source.Name) => SourceInvalidStreamName,
-            { External: null } when !keys.Add(source.ToOrigin().Key) => SourceDuplicateDetected,
+            { External: null } when !keys.Add(source.ToSource().Key) => SourceDuplicateDetected,
             { FilterSubject: not null, SubjectTransforms: not null } => SourceMultipleFiltersNotAllowed,
             _ when CheckSourceTransforms(source.SubjectTransforms ?? [], known) is { } error => error,
             _ when HasWrongConsumer(source) => SourceDurableConsumerCfgInvalid,

@@ -138,7 +138,7 @@ internal sealed partial class StreamCatalog(
         _stopping.Dispose();
     }
 
-    private void Take(StreamNews news)
+    private void Take(CatalogUpdate news)
     {
         (_level, _knownLevel) = (Math.Max(_level, news.Level), news.KnownLevel);
         List<string> gone = news.IsComplete

@@ -298,7 +298,7 @@ internal sealed class StreamRequests(
         var shown = streams.Skip(page.Offset).Take(PageRequest.MaxDetails).ToList();
         var led = replicas is null ? null : await replicas.InspectAsync(shown);
         var answers = await Task.WhenAll(shown.Select(async (stream, index) =>
-            led?[index] is { } figures ? Describe(stream, figures) : await TryDescribeAsync(stream)));
+            led?[index] is { } stats ? Describe(stream, stats) : await TryDescribeAsync(stream)));
         var infos = answers.OfType<StreamInfo>().ToArray();
 
         // A single nats-server names no leader in lists, and tools would show it as a cluster.
@@ -347,43 +347,43 @@ internal sealed class StreamRequests(
     public async Task<StreamInfo> DescribeAsync(StreamSettings stream, StreamQuestion? question = null) =>
         Describe(stream, await InspectAsync(stream, question ?? new StreamQuestion()), question);
 
-    public StreamInfo Describe(StreamSettings stream, StreamStats? figures, StreamQuestion? question = null)
+    public StreamInfo Describe(StreamSettings stream, StreamStats? stats, StreamQuestion? question = null)
     {
-        if (figures is { LastSequence: 0 })
+        if (stats is { LastSequence: 0 })
         {
             // The entry that sets the first sequence of a new stream may still be on its way.
-            figures = figures with { FirstSequence = stream.FirstSequence, LastSequence = Math.Max(1, stream.FirstSequence) - 1 };
+            stats = stats with { FirstSequence = stream.FirstSequence, LastSequence = Math.Max(1, stream.FirstSequence) - 1 };
         }
 
         var shown = ShownConfig.Of(stream);
         var config = shown.Value;
         return new StreamInfo
         {
-            Total = question?.SubjectFilter is null ? null : (int?)figures?.FoundSubjectCount,
+            Total = question?.SubjectFilter is null ? null : (int?)stats?.FoundSubjectCount,
             Shown = shown,
             Created = UnixTime.FromNanoseconds(stream.Created),
-            State = figures is null ? new StreamState() : new StreamState
+            State = stats is null ? new StreamState() : new StreamState
             {
-                Messages = (ulong)figures.Messages,
-                Bytes = figures.Bytes,
-                FirstSequence = figures.FirstSequence,
-                FirstTime = UnixTime.FromNanoseconds(figures.FirstTimestamp),
-                LastSequence = figures.LastSequence,
-                LastTime = UnixTime.FromNanoseconds(figures.LastTimestamp),
-                SubjectCount = (int)figures.SubjectCount,
-                Subjects = question?.SubjectFilter is null || figures.Subjects.Count == 0
+                Messages = (ulong)stats.Messages,
+                Bytes = stats.Bytes,
+                FirstSequence = stats.FirstSequence,
+                FirstTime = UnixTime.FromNanoseconds(stats.FirstTimestamp),
+                LastSequence = stats.LastSequence,
+                LastTime = UnixTime.FromNanoseconds(stats.LastTimestamp),
+                SubjectCount = (int)stats.SubjectCount,
+                Subjects = question?.SubjectFilter is null || stats.Subjects.Count == 0
                     ? null
-                    : figures.Subjects.ToDictionary(static subject => subject.Key, static subject => (ulong)subject.Value, StringComparer.Ordinal),
-                DeletedCount = (int)figures.RemovedCount,
-                Deleted = figures.Removed.Length == 0
+                    : stats.Subjects.ToDictionary(static subject => subject.Key, static subject => (ulong)subject.Value, StringComparer.Ordinal),
+                DeletedCount = (int)stats.RemovedCount,
+                Deleted = stats.Removed.Length == 0
                     ? null
-                    : [.. figures.Removed.SelectMany(static range => Sequences(range.First, range.Last)).Take(StreamInfoRequest.MaxSubjects)],
-                ConsumerCount = figures.ConsumerCount,
+                    : [.. stats.Removed.SelectMany(static range => Sequences(range.First, range.Last)).Take(StreamInfoRequest.MaxSubjects)],
+                ConsumerCount = stats.ConsumerCount,
             },
             Domain = Options.Domain,
-            Cluster = DescribeCluster(GroupOf(figures)) ?? new ClusterInfo { Name = ClusterName, Leader = serverName },
-            Mirror = config.Mirror is { } mirror ? SourceInfo.Of(mirror, figures?.Origins.FirstOrDefault(), Now, isMirror: true) : null,
-            Sources = config.Sources?.Select((source, place) => SourceInfo.Of(source, figures?.Origins.ElementAtOrDefault(place), Now)).ToList(),
+            Cluster = DescribeCluster(GroupOf(stats)) ?? new ClusterInfo { Name = ClusterName, Leader = serverName },
+            Mirror = config.Mirror is { } mirror ? SourceInfo.Of(mirror, stats?.Origins.FirstOrDefault(), Now, isMirror: true) : null,
+            Sources = config.Sources?.Select((source, place) => SourceInfo.Of(source, stats?.Origins.ElementAtOrDefault(place), Now)).ToList(),
             Time = Now,
         };
     }
@@ -400,8 +400,8 @@ internal sealed class StreamRequests(
     public ClusterInfo? DescribeCluster(GroupStats? group) =>
         account.ServerCount == 1 ? null : group is null ? new ClusterInfo { Name = ClusterName } : ClusterInfo.Of(group, ClusterName, Now);
 
-    private static GroupStats? GroupOf(StreamStats? figures) =>
-        figures is null ? null : figures.Group ?? GroupStats.Of(figures.Leader, figures.Followers);
+    private static GroupStats? GroupOf(StreamStats? stats) =>
+        stats is null ? null : stats.Group ?? GroupStats.Of(stats.Leader, stats.Followers);
 
     private Task<StreamStats?> InspectAsync(StreamSettings stream, StreamQuestion question) =>
         LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectAsync(question));

@@ -100,7 +100,7 @@ internal sealed record BucketsReport : PagedReport
 {
     public required IReadOnlyList<BucketSummary> Buckets { get; init; }
 
-    public static BucketsReport Of(FigurePage<BucketSummary> page, int offset, int limit) => new()
+    public static BucketsReport Of(StatsPage<BucketSummary> page, int offset, int limit) => new()
     {
         Offset = offset,
         Limit = limit,

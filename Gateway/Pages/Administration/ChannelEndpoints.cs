@@ -66,7 +66,7 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Pa
     }
 
     /// <summary>With the parameter <c>only</c>, the other channels take no room on a page.</summary>
-    private async Task<FigurePage<ChannelStats>> ListAsync(ChannelFilter filter, IQueryCollection query)
+    private async Task<StatsPage<ChannelStats>> ListAsync(ChannelFilter filter, IQueryCollection query)
     {
         Func<ChannelStats, bool>? isWanted = query["only"].ToString() switch
         {
@@ -82,7 +82,7 @@ internal sealed class ChannelEndpoints(IChannelAdministration administration, Pa
 
         var all = await administration.ListAsync(filter.Pattern, 0, int.MaxValue);
         var found = all.Items.Where(isWanted).ToList();
-        return new FigurePage<ChannelStats>(found.Count, [.. found.Skip(filter.Offset).Take(filter.Limit)]) { Unanswered = all.Unanswered };
+        return new StatsPage<ChannelStats>(found.Count, [.. found.Skip(filter.Offset).Take(filter.Limit)]) { Unanswered = all.Unanswered };
     }
 
     private Task<AdminResult> Create(CreateChannelRequest request) =>

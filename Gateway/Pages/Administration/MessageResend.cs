@@ -37,7 +37,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
         var source = request.Stream is null ? name : await FindChannelAsync(name);
 
         // All are checked before the first is sent.
-        var letters = new List<Letter>();
+        var letters = new List<OutgoingMessage>();
         foreach (var sequence in sequences.Distinct().Order())
         {
             letters.Add(await AddressAsync(ChannelKey.Parse(source), await ReadAsync(source, name, sequence), request.To));
@@ -63,7 +63,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
         return ConfigChanges.Done($"Sent {places}{(stored.Contains(null) ? "" : $", stored as {string.Join(", ", stored)}")}.");
     }
 
-    private async Task<Letter> AddressAsync(ChannelKey source, ShownMessage message, string? to)
+    private async Task<OutgoingMessage> AddressAsync(ChannelKey source, ShownMessage message, string? to)
     {
         var sequence = message.Sequence;
         if (message.Subject is null)
@@ -75,7 +75,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
                 ? await channels.PublishAsync(channel, default, dryRun: true)
                 : new AdminResult { Outcome = AdminOutcome.Refused, Message = $"\"{to ?? origin}\" is no name for a channel." };
             return plan.Outcome == AdminOutcome.Done
-                ? new Letter(sequence, source.Account, channel, message, $"channel {channel}")
+                ? new OutgoingMessage(sequence, source.Account, channel, message, $"channel {channel}")
                 : throw new AdminRefusedException(plan.Outcome, plan.Message);
         }
 
@@ -93,12 +93,12 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
 
         var subject = to ?? await FindStartAsync(source, message) ?? message.Subject;
         return await FindTargetAsync(source, subject) is { } target
-            ? new Letter(sequence, source.Account, subject, message, $"{subject} in stream {target}")
+            ? new OutgoingMessage(sequence, source.Account, subject, message, $"{subject} in stream {target}")
             : throw new AdminRefusedException(AdminOutcome.Refused, $"Message {sequence} would go to {subject}, which no stream stores. Name another subject.");
     }
 
     /// <summary>Only what the server has put into a message may decide where it goes.</summary>
-    private static bool IsOfServer(ShownMessage message) => !ServerVoice.IsFromClient(message.Headers.Span);
+    private static bool IsOfServer(ShownMessage message) => !ReservedHeaders.IsFromClient(message.Headers.Span);
 
     /// <summary>Messages go to streams only, whose acks show that they have arrived, and never to the subjects of an API.</summary>
     private async Task<string?> FindTargetAsync(ChannelKey source, string subject) =>
@@ -122,7 +122,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
         static bool IsVariable(string token) => token is "*" or ">" or ['$', >= '0' and <= '9', ..] || token.Contains("{{", StringComparison.Ordinal);
     }
 
-    private async Task<(ulong? Sequence, string? Refusal)> SendAsync(Letter letter)
+    private async Task<(ulong? Sequence, string? Refusal)> SendAsync(OutgoingMessage letter)
     {
         var message = letter.Message;
         if (message.Subject is null)
@@ -164,7 +164,7 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
     /// <param name="Target">A subject or, for a message without one, a channel.</param>
     /// <param name="Message">The message to send.</param>
     /// <param name="Place">The target in words.</param>
-    private sealed record Letter(ulong Sequence, string Account, string Target, ShownMessage Message, string Place);
+    private sealed record OutgoingMessage(ulong Sequence, string Account, string Target, ShownMessage Message, string Place);
 
     private sealed record Advisory(
         [property: JsonPropertyName("type")] string? Type,

@@ -15,14 +15,14 @@ internal sealed record ChannelReport
     /// <summary>Left out when not asked for, or when there are none.</summary>
     public IReadOnlyList<MemberReport>? Subscriptions { get; init; }
 
-    public static ChannelReport Of(ChannelStats figures) => new()
+    public static ChannelReport Of(ChannelStats stats) => new()
     {
-        Name = figures.Name,
-        Msgs = figures.Messages,
-        Bytes = figures.Bytes,
-        FirstSeq = figures.FirstSequence,
-        LastSeq = figures.LastSequence,
-        SubsCount = figures.SubscriptionCount,
-        Subscriptions = MemberReport.List(figures.Subscriptions),
+        Name = stats.Name,
+        Msgs = stats.Messages,
+        Bytes = stats.Bytes,
+        FirstSeq = stats.FirstSequence,
+        LastSeq = stats.LastSequence,
+        SubsCount = stats.SubscriptionCount,
+        Subscriptions = MemberReport.List(stats.Subscriptions),
     };
 }

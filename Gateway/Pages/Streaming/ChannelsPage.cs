@@ -21,10 +21,10 @@ internal sealed class ChannelsPage(Func<IMonitoringGrain> monitoring, PageHead h
 
     private async Task AnswerOneAsync(HttpContext context, string channel, bool withSubscriptions)
     {
-        var figures = await monitoring().GetChannelAsync(new ChannelName(channel), withSubscriptions);
-        await (figures is null
+        var stats = await monitoring().GetChannelAsync(new ChannelName(channel), withSubscriptions);
+        await (stats is null
             ? StreamingAnswer.NotFoundAsync(context, $"Channel {channel} not found")
-            : StreamingAnswer.PageAsync(context, ChannelReport.Of(figures)));
+            : StreamingAnswer.PageAsync(context, ChannelReport.Of(stats)));
     }
 
     private async Task AnswerListAsync(HttpContext context, PageQuery query)

@@ -13,14 +13,14 @@ internal sealed record ClientReport
     /// <summary>By channel; left out when not asked for, or when there are none.</summary>
     public IReadOnlyDictionary<string, IReadOnlyList<MemberReport>?>? Subscriptions { get; init; }
 
-    public static ClientReport Of(ClientStats figures) => new()
+    public static ClientReport Of(ClientStats stats) => new()
     {
-        Id = figures.Id,
-        HbInbox = StanKeys.Read(figures.HeartbeatInbox).Subject,
-        SubsCount = figures.SubscriptionCount,
-        Subscriptions = figures.Subscriptions.Count == 0
+        Id = stats.Id,
+        HbInbox = StanKeys.Read(stats.HeartbeatInbox).Subject,
+        SubsCount = stats.SubscriptionCount,
+        Subscriptions = stats.Subscriptions.Count == 0
             ? null
             : new OrderedDictionary<string, IReadOnlyList<MemberReport>?>(
-                figures.Subscriptions.Select(static one => KeyValuePair.Create(one.Channel, MemberReport.List(one.Subscriptions)))),
+                stats.Subscriptions.Select(static one => KeyValuePair.Create(one.Channel, MemberReport.List(one.Subscriptions)))),
     };
 }

@@ -17,10 +17,10 @@ internal sealed class ClientsPage(Func<IMonitoringGrain> monitoring, PageHead he
 
     private async Task AnswerOneAsync(HttpContext context, string client, bool withSubscriptions)
     {
-        var figures = await monitoring().GetClientAsync(new ClientId(client), withSubscriptions);
-        await (figures is null
+        var stats = await monitoring().GetClientAsync(new ClientId(client), withSubscriptions);
+        await (stats is null
             ? StreamingAnswer.NotFoundAsync(context, $"Client {client} not found")
-            : StreamingAnswer.PageAsync(context, ClientReport.Of(figures)));
+            : StreamingAnswer.PageAsync(context, ClientReport.Of(stats)));
     }
 
     private async Task AnswerListAsync(HttpContext context, PageQuery query)

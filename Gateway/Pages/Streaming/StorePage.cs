@@ -52,14 +52,14 @@ internal record ChannelLimitsReport
 /// <summary>The limits in <c>/streaming/storez</c>, in this order: the number of channels, the default channel limits, the per-channel overrides.</summary>
 internal sealed record StoreLimitsReport : ChannelLimitsReport
 {
-    public StoreLimitsReport(LimitStats figures)
-        : base(figures.Global)
+    public StoreLimitsReport(LimitStats stats)
+        : base(stats.Global)
     {
-        MaxChannels = figures.MaxChannels;
-        Channels = figures.Channels.Count == 0
+        MaxChannels = stats.MaxChannels;
+        Channels = stats.Channels.Count == 0
             ? null
             : new OrderedDictionary<string, ChannelLimitsReport>(
-                figures.Channels.Select(static entry => KeyValuePair.Create(entry.Name, new ChannelLimitsReport(entry.Limits))));
+                stats.Channels.Select(static entry => KeyValuePair.Create(entry.Name, new ChannelLimitsReport(entry.Limits))));
     }
 
     [JsonPropertyOrder(-1)]

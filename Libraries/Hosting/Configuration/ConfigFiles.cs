@@ -49,11 +49,11 @@ internal sealed class ConfigFiles
     /// <summary>Leaves out the block that the other file provides, and warns the operator that it is ignored.</summary>
     private static ConfigMap Except(ConfigMap map, string key, ConfigReport report) =>
         Where(map, entry => !IsNamed(entry, key), entry =>
-            report.AddWarning(entry.Origin, $"\"{entry.ShownKey}\" is ignored: -sc names another file for it"));
+            report.AddWarning(entry.Location, $"\"{entry.ShownKey}\" is ignored: -sc names another file for it"));
 
     private static ConfigMap Only(ConfigMap map, string key, ConfigReport report) =>
         Where(map, entry => IsNamed(entry, key), entry =>
-            report.AddWarning(entry.Origin, $"\"{entry.ShownKey}\" is ignored: -sc reads only the streaming block of a file"));
+            report.AddWarning(entry.Location, $"\"{entry.ShownKey}\" is ignored: -sc reads only the streaming block of a file"));
 
     private static bool IsNamed(ConfigEntry entry, string key) => string.Equals(entry.Key, key, StringComparison.OrdinalIgnoreCase);
 
@@ -88,7 +88,7 @@ internal sealed class ConfigFiles
         }
         catch (ConfigSyntaxException failure)
         {
-            report.AddError(failure.Origin, failure.Message);
+            report.AddError(failure.Location, failure.Message);
             return null;
         }
     }

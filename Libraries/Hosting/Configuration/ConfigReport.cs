@@ -9,7 +9,7 @@ internal sealed class ConfigReport
     private readonly List<ConfigDiagnostic> _warnings = [];
     private readonly List<ConfigDiagnostic> _withoutEffect = [];
     private readonly List<(ConfigDiagnostic Setting, string Instead)> _unprotected = [];
-    private readonly Dictionary<string, SourceLocation> _origins = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SourceLocation> _locations = new(StringComparer.Ordinal);
 
     public IReadOnlyList<ConfigDiagnostic> Errors => _errors;
 
@@ -23,23 +23,23 @@ internal sealed class ConfigReport
     /// </summary>
     public IReadOnlyList<(ConfigDiagnostic Setting, string Instead)> Unprotected => _unprotected;
 
-    public void AddError(SourceLocation origin, string message) => _errors.Add(new(origin, message));
+    public void AddError(SourceLocation location, string message) => _errors.Add(new(location, message));
 
-    public void AddWarning(SourceLocation origin, string message) => _warnings.Add(new(origin, message));
+    public void AddWarning(SourceLocation location, string message) => _warnings.Add(new(location, message));
 
-    public void AddWithoutEffect(SourceLocation origin, string name) => _withoutEffect.Add(new(origin, name));
+    public void AddWithoutEffect(SourceLocation location, string name) => _withoutEffect.Add(new(location, name));
 
-    public void AddUnprotected(SourceLocation origin, string name, string instead) => _unprotected.Add((new(origin, name), instead));
+    public void AddUnprotected(SourceLocation location, string name, string instead) => _unprotected.Add((new(location, name), instead));
 
     /// <summary>Remembers where a setting got its value, so that a rule about several settings can name the place.</summary>
-    public void SetOrigin(string path, SourceLocation origin) => _origins[path] = origin;
+    public void SetLocation(string path, SourceLocation location) => _locations[path] = location;
 
     /// <summary>Where a setting got its value last; <see cref="SourceLocation.None"/> for a default.</summary>
-    public SourceLocation OriginOf(string path) => _origins.GetValueOrDefault(path, SourceLocation.None);
+    public SourceLocation LocationOf(string path) => _locations.GetValueOrDefault(path, SourceLocation.None);
 }
 
 /// <summary>Something to tell the operator about a setting, with the place where it stands.</summary>
-internal readonly record struct ConfigDiagnostic(SourceLocation Origin, string Message)
+internal readonly record struct ConfigDiagnostic(SourceLocation Location, string Message)
 {
-    public override string ToString() => Origin.Source.Length == 0 ? Message : $"{Origin}: {Message}";
+    public override string ToString() => Location.Source.Length == 0 ? Message : $"{Location}: {Message}";
 }

@@ -62,19 +62,19 @@ internal static class HostLayers
         .Build();
 
     /// <summary>Converts a section of flat keys into a tree of untyped texts.</summary>
-    private static ConfigMap ToMap(IConfiguration section, Func<string, SourceLocation> origin)
+    private static ConfigMap ToMap(IConfiguration section, Func<string, SourceLocation> location)
     {
         var map = new ConfigMap();
         foreach (var child in section.GetChildren())
         {
-            map.Set(new ConfigEntry(child.Key, origin(child.Path), ToValue(child, origin)));
+            map.Set(new ConfigEntry(child.Key, location(child.Path), ToValue(child, location)));
         }
 
         return map;
     }
 
     /// <summary>A section whose keys are all numbers is an array.</summary>
-    private static ConfigValue ToValue(IConfigurationSection section, Func<string, SourceLocation> origin)
+    private static ConfigValue ToValue(IConfigurationSection section, Func<string, SourceLocation> location)
     {
         var children = section.GetChildren().ToList();
         if (children.Count == 0)
@@ -83,7 +83,7 @@ internal static class HostLayers
         }
 
         return children.TrueForAll(static child => child.Key.All(char.IsAsciiDigit))
-            ? new ConfigArray([.. children.Select(child => ToValue(child, origin))])
-            : ToMap(section, origin);
+            ? new ConfigArray([.. children.Select(child => ToValue(child, location))])
+            : ToMap(section, location);
     }
 }

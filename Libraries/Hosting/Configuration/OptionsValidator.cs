@@ -96,8 +96,8 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             return;
         }
 
-        var origin = report.OriginOf("https_port") is var place && place == SourceLocation.None ? report.OriginOf("https") : place;
-        report.AddWarning(origin, options.Gateway.Tls is null
+        var location = report.LocationOf("https_port") is var place && place == SourceLocation.None ? report.LocationOf("https") : place;
+        report.AddWarning(location, options.Gateway.Tls is null
             ? "https_port has no effect without tls, whose certificate it uses"
             : "https_port has no effect beside http_port: remove one of them");
     }
@@ -204,7 +204,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
 
         if (gateway is { IsLoginRequired: false, Password: not null })
         {
-            report.AddWarning(report.OriginOf("authorization.password"), "authorization.password has no effect without user, and everybody can connect");
+            report.AddWarning(report.LocationOf("authorization.password"), "authorization.password has no effect without user, and everybody can connect");
         }
     }
 
@@ -225,12 +225,12 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
 
         if (callout.Account is not (AccountNames.Global or AccountNames.System) && !HasAccount(gateway, callout.Account))
         {
-            report.AddWarning(report.OriginOf($"{Block}.account"), $"auth_callout lets nobody in: there is no account \"{callout.Account}\"");
+            report.AddWarning(report.LocationOf($"{Block}.account"), $"auth_callout lets nobody in: there is no account \"{callout.Account}\"");
         }
 
         foreach (var user in callout.AuthUsers.Where(name => name != gateway.User && !gateway.Users.Any(user => user.Name == name)))
         {
-            report.AddWarning(report.OriginOf($"{Block}.auth_users"), $"auth_users has \"{user}\", who is no user of authorization or accounts");
+            report.AddWarning(report.LocationOf($"{Block}.auth_users"), $"auth_users has \"{user}\", who is no user of authorization or accounts");
         }
     }
 
@@ -250,7 +250,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
 
         if (gateway.Operator.Sentinel is not null)
         {
-            report.AddWarning(report.OriginOf("default_sentinel"), "default_sentinel has no effect without operator");
+            report.AddWarning(report.LocationOf("default_sentinel"), "default_sentinel has no effect without operator");
         }
 
         if (gateway.SystemAccount != AccountNames.System && !gateway.Accounts.Any(account => account.Name == gateway.SystemAccount))
@@ -279,7 +279,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
 
         if (tls is { Store.Location: not null, IsStoreUsed: false })
         {
-            report.AddWarning(report.OriginOf($"{block}.cert_store"), $"{block}.cert_store has no effect beside certificates in files");
+            report.AddWarning(report.LocationOf($"{block}.cert_store"), $"{block}.cert_store has no effect beside certificates in files");
         }
 
         if (!HasCertificate(block, tls))
@@ -344,7 +344,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             };
             if (problem is not null)
             {
-                report.AddWarning(report.OriginOf(block), $"the certificate \"{certificate.Subject}\" of {block} {problem}");
+                report.AddWarning(report.LocationOf(block), $"the certificate \"{certificate.Subject}\" of {block} {problem}");
             }
         }
     }
@@ -354,14 +354,14 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         if (!tls.AllowsInsecureCipherSuites && tls.CipherSuites.Where(IsInsecure).ToList() is [var first, ..])
         {
             report.AddWarning(
-                report.OriginOf($"{block}.cipher_suites"),
+                report.LocationOf($"{block}.cipher_suites"),
                 $"{block}.cipher_suites has {first}, which is insecure: remove it, or set allow_insecure_cipher_suites: true");
         }
 
         if (tls.Curves.Count > 0 && CurveProbe.FindOthers(new TlsHandshake(tls), tls.Curves) is { Count: > 0 } others)
         {
             report.AddWarning(
-                report.OriginOf($"{block}.curve_preferences"),
+                report.LocationOf($"{block}.curve_preferences"),
                 $"{block}.curve_preferences does not have {string.Join(", ", others)}, which the TLS library of the system takes all the same: remove them in "
                     + "its configuration, on Linux from Groups in openssl.cnf");
         }
@@ -387,14 +387,14 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
     {
         if (options.Cluster.Routes.Count > 0 && options is { ClusterPort: null, Gateway.Cluster: null })
         {
-            var origin = report.OriginOf("cluster.routes");
-            if (origin.Source.StartsWith("flag ", StringComparison.Ordinal))
+            var location = report.LocationOf("cluster.routes");
+            if (location.Source.StartsWith("flag ", StringComparison.Ordinal))
             {
-                report.AddError(origin, "routes need an address for other servers: add --cluster nats://host:port");
+                report.AddError(location, "routes need an address for other servers: add --cluster nats://host:port");
             }
             else
             {
-                report.AddWarning(origin, "cluster.routes has no effect without cluster.listen or cluster.port");
+                report.AddWarning(location, "cluster.routes has no effect without cluster.listen or cluster.port");
             }
         }
 
@@ -770,8 +770,8 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
     private void Add(string path, string message)
     {
         // In a file without a streaming block the streaming keys stand at the top.
-        var origin = report.OriginOf(path);
-        report.AddError(origin == SourceLocation.None ? report.OriginOf(path.Replace("streaming.", "", StringComparison.Ordinal)) : origin, message);
+        var location = report.LocationOf(path);
+        report.AddError(location == SourceLocation.None ? report.LocationOf(path.Replace("streaming.", "", StringComparison.Ordinal)) : location, message);
     }
 
     private static string InvalidChannel(string name) =>

@@ -95,7 +95,7 @@ internal static class ServerConfiguration
         new OptionsValidator(report, environment.Databases).Validate(options);
         foreach (var problem in arguments.IsOn(FlagTable.Test) ? OperatorRules.CheckSignatures(options.Gateway.Operator) : [])
         {
-            report.AddError(report.OriginOf("resolver_preload"), problem);
+            report.AddError(report.LocationOf("resolver_preload"), problem);
         }
 
         options = ClusterByRoutes(options, report);
@@ -159,19 +159,19 @@ internal static class ServerConfiguration
 
         if (options.Streaming.Store != StoreKind.File)
         {
-            report.AddWarning(report.OriginOf("streaming.store"), "JetStream is not shared with the servers on the routes: that needs store FILE");
+            report.AddWarning(report.LocationOf("streaming.store"), "JetStream is not shared with the servers on the routes: that needs store FILE");
             return options;
         }
 
         var name = options.Gateway.ServerName ?? "";
         if (Encoding.UTF8.GetByteCount(name) > byte.MaxValue)
         {
-            report.AddError(report.OriginOf("server_name"), $"server_name must have at most {byte.MaxValue} bytes in a JetStream cluster");
+            report.AddError(report.LocationOf("server_name"), $"server_name must have at most {byte.MaxValue} bytes in a JetStream cluster");
         }
 
         if (cluster.Tls is { CaFile: "", PinnedKeys.Count: 0 } && options.PeerPort + options.SiloPort + options.GatewayPort > 0)
         {
-            report.AddWarning(report.OriginOf("cluster.tls"),
+            report.AddWarning(report.LocationOf("cluster.tls"),
                 "cluster.tls has no ca_file, so any certificate that the system trusts is let in on peer_port, silo_port and gateway_port");
         }
 
@@ -257,11 +257,11 @@ internal static class ServerConfiguration
         {
             if (options.AllowUnprotected)
             {
-                report.AddWithoutEffect(setting.Origin, setting.Message);
+                report.AddWithoutEffect(setting.Location, setting.Message);
             }
             else
             {
-                report.AddError(setting.Origin,
+                report.AddError(setting.Location,
                     $"{setting.Message} is not supported, and the server would run without this protection: {instead}; to start it anyway, set bayou "
                         + $"{{ allow_unprotected: true }}");
             }
@@ -274,7 +274,7 @@ internal static class ServerConfiguration
         if (options.Gateway.JetStream is { IsEnabled: true, StoreDirectory: { } directory }
             && Path.Combine(directory, "jetstream") is var files && Directory.Exists(files) && Directory.EnumerateDirectories(files).Any())
         {
-            report.AddWarning(report.OriginOf("jetstream.store_dir"),
+            report.AddWarning(report.LocationOf("jetstream.store_dir"),
                 $"streams of nats-server in \"{files}\" are not read: copy them with \"nats stream backup\" and \"nats stream restore\"");
         }
     }
@@ -284,7 +284,7 @@ internal static class ServerConfiguration
         var warnings = report.Warnings.Select(warning => warning.ToString()).ToList();
         if (report.WithoutEffect.Count > 0)
         {
-            var settings = report.WithoutEffect.Select(setting => $"{setting.Message} ({setting.Origin})");
+            var settings = report.WithoutEffect.Select(setting => $"{setting.Message} ({setting.Location})");
             warnings.Add($"settings without effect: {string.Join(", ", settings)}");
         }
 

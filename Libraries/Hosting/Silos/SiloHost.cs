@@ -24,8 +24,8 @@ internal sealed partial class SiloHost(
     private static readonly TimeSpan DiscardLimit = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _stopping = new();
-    private Task<Life>? _prepared;
-    private volatile Life? _active;
+    private Task<SiloLifetime>? _prepared;
+    private volatile SiloLifetime? _active;
     private Task _keeping = Task.CompletedTask;
 
     /// <summary>Raised when a new silo is active in the place of a dead one. Handlers must not block.</summary>
@@ -75,10 +75,10 @@ internal sealed partial class SiloHost(
     private bool IsPassing(Exception exception) =>
         options.Peers is not null && exception.GetBaseException() is ReplicaUnavailableException or OrleansException or TimeoutException;
 
-    private Life Build() => new(onFatal => SiloContainer.Build(server, options, features, onFatal), time.GetTimestamp());
+    private SiloLifetime Build() => new(onFatal => SiloContainer.Build(server, options, features, onFatal), time.GetTimestamp());
 
     /// <summary>Starts one silo after the other until one is active.</summary>
-    private async Task JoinAsync(Life life, Func<Exception, bool> isPassing, CancellationToken cancellation)
+    private async Task JoinAsync(SiloLifetime life, Func<Exception, bool> isPassing, CancellationToken cancellation)
     {
         while (await TryStartAsync(life, isPassing, cancellation) is { } reason)
         {
@@ -91,7 +91,7 @@ internal sealed partial class SiloHost(
     }
 
     /// <summary>Starts a silo. Returns null if it is active, else the reason for the failure.</summary>
-    private async Task<string?> TryStartAsync(Life life, Func<Exception, bool> isPassing, CancellationToken cancellation)
+    private async Task<string?> TryStartAsync(SiloLifetime life, Func<Exception, bool> isPassing, CancellationToken cancellation)
     {
         try
         {
@@ -137,7 +137,7 @@ internal sealed partial class SiloHost(
         }
     }
 
-    private async Task<Life> ReplaceAsync(Life life, CancellationToken cancellation)
+    private async Task<SiloLifetime> ReplaceAsync(SiloLifetime life, CancellationToken cancellation)
     {
         _active = null;
         current.End();
@@ -147,7 +147,7 @@ internal sealed partial class SiloHost(
         return Build();
     }
 
-    private async Task DiscardAsync(Life life)
+    private async Task DiscardAsync(SiloLifetime life)
     {
         try
         {
@@ -177,11 +177,11 @@ internal sealed partial class SiloHost(
     private partial void LogReason(string reason);
 
     /// <summary>One silo, from its start to its end.</summary>
-    private sealed class Life : IFatalErrorHandler, IAsyncDisposable
+    private sealed class SiloLifetime : IFatalErrorHandler, IAsyncDisposable
     {
         private readonly TaskCompletionSource<string> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public Life(Func<IFatalErrorHandler, IHost> build, long begun) => (Host, Begun) = (build(this), begun);
+        public SiloLifetime(Func<IFatalErrorHandler, IHost> build, long begun) => (Host, Begun) = (build(this), begun);
 
         public IHost Host { get; }
 

@@ -14,8 +14,8 @@ public sealed class PeerDirectoryTests
     private static readonly PeerIdentity C = new("c", DirectoryOf(3));
 
     /// <summary>Metadata that have numbered three silos, the third of which was removed.</summary>
-    private static readonly PeerDirectory.Picture Behind =
-        new PeerDirectory.Picture("a", A.Silo, Start) { Cluster = Cluster, Own = Own }.With(Silos((1, A), (2, B)), new SiloNumber(3));
+    private static readonly PeerDirectory.ClusterSnapshot Behind =
+        new PeerDirectory.ClusterSnapshot("a", A.Silo, Start) { Cluster = Cluster, Own = Own }.With(Silos((1, A), (2, B)), new SiloNumber(3));
 
     [Fact]
     public void SiloThatCameAfterAllThatAreKnown_CanBeHeardAndAnswered()
@@ -63,7 +63,7 @@ public sealed class PeerDirectoryTests
     [Fact]
     public void SiloWithoutANumber_KnowsNoNewcomers()
     {
-        var unnumbered = new PeerDirectory.Picture("a", A.Silo, Start) { Cluster = Cluster };
+        var unnumbered = new PeerDirectory.ClusterSnapshot("a", A.Silo, Start) { Cluster = Cluster };
         Assert.False(unnumbered.IsNewcomer(HeaderOf(4, 4) with { To = SiloNumber.None }));
     }
 
@@ -86,9 +86,9 @@ public sealed class PeerDirectoryTests
     [Fact]
     public void QuestionsOfTwoStarts_AreNumberedApart()
     {
-        var first = new PeerDirectory.Picture("a", A.Silo, new SiloStart(epoch: 7, nonce: 3)).FirstRequest;
-        Assert.NotEqual(first >> 32, new PeerDirectory.Picture("a", A.Silo, new SiloStart(epoch: 8, nonce: 3)).FirstRequest >> 32);
-        Assert.NotEqual(first >> 32, new PeerDirectory.Picture("a", A.Silo, new SiloStart(epoch: 7, nonce: 4)).FirstRequest >> 32);
+        var first = new PeerDirectory.ClusterSnapshot("a", A.Silo, new SiloStart(epoch: 7, nonce: 3)).FirstRequest;
+        Assert.NotEqual(first >> 32, new PeerDirectory.ClusterSnapshot("a", A.Silo, new SiloStart(epoch: 8, nonce: 3)).FirstRequest >> 32);
+        Assert.NotEqual(first >> 32, new PeerDirectory.ClusterSnapshot("a", A.Silo, new SiloStart(epoch: 7, nonce: 4)).FirstRequest >> 32);
         Assert.Equal(0UL, first << 32);
     }
 
@@ -99,6 +99,6 @@ public sealed class PeerDirectoryTests
     private static IEnumerable<KeyValuePair<SiloNumber, PeerIdentity>> Silos(params (ulong Number, PeerIdentity Identity)[] silos) =>
         silos.Select(static silo => KeyValuePair.Create(new SiloNumber(silo.Number), silo.Identity));
 
-    private static void AssertSilos(PeerDirectory.Picture picture, params (ulong Number, PeerIdentity Identity)[] expected) =>
+    private static void AssertSilos(PeerDirectory.ClusterSnapshot picture, params (ulong Number, PeerIdentity Identity)[] expected) =>
         Assert.Equal(Silos(expected), picture.Silos.OrderBy(static silo => silo.Key));
 }

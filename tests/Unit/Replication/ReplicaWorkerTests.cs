@@ -15,7 +15,7 @@ public sealed class ReplicaWorkerTests : IReplicaScheduler
 
     public ReplicaWorkerTests()
     {
-        var peers = new PeerDirectory(new PeerDirectory.Picture("a", Guid.Empty, new SiloStart(1, 0)));
+        var peers = new PeerDirectory(new PeerDirectory.ClusterSnapshot("a", Guid.Empty, new SiloStart(1, 0)));
         _worker =
             new ReplicaWorker(0, this, new Outbox(peers, new PeerLiveness(TimeSpan.FromMilliseconds(500)), NoPeers.Instance),
                 static exception => Assert.Fail($"{exception}"));

@@ -169,7 +169,7 @@ public sealed class ConfigLanguageTests
         var failure = Assert.Throws<ConfigSyntaxException>(() => Parse(text));
 
         Assert.Equal("parse error: " + message, failure.Message);
-        Assert.Equal(new SourceLocation("main.conf", line, column), failure.Origin);
+        Assert.Equal(new SourceLocation("main.conf", line, column), failure.Location);
     }
 
     [Theory]
@@ -191,7 +191,7 @@ public sealed class ConfigLanguageTests
         var failure = Assert.Throws<ConfigSyntaxException>(() => Parse(text));
 
         Assert.Equal(message, failure.Message);
-        Assert.Equal(place, failure.Origin.ToString());
+        Assert.Equal(place, failure.Location.ToString());
     }
 
     [Fact]
@@ -199,9 +199,9 @@ public sealed class ConfigLanguageTests
     {
         var map = Parse("a: 1\n  b: { c: 2 }\ninclude sub/two.conf");
 
-        Assert.Equal("main.conf:2:3", map.Find("b")!.Origin.ToString());
-        Assert.Equal("main.conf:2:8", ((ConfigMap)map.Find("b")!.Value).Find("c")!.Origin.ToString());
-        Assert.Equal("sub/two.conf:1:1", map.Find("two")!.Origin.ToString());
+        Assert.Equal("main.conf:2:3", map.Find("b")!.Location.ToString());
+        Assert.Equal("main.conf:2:8", ((ConfigMap)map.Find("b")!.Value).Find("c")!.Location.ToString());
+        Assert.Equal("sub/two.conf:1:1", map.Find("two")!.Location.ToString());
     }
 
     [Theory]
@@ -209,7 +209,7 @@ public sealed class ConfigLanguageTests
     [InlineData("\r\n")]
     [InlineData("\u2028")]
     public void Lines_AreCounted_HoweverTheyEnd(string end) =>
-        Assert.Equal("main.conf:3:3", Assert.Throws<ConfigSyntaxException>(() => Parse($"a: 1{end}{end}  = 1")).Origin.ToString());
+        Assert.Equal("main.conf:3:3", Assert.Throws<ConfigSyntaxException>(() => Parse($"a: 1{end}{end}  = 1")).Location.ToString());
 
     [Fact]
     public void NestingWithoutEnd_IsAnErrorAndNoOverflow()

@@ -55,16 +55,16 @@ internal sealed class CommandLineArguments
 
     private static void Set(ConfigMap map, ReadOnlySpan<string> path, FlagUse use)
     {
-        var origin = new SourceLocation($"flag {use.Spelling}");
+        var location = new SourceLocation($"flag {use.Spelling}");
         if (path.Length == 1)
         {
-            map.Set(new ConfigEntry(path[0], origin, ConfigText.For(path[0], use.Value)));
+            map.Set(new ConfigEntry(path[0], location, ConfigText.For(path[0], use.Value)));
             return;
         }
 
         if (map.Find(path[0])?.Value is not ConfigMap inner)
         {
-            map.Set(new ConfigEntry(path[0], origin, inner = new ConfigMap()));
+            map.Set(new ConfigEntry(path[0], location, inner = new ConfigMap()));
         }
 
         Set(inner, path[1..], use);

@@ -30,7 +30,7 @@ internal sealed class ConfigCursor(string text, string source)
 
     public bool IsAtComment => Current == '#' || (Current == '/' && Following == '/');
 
-    public SourceLocation Origin => new(source, _line, _index - _lineStart + 1);
+    public SourceLocation Location => new(source, _line, _index - _lineStart + 1);
 
     public int Index => _index;
 
@@ -115,7 +115,7 @@ internal sealed class ConfigCursor(string text, string source)
         while (SkipComment());
     }
 
-    public ConfigSyntaxException Error(string message) => new($"parse error: {message}", Origin);
+    public ConfigSyntaxException Error(string message) => new($"parse error: {message}", Location);
 
     /// <summary>Current character for messages. Letters and digits are not shown: they may be a password's.</summary>
     public string Shown => Current switch

@@ -78,28 +78,28 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
     /// <summary>Reads a value that is neither an array nor a map.</summary>
     public ConfigScalar ReadScalar()
     {
-        var origin = cursor.Origin;
+        var location = cursor.Location;
         switch (cursor.Current)
         {
             case '\'':
             case var curved when CurvedQuotes.Contains(curved, StringComparison.Ordinal):
-                return new(ScalarKind.String, ReadRaw(cursor.Take()), origin);
+                return new(ScalarKind.String, ReadRaw(cursor.Take()), location);
             case '"':
             case var curved when CurvedDoubleQuotes.Contains(curved, StringComparison.Ordinal):
-                return new(ScalarKind.String, ReadEscaped(cursor.Take()), origin);
+                return new(ScalarKind.String, ReadEscaped(cursor.Take()), location);
             case '(':
                 cursor.Take();
-                return new(ScalarKind.String, ReadBlock(), origin);
+                return new(ScalarKind.String, ReadBlock(), location);
             case '.':
                 throw cursor.Error("a number needs a digit before its '.'");
             case '\n' or '\r':
                 throw cursor.Error("expected a value but found the end of the line");
             case '-':
-                return ReadNumber(origin);
+                return ReadNumber(location);
             case var first when char.IsAsciiDigit(first):
-                return ReadNumber(origin);
+                return ReadNumber(location);
             default:
-                return ReadBare("", origin);
+                return ReadBare("", location);
         }
     }
 
@@ -128,7 +128,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
     private string ReadRaw(char quote)
     {
         var closing = Closing(quote);
-        var (start, firstLine) = (cursor.Index, cursor.Origin.Line);
+        var (start, firstLine) = (cursor.Index, cursor.Location.Line);
         while (!closing.Contains(cursor.Current, StringComparison.Ordinal))
         {
             if (cursor.IsAtEnd)
@@ -147,7 +147,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
     private string ReadEscaped(char quote)
     {
         var closing = Closing(quote);
-        var firstLine = cursor.Origin.Line;
+        var firstLine = cursor.Location.Line;
         var text = new StringBuilder();
         while (!closing.Contains(cursor.Current, StringComparison.Ordinal))
         {
@@ -223,7 +223,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
 
     private string ReadBlock()
     {
-        var (start, firstLine) = (cursor.Index, cursor.Origin.Line);
+        var (start, firstLine) = (cursor.Index, cursor.Location.Line);
         for (var previous = ConfigCursor.End; ; previous = cursor.Take())
         {
             if (cursor.IsAtEnd)
@@ -243,7 +243,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
     }
 
     /// <summary>Reads the rest of an unquoted value whose beginning is already taken.</summary>
-    private ConfigScalar ReadBare(string beginning, SourceLocation origin)
+    private ConfigScalar ReadBare(string beginning, SourceLocation location)
     {
         var text = new StringBuilder(beginning).Append(cursor.TakePlain());
         var isPlain = beginning.Length == 0;
@@ -251,7 +251,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
         {
             if (cursor.Skip('\''))
             {
-                return new(ScalarKind.String, text.ToString(), origin);
+                return new(ScalarKind.String, text.ToString(), location);
             }
 
             var isEscape = cursor.Current == '\\';
@@ -262,10 +262,10 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
         var value = text.ToString();
         if (isPlain && value.StartsWith('$'))
         {
-            return new(ScalarKind.Variable, value[1..], origin);
+            return new(ScalarKind.Variable, value[1..], location);
         }
 
-        return new(isPlain && IsBoolean(value) ? ScalarKind.Boolean : ScalarKind.String, value, origin);
+        return new(isPlain && IsBoolean(value) ? ScalarKind.Boolean : ScalarKind.String, value, location);
     }
 
     private static bool IsBoolean(string value) =>
@@ -275,7 +275,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
     /// Reads what begins like a number. Addresses, durations and versions begin like one too, so whatever turns out
     /// not to be a number becomes a string, except after a minus sign.
     /// </summary>
-    private ConfigScalar ReadNumber(SourceLocation origin)
+    private ConfigScalar ReadNumber(SourceLocation location)
     {
         var start = cursor.Index;
         var isNegative = cursor.Skip('-');
@@ -287,12 +287,12 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
         SkipDigits();
         if (cursor.Current == '.')
         {
-            return ReadFraction(start, origin);
+            return ReadFraction(start, location);
         }
 
         if (cursor.Current == '-' && !isNegative)
         {
-            return ReadDate(start, origin);
+            return ReadDate(start, location);
         }
 
         if (SizeLetters.Contains(cursor.Current, StringComparison.Ordinal))
@@ -305,16 +305,16 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
 
             if (!IsAtNumberEnd)
             {
-                return ReadBare(cursor.Since(start), origin);
+                return ReadBare(cursor.Since(start), location);
             }
         }
         else if (!IsAtNumberEnd && !isNegative)
         {
             cursor.Take();
-            return ReadBare(cursor.Since(start), origin);
+            return ReadBare(cursor.Since(start), location);
         }
 
-        return new(ScalarKind.Integer, cursor.Since(start), origin);
+        return new(ScalarKind.Integer, cursor.Since(start), location);
     }
 
     private bool IsAtNumberEnd =>
@@ -328,7 +328,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
         }
     }
 
-    private ConfigScalar ReadFraction(int start, SourceLocation origin)
+    private ConfigScalar ReadFraction(int start, SourceLocation location)
     {
         cursor.Take();
         if (!char.IsAsciiDigit(cursor.Current))
@@ -339,7 +339,7 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
         SkipDigits();
         if (cursor.Current != '.')
         {
-            return new(ScalarKind.Float, cursor.Since(start), origin);
+            return new(ScalarKind.Float, cursor.Since(start), location);
         }
 
         // A second dot: an address such as 127.0.0.1:4222.
@@ -348,10 +348,10 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
             cursor.Take();
         }
 
-        return new(ScalarKind.String, cursor.Since(start), origin);
+        return new(ScalarKind.String, cursor.Since(start), location);
     }
 
-    private ConfigScalar ReadDate(int start, SourceLocation origin)
+    private ConfigScalar ReadDate(int start, SourceLocation location)
     {
         foreach (var expected in "-00-00T00:00:00Z"[(cursor.Index - start == 4 ? 0 : 16)..])
         {
@@ -368,6 +368,6 @@ internal sealed class ConfigLexer(ConfigCursor cursor)
             throw cursor.Error("expected a date such as 2006-01-02T15:04:05Z; put a string in quotes");
         }
 
-        return new(ScalarKind.Date, cursor.Since(start), origin);
+        return new(ScalarKind.Date, cursor.Since(start), location);
     }
 }

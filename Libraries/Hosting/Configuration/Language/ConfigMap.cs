@@ -34,12 +34,12 @@ internal sealed record ConfigMap : ConfigValue
         _entries.FindLast(entry => string.Equals(entry.Key, key, StringComparison.OrdinalIgnoreCase));
 }
 
-/// <summary>A key with its value; <see cref="Origin"/> is where the key stands.</summary>
-internal sealed class ConfigEntry(string key, SourceLocation origin, ConfigValue value)
+/// <summary>A key with its value; <see cref="Location"/> is where the key stands.</summary>
+internal sealed class ConfigEntry(string key, SourceLocation location, ConfigValue value)
 {
     public string Key { get; } = key;
 
-    public SourceLocation Origin { get; } = origin;
+    public SourceLocation Location { get; } = location;
 
     public ConfigValue Value { get; } = value;
 

@@ -93,14 +93,14 @@ internal sealed class ConfigParser
 
     private bool SkipStrayBrace()
     {
-        var origin = _cursor.Origin;
+        var location = _cursor.Location;
         if (!_cursor.Skip('}'))
         {
             return false;
         }
 
         _cursor.SkipSpacesAndComments();
-        return _cursor.IsAtEnd ? true : throw new ConfigSyntaxException("parse error: this '}' ends no block", origin);
+        return _cursor.IsAtEnd ? true : throw new ConfigSyntaxException("parse error: this '}' ends no block", location);
     }
 
     private void EndTopEntry()
@@ -122,7 +122,7 @@ internal sealed class ConfigParser
     /// <summary>Reads entries up to the closing brace, whose opening one is already taken.</summary>
     private void ParseBody(ConfigMap map)
     {
-        var firstLine = _cursor.Origin.Line;
+        var firstLine = _cursor.Location.Line;
         Descend();
         while (true)
         {
@@ -175,18 +175,18 @@ internal sealed class ConfigParser
             throw _cursor.Error($"expected a key before {_cursor.Shown}");
         }
 
-        var origin = _cursor.Origin;
+        var location = _cursor.Location;
         var key = _lexer.ReadKey(out var isQuoted);
         if (!isQuoted && _cursor.IsAtSpace && string.Equals(key, "include", StringComparison.OrdinalIgnoreCase))
         {
-            Include(_lexer.ReadIncludePath(), origin, map);
+            Include(_lexer.ReadIncludePath(), location, map);
             return;
         }
 
         _cursor.SkipSpaces();
         if (_cursor.IsAtEnd)
         {
-            throw new ConfigSyntaxException("parse error: expected a value after this key", origin);
+            throw new ConfigSyntaxException("parse error: expected a value after this key", location);
         }
 
         if (_cursor.Skip('=') || _cursor.Skip(':'))
@@ -194,8 +194,8 @@ internal sealed class ConfigParser
             _cursor.SkipBlanks();
         }
 
-        var mayBeSecret = origin.Line == _bareSecretLine;
-        map.Set(new ConfigEntry(key, origin, ParseValue(SecretKeys.Contain(key))) { MayBeSecret = mayBeSecret });
+        var mayBeSecret = location.Line == _bareSecretLine;
+        map.Set(new ConfigEntry(key, location, ParseValue(SecretKeys.Contain(key))) { MayBeSecret = mayBeSecret });
     }
 
     private ConfigValue ParseValue(bool isSecret)
@@ -215,7 +215,7 @@ internal sealed class ConfigParser
 
         if (isSecret && !_lexer.IsAtQuote && _cursor.Current != '$')
         {
-            _bareSecretLine = _cursor.Origin.Line;
+            _bareSecretLine = _cursor.Location.Line;
         }
 
         var scalar = _lexer.ReadScalar();
@@ -261,18 +261,18 @@ internal sealed class ConfigParser
         }
     }
 
-    private void Include(string path, SourceLocation origin, ConfigMap map)
+    private void Include(string path, SourceLocation location, ConfigMap map)
     {
         var file = Path.Combine(Path.GetDirectoryName(_source) ?? "", path);
         var identity = Path.GetFullPath(file);
         if (_including.Contains(identity, StringComparer.Ordinal))
         {
-            throw new ConfigSyntaxException($"include file \"{path}\" includes itself", origin);
+            throw new ConfigSyntaxException($"include file \"{path}\" includes itself", location);
         }
 
         if (_including.Count == MaxDepth)
         {
-            throw new ConfigSyntaxException($"include file \"{path}\" is nested more than {MaxDepth} deep", origin);
+            throw new ConfigSyntaxException($"include file \"{path}\" is nested more than {MaxDepth} deep", location);
         }
 
         try
@@ -285,7 +285,7 @@ internal sealed class ConfigParser
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new ConfigSyntaxException($"include file \"{file}\" cannot be read: {Reason(failure)}", origin);
+            throw new ConfigSyntaxException($"include file \"{file}\" cannot be read: {Reason(failure)}", location);
         }
     }
 

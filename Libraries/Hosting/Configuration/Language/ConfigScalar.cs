@@ -12,4 +12,4 @@ internal enum ScalarKind
 }
 
 /// <summary>One simple value as the lexer found it.</summary>
-internal readonly record struct ConfigScalar(ScalarKind Kind, string Text, SourceLocation Origin);
+internal readonly record struct ConfigScalar(ScalarKind Kind, string Text, SourceLocation Location);

@@ -18,11 +18,11 @@ internal sealed class ConfigSyntaxException : Exception
     {
     }
 
-    public ConfigSyntaxException(string message, SourceLocation origin)
-        : base(message) => Origin = origin;
+    public ConfigSyntaxException(string message, SourceLocation location)
+        : base(message) => Location = location;
 
     /// <summary>Where reading stopped.</summary>
-    public SourceLocation Origin { get; }
+    public SourceLocation Location { get; }
 }
 
 /// <summary>

@@ -20,14 +20,14 @@ internal static class ScalarConverter
         var digits = scalar.Text.TrimEnd("bBiIkKmMgGtTpPeE".ToCharArray());
         var factor = Factor(scalar.Text[digits.Length..].ToUpperInvariant())
             ?? throw new ConfigSyntaxException(
-                "parse error: unknown unit of a number; allowed are k, m, g, t, p and e, alone or with b, i or ib", scalar.Origin);
+                "parse error: unknown unit of a number; allowed are k, m, g, t, p and e, alone or with b, i or ib", scalar.Location);
         try
         {
             return checked(long.Parse(digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) * factor);
         }
         catch (OverflowException)
         {
-            throw new ConfigSyntaxException("parse error: the number is out of range: a whole number has 64 bits", scalar.Origin);
+            throw new ConfigSyntaxException("parse error: the number is out of range: a whole number has 64 bits", scalar.Location);
         }
     }
 
@@ -55,11 +55,11 @@ internal static class ScalarConverter
         var number = double.Parse(scalar.Text, NumberStyles.Float, CultureInfo.InvariantCulture);
         return double.IsFinite(number)
             ? number
-            : throw new ConfigSyntaxException("parse error: the number is out of range", scalar.Origin);
+            : throw new ConfigSyntaxException("parse error: the number is out of range", scalar.Location);
     }
 
     private static DateTimeOffset ParseDate(ConfigScalar scalar) =>
         DateTimeOffset.TryParseExact(scalar.Text, "yyyy-MM-ddTHH:mm:ssZ", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
             ? time
-            : throw new ConfigSyntaxException("parse error: invalid date; expected one such as 2006-01-02T15:04:05Z", scalar.Origin);
+            : throw new ConfigSyntaxException("parse error: invalid date; expected one such as 2006-01-02T15:04:05Z", scalar.Location);
 }

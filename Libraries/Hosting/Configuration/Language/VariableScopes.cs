@@ -41,9 +41,9 @@ internal sealed class VariableScopes(ConfigReadContext context, IReadOnlyList<st
             isSecret
                 ? "variable is not set, in the file or in the environment; put a secret that begins with '$' in quotes"
                 : $"variable ${name} is not set, in the file or in the environment",
-            reference.Origin);
+            reference.Location);
         return isSecret && text.Length == 0
-            ? throw new ConfigSyntaxException($"variable ${name} is empty, but a password, token or key cannot be", reference.Origin)
+            ? throw new ConfigSyntaxException($"variable ${name} is empty, but a password, token or key cannot be", reference.Location)
             : ToValue(text, name);
     }
 
@@ -56,7 +56,7 @@ internal sealed class VariableScopes(ConfigReadContext context, IReadOnlyList<st
         {
             if (seen.Contains(name, StringComparer.Ordinal))
             {
-                throw new ConfigSyntaxException($"variable ${name} refers to itself", reference.Origin);
+                throw new ConfigSyntaxException($"variable ${name} refers to itself", reference.Location);
             }
 
             seen.Add(name);

@@ -71,7 +71,7 @@ internal static class AccountSchema
         }
 
         var isBesideOne = (options.Gateway.User ?? options.Gateway.AuthToken) is not null
-            && reader.Report.OriginOf("authorization").Source == entry.Origin.Source;
+            && reader.Report.LocationOf("authorization").Source == entry.Location.Source;
         if (isBesideOne && tenants.Any(static tenant => tenant.Users.Count > 0))
         {
             reader.AddError(entry, $"authorization cannot have a {(options.Gateway.User is null ? "token" : "user")} beside accounts with users");

@@ -47,16 +47,16 @@ internal static class AccountSharingSchema
         Option.Checked<TraceOptions>("sampling", OptionType.Any, (t, _, entry, reader) => t with { Sampling = ReadSampling(entry, reader) })
             .Means("Percentage of these messages that are traced. Default: all."));
 
-    private static readonly OptionSchema<ConfiguredImport> OriginKeys = new(
+    private static readonly OptionSchema<ConfiguredImport> ExporterKeys = new(
         Option.String<ConfiguredImport>("account", (i, value) => i with { Options = i.Options with { Account = value } })
             .Means("Account that exports it."),
         Option.String<ConfiguredImport>("subject", (i, value) => i with { Options = i.Options with { Subject = value } })
             .Means("Subject or pattern there."));
 
     private static readonly OptionSchema<ConfiguredImport> ImportKeys = new(
-        Option.Block<ConfiguredImport>("stream", OriginKeys, (i, entry, reader) => ReadOrigin(i, isService: false, entry, reader))
+        Option.Block<ConfiguredImport>("stream", ExporterKeys, (i, entry, reader) => ReadExporter(i, isService: false, entry, reader))
             .Means("Messages of another account to receive."),
-        Option.Block<ConfiguredImport>("service", OriginKeys, (i, entry, reader) => ReadOrigin(i, isService: true, entry, reader))
+        Option.Block<ConfiguredImport>("service", ExporterKeys, (i, entry, reader) => ReadExporter(i, isService: true, entry, reader))
             .Means("Service of another account to send requests to."),
         Option.String<ConfiguredImport>("prefix", (i, value) => i with { Prefix = value })
             .Means("Tokens to put before the subjects of a stream."),
@@ -161,14 +161,14 @@ internal static class AccountSharingSchema
         return options with { To = $"{import.Prefix.TrimEnd('.')}.{options.Subject}" };
     }
 
-    private static ConfiguredImport ReadOrigin(ConfiguredImport import, bool isService, ConfigEntry entry, SchemaReader reader)
+    private static ConfiguredImport ReadExporter(ConfiguredImport import, bool isService, ConfigEntry entry, SchemaReader reader)
     {
         if (import.Options.Account.Length > 0)
         {
             reader.AddError(entry, "an import can have stream or service, not both");
         }
 
-        return reader.ReadBlock(OriginKeys, entry, entry.Key.ToLowerInvariant(), import with { Options = import.Options with { IsService = isService } });
+        return reader.ReadBlock(ExporterKeys, entry, entry.Key.ToLowerInvariant(), import with { Options = import.Options with { IsService = isService } });
     }
 
     private static ExportOptions SetSubject(ExportOptions export, string subject, bool isService, ConfigEntry entry, SchemaReader reader)
@@ -187,7 +187,7 @@ internal static class AccountSharingSchema
         var accounts = (string[])value;
         if (accounts.Length == 0)
         {
-            reader.Report.AddWarning(entry.Origin, "accounts is an empty list, which lets every account import");
+            reader.Report.AddWarning(entry.Location, "accounts is an empty list, which lets every account import");
         }
 
         return export with { Accounts = accounts };

@@ -63,7 +63,7 @@ internal static class AuthorizationSchema
         var given = reader.ReadBlock(Keys, entry, "authorization", new Credentials());
         Check(given, entry, reader);
         var isBesideAccounts = options.Gateway.Users.Any(static user => user.Account != AccountNames.Global)
-            && reader.Report.OriginOf("accounts").Source == entry.Origin.Source;
+            && reader.Report.LocationOf("accounts").Source == entry.Location.Source;
         if (isBesideAccounts && (given.User ?? given.Token) is not null)
         {
             reader.AddError(entry, $"authorization cannot have a {(given.User is null ? "token" : "user")} beside accounts with users");

@@ -51,7 +51,7 @@ internal static class MappingSchema
 
     private static MappingDestination ReadDestination(ConfigEntry entry, ConfigValue value, SchemaReader reader)
     {
-        var read = reader.ReadBlock(DestinationKeys, new ConfigEntry(entry.Key, entry.Origin, value), "mappings", new MappingDestination("", NoWeight));
+        var read = reader.ReadBlock(DestinationKeys, new ConfigEntry(entry.Key, entry.Location, value), "mappings", new MappingDestination("", NoWeight));
         if (read.Weight != NoWeight)
         {
             return read;

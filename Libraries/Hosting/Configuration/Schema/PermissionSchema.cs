@@ -49,7 +49,7 @@ internal static class PermissionSchema
         var publish = ReadSide(entry, "publish", reader);
         foreach (var subject in publish.Allow.Concat(publish.Deny).Where(subject => Words(subject).Length > 1))
         {
-            reader.Report.AddWarning(entry.Origin, $"publish permission \"{subject}\" matches no subject: only subscribe permissions can name a queue group");
+            reader.Report.AddWarning(entry.Location, $"publish permission \"{subject}\" matches no subject: only subscribe permissions can name a queue group");
         }
 
         return permissions with { Publish = publish };
@@ -79,7 +79,7 @@ internal static class PermissionSchema
 
         if (subjects is string[] { Length: 0 } && !entry.Key.Equals("deny", StringComparison.OrdinalIgnoreCase))
         {
-            reader.Report.AddWarning(entry.Origin, $"{entry.Key} is an empty list, which allows every subject");
+            reader.Report.AddWarning(entry.Location, $"{entry.Key} is an empty list, which allows every subject");
         }
 
         return (string[])subjects;

@@ -53,7 +53,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
         var blocks = before.ToDictionary(StringComparer.Ordinal);
         foreach (var block in ((ConfigMap)map).Entries)
         {
-            Report.SetOrigin($"{name} {block.Key}", block.Origin);
+            Report.SetLocation($"{name} {block.Key}", block.Location);
             blocks[block.Key] = ReadBlock(schema, block, block.Key, blocks.GetValueOrDefault(block.Key, fresh));
         }
 
@@ -73,7 +73,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
         {
             if (OptionValue.Typed(item) is ConfigMap { Entries.Count: > 0 } map)
             {
-                yield return ReadBlock(schema, new ConfigEntry(entry.Key, map.Entries[0].Origin, map), entry.Key.ToLowerInvariant(), fresh);
+                yield return ReadBlock(schema, new ConfigEntry(entry.Key, map.Entries[0].Location, map), entry.Key.ToLowerInvariant(), fresh);
             }
             else
             {
@@ -98,7 +98,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
         if (type == OptionType.Block)
         {
             // The value is not shown, since it may be a password: "authorization: secret".
-            Report.AddError(entry.Origin, $"{entry.Key} must be {expected}, not {entry.Value.Kind}");
+            Report.AddError(entry.Location, $"{entry.Key} must be {expected}, not {entry.Value.Kind}");
         }
         else
         {
@@ -121,25 +121,25 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
         return [];
     }
 
-    public void AddError(ConfigEntry entry, string message) => Report.AddError(entry.Origin, message);
+    public void AddError(ConfigEntry entry, string message) => Report.AddError(entry.Location, message);
 
     /// <summary>Reports a value that the option does not take, with what it takes: <c>port must be a whole number, not "x"</c>.</summary>
     public void Refuse(ConfigEntry entry, string allowed, string hint = "") =>
-        Report.AddError(entry.Origin, $"{entry.Key} must be {allowed}, not {Shown(entry)}{hint}");
+        Report.AddError(entry.Location, $"{entry.Key} must be {allowed}, not {Shown(entry)}{hint}");
 
     public void AddWithoutEffect(ConfigEntry entry, string because = "")
     {
         if (because.Length == 0)
         {
-            Report.AddWithoutEffect(entry.Origin, PathOf(entry));
+            Report.AddWithoutEffect(entry.Location, PathOf(entry));
         }
         else
         {
-            Report.AddWarning(entry.Origin, $"{PathOf(entry)} has no effect: {because}");
+            Report.AddWarning(entry.Location, $"{PathOf(entry)} has no effect: {because}");
         }
     }
 
-    public void AddUnprotected(ConfigEntry entry, string instead) => Report.AddUnprotected(entry.Origin, PathOf(entry), instead);
+    public void AddUnprotected(ConfigEntry entry, string instead) => Report.AddUnprotected(entry.Location, PathOf(entry), instead);
 
     /// <summary>The text of a file; throws the usual file exceptions.</summary>
     public string ReadFile(string path) => environment.ReadFile(path);
@@ -167,7 +167,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
             return resolved;
         }
 
-        Report.AddError(entry.Origin, $"host \"{host}\" cannot be resolved");
+        Report.AddError(entry.Location, $"host \"{host}\" cannot be resolved");
         return null;
     }
 
@@ -186,10 +186,10 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
 
         if (entry.Value is ConfigString value && value.Text.Contains('\uFFFD', StringComparison.Ordinal))
         {
-            Report.AddWarning(entry.Origin, $"{entry.Key} has characters that are not UTF-8 and were lost: save the file as UTF-8");
+            Report.AddWarning(entry.Location, $"{entry.Key} has characters that are not UTF-8 and were lost: save the file as UTF-8");
         }
 
-        Report.SetOrigin(_path + option.Name, entry.Origin);
+        Report.SetLocation(_path + option.Name, entry.Location);
         return option.Apply(target, entry, this);
     }
 
@@ -231,11 +231,11 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
             : (entry.Key, Spelling.Hint(FindElsewhere(entry.Key) ?? meant));
         if (IgnoresUnknown)
         {
-            Report.AddWarning(entry.Origin, $"unknown field \"{key}\" is ignored{hint}");
+            Report.AddWarning(entry.Location, $"unknown field \"{key}\" is ignored{hint}");
         }
         else
         {
-            Report.AddError(entry.Origin, $"unknown field \"{key}\"{hint}");
+            Report.AddError(entry.Location, $"unknown field \"{key}\"{hint}");
         }
     }
 
@@ -252,7 +252,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
             .SelectMany(option => FindKeys(option.Children!, $"{path}{option.Name}.", key)));
     }
 
-    private void WarnAboutBareNumber(ConfigEntry entry, ConfigInteger number) => Report.AddWarning(entry.Origin, IsMinutes(number)
+    private void WarnAboutBareNumber(ConfigEntry entry, ConfigInteger number) => Report.AddWarning(entry.Location, IsMinutes(number)
         ? $"{entry.Key} is {number.Number} seconds: put a duration such as \"{number.Text.ToLowerInvariant()}\" in quotes"
         : $"{entry.Key} has no unit and counts seconds: write \"{number.Number}s\"");
 

@@ -145,7 +145,7 @@ internal static class StreamingSchema
         if (value is not "")
         {
             reader.Report.AddWarning(
-                entry.Origin, $"{entry.Key} has no effect: use \"bayou backup\" to save messages to a file");
+                entry.Location, $"{entry.Key} has no effect: use \"bayou backup\" to save messages to a file");
         }
 
         return options;
@@ -193,7 +193,7 @@ internal static class StreamingSchema
     {
         if (value is false)
         {
-            reader.Report.AddWarning(entry.Origin, $"{entry.Key}: false has no effect: every record has a checksum and is synced before it is acknowledged");
+            reader.Report.AddWarning(entry.Location, $"{entry.Key}: false has no effect: every record has a checksum and is synced before it is acknowledged");
         }
 
         return o;

@@ -211,7 +211,7 @@ internal static class TlsSchema
     {
         foreach (var name in names.Except(Enum.GetNames<TlsCurve>()))
         {
-            reader.Report.AddWarning(entry.Origin, $"unknown curve \"{name}\" in {entry.Key}: there are {string.Join(", ", Enum.GetNames<TlsCurve>())}");
+            reader.Report.AddWarning(entry.Location, $"unknown curve \"{name}\" in {entry.Key}: there are {string.Join(", ", Enum.GetNames<TlsCurve>())}");
         }
 
         return [.. names.Intersect(Enum.GetNames<TlsCurve>()).Select(Enum.Parse<TlsCurve>)];

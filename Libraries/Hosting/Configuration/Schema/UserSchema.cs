@@ -61,7 +61,7 @@ internal static class UserSchema
             return null;
         }
 
-        var place = new ConfigEntry(list.Key, map.Entries.Count > 0 ? map.Entries[0].Origin : list.Origin, map);
+        var place = new ConfigEntry(list.Key, map.Entries.Count > 0 ? map.Entries[0].Location : list.Location, map);
         var user = reader.ReadBlock(UserKeys, place, "users", new ConfiguredUser());
         if (user.Key is { } key && user is { Name: "", Password: null })
         {
@@ -101,7 +101,7 @@ internal static class UserSchema
         }
         else if (types.Length > 0 && !isStandard && !isWebSocket)
         {
-            reader.Report.AddWarning(entry.Origin, $"{entry.Key} has neither STANDARD nor WEBSOCKET: the user cannot log in here");
+            reader.Report.AddWarning(entry.Location, $"{entry.Key} has neither STANDARD nor WEBSOCKET: the user cannot log in here");
         }
 
         return types.Length == 0 ? user : user with { MayConnectPlainly = isStandard, MayUseWebSocket = isWebSocket };

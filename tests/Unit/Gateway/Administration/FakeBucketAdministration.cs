@@ -11,8 +11,8 @@ internal sealed class FakeBucketAdministration : IBucketAdministration
 
     public List<string> Asked { get; } = [];
 
-    public Task<FigurePage<BucketSummary>> ListAsync(int offset, int limit) =>
-        Task.FromResult(new FigurePage<BucketSummary>(7, [new() { Name = "config", Entries = 2, Bytes = 90, History = 5, MaxAge = 60, Replicas = 1 }]));
+    public Task<StatsPage<BucketSummary>> ListAsync(int offset, int limit) =>
+        Task.FromResult(new StatsPage<BucketSummary>(7, [new() { Name = "config", Entries = 2, Bytes = 90, History = 5, MaxAge = 60, Replicas = 1 }]));
 
     public Task<EntryPage<KeyEntry>?> ReadAsync(string bucket, KeySelection selection) =>
         Find(bucket, $"{selection.Pattern} after {selection.After ?? "nothing"}, {selection.Limit}");

@@ -16,10 +16,10 @@ internal sealed class FakeChannelAdministration : IChannelAdministration
 
     public List<string> Asked { get; } = [];
 
-    public Task<FigurePage<ChannelStats>> ListAsync(string pattern, int offset, int limit)
+    public Task<StatsPage<ChannelStats>> ListAsync(string pattern, int offset, int limit)
     {
         var found = Channels.Where(channel => ChannelPattern.Matches(pattern, channel.Name)).ToList();
-        return Task.FromResult(new FigurePage<ChannelStats>(found.Count, [.. found.Skip(offset).Take(limit)]) { Unanswered = ["b"] });
+        return Task.FromResult(new StatsPage<ChannelStats>(found.Count, [.. found.Skip(offset).Take(limit)]) { Unanswered = ["b"] });
     }
 
     public Task<Census> CountAsync() => Task.FromResult(new Census(Counted, []));

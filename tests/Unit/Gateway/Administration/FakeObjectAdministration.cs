@@ -7,8 +7,8 @@ namespace Bayou.Unit.Gateway.Administration;
 /// <summary>A store "files" with one object, whose content is a JSON text for the tests' port.</summary>
 internal sealed class FakeObjectAdministration : IObjectAdministration
 {
-    public Task<FigurePage<BucketSummary>> ListAsync(int offset, int limit) =>
-        Task.FromResult(new FigurePage<BucketSummary>(1, [new() { Name = "files", Replicas = 1 }]));
+    public Task<StatsPage<BucketSummary>> ListAsync(int offset, int limit) =>
+        Task.FromResult(new StatsPage<BucketSummary>(1, [new() { Name = "files", Replicas = 1 }]));
 
     public Task<EntryPage<StoredObject>?> ReadAsync(string store, string? after, int limit) => Task.FromResult(store != "files" ? null
         : new EntryPage<StoredObject>("*OBJ_files", "YQ", [new("a", 2, new(2026, 1, 31, 12, 0, 0, TimeSpan.Zero), IsDeleted: false, Link: null)]));

@@ -25,22 +25,22 @@ public sealed class StreamCatalogTests
         var watch = await watches.ReadAsync(TestContext.Current.CancellationToken);
         StreamSettings[] streams = [Stream("a", 1), Stream("b", 2), Stream("c", 3)];
 
-        await AnswerAsync(new StreamNews(3, streams, IsComplete: true, Count: 3));
-        await AnswerAsync(new StreamNews(3, [], IsComplete: false, Count: 2, Removed: [new("a", 1)]));
+        await AnswerAsync(new CatalogUpdate(3, streams, IsComplete: true, Count: 3));
+        await AnswerAsync(new CatalogUpdate(3, [], IsComplete: false, Count: 2, Removed: [new("a", 1)]));
         Assert.Equal((2, true), (watch.Count, watch.TakesRemoved));
         Assert.Null(catalog.Find("a"));
 
         // An earlier stream of that name, whose successor this gateway knows already.
-        await AnswerAsync(new StreamNews(3, [], IsComplete: false, Count: 1, Removed: [new("c", 2)]));
+        await AnswerAsync(new CatalogUpdate(3, [], IsComplete: false, Count: 1, Removed: [new("c", 2)]));
         Assert.Equal((2, false), (watch.Count, watch.TakesRemoved));
         Assert.NotNull(catalog.Find("c"));
 
-        await AnswerAsync(new StreamNews(3, streams[2..], IsComplete: true, Count: 1));
+        await AnswerAsync(new CatalogUpdate(3, streams[2..], IsComplete: true, Count: 1));
         Assert.Equal((1, true), (watch.Count, watch.TakesRemoved));
         Assert.Null(catalog.Find("b"));
         Assert.False(following.IsCompleted);
 
-        async Task AnswerAsync(StreamNews news)
+        async Task AnswerAsync(CatalogUpdate news)
         {
             watch.Answer.SetResult(news);
             watch = await watches.ReadAsync(TestContext.Current.CancellationToken);
@@ -52,14 +52,14 @@ public sealed class StreamCatalogTests
     /// <summary>Stands for the grain factory and the grain of the streams, whose watches the test answers.</summary>
     public class WatchedStreams : DispatchProxy
     {
-        internal Channel<(int Count, bool TakesRemoved, TaskCompletionSource<StreamNews> Answer)> Watches { get; private set; } =
-            Channel.CreateUnbounded<(int, bool, TaskCompletionSource<StreamNews>)>();
+        internal Channel<(int Count, bool TakesRemoved, TaskCompletionSource<CatalogUpdate> Answer)> Watches { get; private set; } =
+            Channel.CreateUnbounded<(int, bool, TaskCompletionSource<CatalogUpdate>)>();
 
         protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
         {
             if (args is [ulong, int count, int, bool takesRemoved])
             {
-                var answer = new TaskCompletionSource<StreamNews>(TaskCreationOptions.RunContinuationsAsynchronously);
+                var answer = new TaskCompletionSource<CatalogUpdate>(TaskCreationOptions.RunContinuationsAsynchronously);
                 Assert.True(Watches.Writer.TryWrite((count, takesRemoved, answer)));
                 return answer.Task;
             }

@@ -91,7 +91,7 @@ public sealed class RemovalTests
     private static string? Obstacle(TestCluster cluster, ulong silo) => RemovalCheck.Obstacle(new SiloNumber(silo), After(cluster, silo), cluster.Known);
 
     private static RemovalCheck.Losses Losses(TestCluster cluster, ulong silo) =>
-        RemovalCheck.LossesOf(new SiloNumber(silo), After(cluster, silo), cluster.Known, ClusterPicture.Of(cluster.Known, static _ => null, []));
+        RemovalCheck.LossesOf(new SiloNumber(silo), After(cluster, silo), cluster.Known, ClusterSummarizer.Of(cluster.Known, static _ => null, []));
 
     private static MetadataStateMachine After(TestCluster cluster, ulong silo) =>
         cluster.Metadata.Preview(new MetadataCommand { RemoveSilo = new RemoveSilo { Silo = silo } }, out _);

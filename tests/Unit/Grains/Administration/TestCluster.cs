@@ -30,7 +30,7 @@ internal sealed class TestCluster
 
     public MetadataStateMachine Metadata { get; }
 
-    public ClusterKnowledge Known => new(
+    public ClusterView Known => new(
         new SiloNumber(1),
         Metadata,
         silo => _states[silo],

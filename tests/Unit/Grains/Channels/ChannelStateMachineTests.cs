@@ -88,15 +88,15 @@ public sealed class ChannelStateMachineTests
         Assert.Throws<InvalidOperationException>(() => machine.Apply(BatchAt(4, 3, number: 5)));
         Assert.Throws<InvalidOperationException>(() => machine.Apply(BatchAt(4, 3, number: 4)));
         machine.Apply(BatchAt(4, 1, origin: 8, number: 5));
-        Assert.True(machine.FindOrigin(7)!.TryFind(5, out var first, out _));
+        Assert.True(machine.FindProducer(7)!.TryFind(5, out var first, out _));
         Assert.Equal(1ul, first);
-        Assert.False(machine.FindOrigin(7)!.TryFind(4, out _, out _));
+        Assert.False(machine.FindProducer(7)!.TryFind(4, out _, out _));
         machine = ChannelStateMachine.Restore(machine.Save());
-        Assert.True(machine.FindOrigin(8)!.TryFind(5, out first, out _));
+        Assert.True(machine.FindProducer(8)!.TryFind(5, out first, out _));
         Assert.Equal(4ul, first);
         machine.Apply(new ChannelCommand { ForgetOrigins = new ForgetOrigins { Origins = { 7 } } });
-        Assert.Null(machine.FindOrigin(7));
-        Assert.NotNull(machine.FindOrigin(8));
+        Assert.Null(machine.FindProducer(7));
+        Assert.NotNull(machine.FindProducer(8));
     }
 
     [Fact]
@@ -108,7 +108,7 @@ public sealed class ChannelStateMachineTests
             machine.Apply(BatchAt(number, 1, number: number));
         }
 
-        var origin = machine.FindOrigin(7)!;
+        var origin = machine.FindProducer(7)!;
         Assert.Equal(100ul, origin.LastNumber);
         Assert.True(origin.TryFind(100, out _, out _));
         Assert.True(origin.TryFind(85, out _, out _));
@@ -352,7 +352,7 @@ public sealed class ChannelStateMachineTests
                 : new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = subscription.Number } },
             5 when subscription is not null => ProgressOf(machine, subscription, step.B, step.C),
             6 when machine.MessageCount > 0 => TrimOf(machine, step.A),
-            7 when step.A % 4 == 0 => new ChannelCommand { ForgetOrigins = new ForgetOrigins { Origins = { machine.Origins.Keys.Take(1) } } },
+            7 when step.A % 4 == 0 => new ChannelCommand { ForgetOrigins = new ForgetOrigins { Origins = { machine.Producers.Keys.Take(1) } } },
             8 when step.A % 4 == 0 => new ChannelCommand { BeginMirror = new BeginMirror { FirstSequence = machine.LastSequence + (ulong)(step.B % 3) } },
             9 => new ChannelCommand { EndMirror = new EndMirror { Durables = { Durable("durable", "", machine.LastSequence + ((ulong)step.A % 3)) } } },
             10 => new ChannelCommand { DeleteMessage = new DeleteMessage { Sequence = machine.FirstSequence + ((ulong)step.A % 5) } },

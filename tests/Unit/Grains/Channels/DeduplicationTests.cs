@@ -62,7 +62,7 @@ public sealed class DeduplicationTests : IDisposable
         Assert.Equal(["b"], Propose(now: 3, "b"));
         Apply();
         Assert.Equal(2ul, _machine.LastSequence);
-        var origin = _machine.FindOrigin(1)!;
+        var origin = _machine.FindProducer(1)!;
         Assert.Equal(3ul, origin.LastNumber);
         Assert.True(origin.TryFind(2, out _, out _));
     }

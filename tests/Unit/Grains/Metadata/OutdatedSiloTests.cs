@@ -23,7 +23,7 @@ public sealed class OutdatedSiloTests : IDisposable
     private static readonly SiloStart Start = new(epoch: 5, nonce: 3);
     private static readonly SiloStart Former = new(epoch: 4, nonce: 9);
 
-    private readonly PeerDirectory _peers = new(new PeerDirectory.Picture(Own.Name, Own.Silo, Start) { Cluster = Cluster, Own = new SiloNumber(1) }
+    private readonly PeerDirectory _peers = new(new PeerDirectory.ClusterSnapshot(Own.Name, Own.Silo, Start) { Cluster = Cluster, Own = new SiloNumber(1) }
         .With([KeyValuePair.Create(new SiloNumber(1), Own), KeyValuePair.Create(new SiloNumber(2), Other)], new SiloNumber(2)));
 
     private readonly PeerLiveness _liveness = new(TimeSpan.FromSeconds(1));

@@ -25,12 +25,12 @@ internal sealed class FakeMonitoring : IMonitoringGrain
 
     public Task<LimitStats> GetLimitsAsync() => Answer(Limits);
 
-    public Task<FigurePage<string>> GetChannelNamesAsync(int offset, int limit) =>
+    public Task<StatsPage<string>> GetChannelNamesAsync(int offset, int limit) =>
         Answer(Page([.. Channels.Select(channel => channel.Name)], offset, limit));
 
-    public Task<FigurePage<ChannelStats>> GetChannelsAsync(int offset, int limit) => Answer(Page(Channels, offset, limit));
+    public Task<StatsPage<ChannelStats>> GetChannelsAsync(int offset, int limit) => Answer(Page(Channels, offset, limit));
 
-    public Task<FigurePage<ChannelStats>> FindChannelsAsync(string pattern, int offset, int limit) =>
+    public Task<StatsPage<ChannelStats>> FindChannelsAsync(string pattern, int offset, int limit) =>
         Answer(Page([.. Channels.Where(channel => ChannelPattern.Matches(pattern, channel.Name))], offset, limit));
 
     public Task<ChannelStats?> GetChannelAsync(ChannelName channel, bool withSubscriptions) => Answer(Channels
@@ -38,7 +38,7 @@ internal sealed class FakeMonitoring : IMonitoringGrain
         .Select(one => withSubscriptions ? one : one with { Subscriptions = [] })
         .FirstOrDefault());
 
-    public Task<FigurePage<ClientStats>> GetClientsAsync(int offset, int limit, bool withSubscriptions) =>
+    public Task<StatsPage<ClientStats>> GetClientsAsync(int offset, int limit, bool withSubscriptions) =>
         Answer(Page([.. Clients.Select(one => withSubscriptions ? one : one with { Subscriptions = [] })], offset, limit));
 
     public Task<Dictionary<string, string>> GetHeartbeatInboxesAsync() => throw new NotSupportedException();
@@ -48,7 +48,7 @@ internal sealed class FakeMonitoring : IMonitoringGrain
         .Select(one => withSubscriptions ? one : one with { Subscriptions = [] })
         .FirstOrDefault());
 
-    private static FigurePage<T> Page<T>(IReadOnlyList<T> items, int offset, int limit) =>
+    private static StatsPage<T> Page<T>(IReadOnlyList<T> items, int offset, int limit) =>
         new(items.Count, [.. items.Skip(offset).Take(limit)]);
 
     private Task<T> Answer<T>(T answer) => Failure is null ? Task.FromResult(answer) : Task.FromException<T>(Failure);

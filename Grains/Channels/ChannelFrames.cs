@@ -3,7 +3,7 @@ using Bayou.Replication.Peers;
 namespace Bayou.Grains.Channels;
 
 /// <summary>Frames between silos about channels, beside those of <see cref="FrameItem"/> about replicas. The values are the wire's.</summary>
-internal static class ChannelWord
+internal static class ChannelFrames
 {
     /// <summary>A gateway's batch, forwarded to the channel's leader.</summary>
     public const FrameItem Publish = (FrameItem)13;

@@ -7,12 +7,12 @@ using Bayou.Replication.Peers;
 namespace Bayou.Grains.Administration;
 
 /// <summary>Combines the silos' answers into the summary for an operator. Pure.</summary>
-internal sealed class ClusterPicture
+internal sealed class ClusterSummarizer
 {
-    private readonly ClusterKnowledge _known;
+    private readonly ClusterView _known;
     private readonly Dictionary<ulong, ReplicaStats> _leaders;
 
-    private ClusterPicture(ClusterKnowledge known)
+    private ClusterSummarizer(ClusterView known)
     {
         _known = known;
 
@@ -23,9 +23,9 @@ internal sealed class ClusterPicture
             .ToDictionary(leaders => leaders.Key, leaders => leaders.MaxBy(leader => leader.Term)!);
     }
 
-    public static ClusterSummary Of(ClusterKnowledge known, Func<string, string?> addressOf, IReadOnlyList<string> unanswered)
+    public static ClusterSummary Of(ClusterView known, Func<string, string?> addressOf, IReadOnlyList<string> unanswered)
     {
-        var picture = new ClusterPicture(known);
+        var picture = new ClusterSummarizer(known);
         return new ClusterSummary
         {
             NodeId = known.NameOf(known.Own),
@@ -39,7 +39,7 @@ internal sealed class ClusterPicture
         };
     }
 
-    public static int CountOnlyReplicas(ClusterKnowledge known, SiloNumber silo) =>
+    public static int CountOnlyReplicas(ClusterView known, SiloNumber silo) =>
         known.Metadata.Channels.Values.Count(placement => placement.Replicas is [var only] && new ReplicaId(only).Silo == silo);
 
     private SiloSummary SiloOf(SiloNumber silo, Func<string, string?> addressOf)
@@ -81,7 +81,7 @@ internal sealed class ClusterPicture
 
         // Without a leader, the replica that is furthest knows best who votes. One that has got nothing yet knows only the founders.
         var witness = leader ?? voters.Concat(leaving).Where(replica => !_known.IsBlank(group, replica)).Select(replica => _known.Find(group, replica))
-            .Where(figures => figures is { Voters.Count: > 0 }).MaxBy(figures => figures!.AppliedIndex);
+            .Where(stats => stats is { Voters.Count: > 0 }).MaxBy(stats => stats!.AppliedIndex);
         var current = witness?.Voters ?? [.. voters.Concat(leaving).Where(replica => !_known.IsBlank(group, replica))];
         var outgoing = witness?.VotersOutgoing ?? [];
         var replicas = voters.Concat(learners).Concat(leaving).Concat(current).Concat(outgoing).Distinct()
@@ -110,30 +110,30 @@ internal sealed class ClusterPicture
         IReadOnlyList<ulong> voters, IReadOnlyList<ulong> learners)
     {
         var silo = new ReplicaId(replica).Silo;
-        var figures = _known.Find(group, replica);
+        var stats = _known.Find(group, replica);
         var match = leader?.Members.Where(member => member.Replica == replica).Select(member => (ulong?)member.MatchIndex).FirstOrDefault();
         return new ReplicaSummary
         {
             NodeId = _known.NameOf(silo),
-            State = StateOf(silo, figures, isWanted: voters.Contains(replica) || learners.Contains(replica),
+            State = StateOf(silo, stats, isWanted: voters.Contains(replica) || learners.Contains(replica),
                 isLearning: voters.Contains(replica) && !current.Contains(replica)),
             Leader = leader?.Replica == replica,
             Voter = current.Contains(replica) || outgoing.Contains(replica),
             Match = match,
-            Commit = figures?.CommitIndex,
-            Applied = figures?.AppliedIndex,
+            Commit = stats?.CommitIndex,
+            Applied = stats?.AppliedIndex,
             Lag = match is { } index ? leader!.CommitIndex - Math.Min(index, leader.CommitIndex) : null,
         };
     }
 
-    private ReplicaState StateOf(SiloNumber silo, ReplicaStats? figures, bool isWanted, bool isLearning) =>
+    private ReplicaState StateOf(SiloNumber silo, ReplicaStats? stats, bool isWanted, bool isLearning) =>
         _known.StateOf(silo) == SiloState.Dead ? ReplicaState.Down
         : !_known.Answers.ContainsKey(silo) ? ReplicaState.Unknown
         : !isWanted ? ReplicaState.Leaving
-        : figures is null ? ReplicaState.Missing
-        : figures.IsStopped ? ReplicaState.Stopped
-        : figures.Role == ReplicaRole.Diverged ? ReplicaState.Diverged
-        : figures.IsDamaged ? ReplicaState.Damaged
+        : stats is null ? ReplicaState.Missing
+        : stats.IsStopped ? ReplicaState.Stopped
+        : stats.Role == ReplicaRole.Diverged ? ReplicaState.Diverged
+        : stats.IsDamaged ? ReplicaState.Damaged
         : isLearning ? ReplicaState.Learning
         : ReplicaState.Ok;
 }

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Bayou.Unit.Grains.Administration;
 
-public sealed class ClusterPictureTests
+public sealed class ClusterSummarizerTests
 {
     [Fact]
     public void HealthyCluster_HasNothingToReport()
@@ -102,7 +102,7 @@ public sealed class ClusterPictureTests
         Assert.Equal(ReplicaState.Unknown, Describe(cluster).Groups[1].Replicas[2].State);
     }
 
-    private static ClusterSummary Describe(TestCluster cluster) => ClusterPicture.Of(cluster.Known, static _ => null, []);
+    private static ClusterSummary Describe(TestCluster cluster) => ClusterSummarizer.Of(cluster.Known, static _ => null, []);
 
     private static ulong Id(ulong silo) => SiloChangeTests.Ids(silo)[0];
 }

@@ -5,7 +5,7 @@ namespace Bayou.Grains.Interfaces.Streams;
 /// message has gone through a copy or a backup. So headers in which a stream keeps its own state are dropped, and a message that looks like an advisory, a
 /// republished message or a dead letter is marked as a client's.
 /// </summary>
-public static class ServerVoice
+public static class ReservedHeaders
 {
     private static readonly string[] StateHeaders = ["Nats-Stream-Source:", "Nats-Counter-Sources:", "Nats-Marker-Reason:"];
 
