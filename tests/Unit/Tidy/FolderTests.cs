@@ -3,8 +3,8 @@ using Xunit;
 namespace Bayou.Unit.Tidy;
 
 /// <summary>
-/// The folders of a project form no cycle, however long, so that they have an order in which they can be read. The files in the root of a project are no
-/// folder: they hold what it offers to others, which its folders both implement and use.
+/// The folders of a project form no cycle, however long, so that they have an order in which they can be read. That holds at every depth. The files beside the
+/// folders count as none: they hold what a project offers to others, which its folders both implement and use.
 /// </summary>
 public sealed class FolderTests
 {
@@ -14,15 +14,17 @@ public sealed class FolderTests
     [MemberData(nameof(Projects))]
     public void FoldersOfAProject_FormNoCycle(string project)
     {
-        var (root, folders) = ($"Bayou.{project}.", FoldersOf(project));
-        var uses = CompiledUses.Of(project).Select(use => new FolderUse(FolderOf(use.User), FolderOf(use.Used), use)).ToList();
+        foreach (var siblings in FoldersOf(project).GroupBy(static folder => folder[..folder.LastIndexOf('.')], StringComparer.Ordinal))
+        {
+            var uses = CompiledUses.Of(project).Select(use => new FolderUse(FolderOf(use.User), FolderOf(use.Used), use)).ToList();
 
-        // A folder whose namespace has another name would escape the check.
-        Assert.Empty(folders.Except(uses.Select(static use => use.User)));
-        var cycle = FindCycle(uses.Where(use => use.User != use.Used && folders.Contains(use.User) && folders.Contains(use.Used)));
-        Assert.True(cycle.Count == 0, string.Join('\n', cycle.Select(static use => $"{use.User} -> {use.Used}: {use.Types.User} uses {use.Types.Used}")));
+            // A folder whose namespace has another name would escape the check.
+            Assert.Empty(siblings.Except(uses.Select(static use => use.User)));
+            var cycle = FindCycle(uses.Where(static use => use.User != use.Used && use is { User: not "", Used: not "" }));
+            Assert.True(cycle.Count == 0, string.Join('\n', cycle.Select(static use => $"{use.Types.User} uses {use.Types.Used}")));
 
-        string FolderOf(string type) => type.StartsWith(root, StringComparison.Ordinal) && type[root.Length..].Split('.') is [var name, _, ..] ? name : "";
+            string FolderOf(string type) => siblings.FirstOrDefault(folder => type.StartsWith(folder + ".", StringComparison.Ordinal)) ?? "";
+        }
     }
 
     [Theory]
@@ -36,11 +38,13 @@ public sealed class FolderTests
         Assert.Equal(expected, string.Join(' ', cycle.Select(static use => use.User + use.Used)));
     }
 
+    /// <summary>The folders with code, at any depth, by their namespaces.</summary>
     private static HashSet<string> FoldersOf(string project)
     {
         var root = ProjectTests.PathOf(project)[..^$"{project}.csproj".Length];
-        return SourceTree.Files(".cs").Where(path => path.StartsWith(root, StringComparison.Ordinal) && path.IndexOf('/', root.Length) > 0)
-            .Select(path => path[root.Length..].Split('/')[0]).ToHashSet(StringComparer.Ordinal);
+        return SourceTree.Files(".cs").Where(path => path.StartsWith(root, StringComparison.Ordinal)).Select(path => path[root.Length..].Split('/'))
+            .SelectMany(parts => Enumerable.Range(1, parts.Length - 1).Select(depth => $"Bayou.{project}.{string.Join('.', parts[..depth])}"))
+            .ToHashSet(StringComparer.Ordinal);
     }
 
     /// <summary>The shortest cycle, which is the easiest to cut; empty if there is none.</summary>
