@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Bayou.Records;
 using Bayou.Records.Encryption;
 
 namespace Bayou.Grains.Interfaces;
@@ -165,7 +166,7 @@ public sealed record MirrorOptions
     /// Whether a channel is to be copied. Another Bayou also lists streams (<c>*ORDERS</c>) and channels of accounts (<c>A/name</c>), to which no streaming
     /// client can subscribe under these names.
     /// </summary>
-    public bool Includes(string channel) => !channel.AsSpan().ContainsAny('*', '/') && Channels.Any(pattern => ChannelPattern.Matches(pattern, channel));
+    public bool Includes(string channel) => !channel.AsSpan().ContainsAny('*', '/') && Channels.Any(pattern => Wildcards.Covers(pattern, channel));
 
     /// <summary>Only the type's name, since the options contain secrets.</summary>
     public override string ToString() => nameof(MirrorOptions);

@@ -1,3 +1,5 @@
+using Bayou.Records;
+
 namespace Bayou.Grains.Interfaces.Identity;
 
 /// <summary>
@@ -21,7 +23,7 @@ public readonly record struct ChannelKey(string Account, string Name)
 
     /// <summary>Whether a pattern matches a channel; both include their account.</summary>
     public static bool Matches(string pattern, string channel) =>
-        (Parse(pattern), Parse(channel)) is var (wanted, key) && wanted.Account == key.Account && ChannelPattern.Matches(wanted.Name, key.Name);
+        (Parse(pattern), Parse(channel)) is var (wanted, key) && wanted.Account == key.Account && Wildcards.Covers(wanted.Name, key.Name);
 
     /// <summary>Another name in the same account.</summary>
     public ChannelKey Beside(string name) => this with { Name = name };

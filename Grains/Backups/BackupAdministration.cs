@@ -7,6 +7,7 @@ using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
+using Bayou.Records;
 using Bayou.Records.Encryption;
 using Google.Protobuf;
 
@@ -24,7 +25,7 @@ public sealed class BackupAdministration(
         await host.Metadata.PassBarrierAsync();
         var (level, channels) = await host.Metadata.QueryAsync(machine => (machine.Level, machine.Channels
             .Select(static channel => new BackedUpChannel(channel.Key, channel.Value))
-            .Where(channel => ChannelPattern.Matches(pattern, channel.Name) || ChannelPattern.Matches(pattern, channel.StreamName))
+            .Where(channel => Wildcards.Covers(pattern, channel.Name) || Wildcards.Covers(pattern, channel.StreamName))
             .ToList()));
         var head = MakeHead(level);
         head.WildcardDurables.Add(await host.Metadata.QueryAsync(WildcardDurables.KeysIn));

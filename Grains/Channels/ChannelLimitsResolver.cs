@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
 
 namespace Bayou.Grains.Channels;
 
@@ -15,7 +16,7 @@ public static class ChannelLimitsResolver
         var limits = options.Limits;
         var name = ChannelKey.Parse(channel).Name;
         foreach (var (_, entry) in options.ChannelLimits
-            .Where(pair => ChannelPattern.Matches(pair.Key, name))
+            .Where(pair => Wildcards.Covers(pair.Key, name))
             .OrderBy(pair => pair.Key, PatternWidth.Order))
         {
             limits = new ChannelLimits

@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Records;
 
 namespace Bayou.Grains.Channels;
 
@@ -10,7 +11,7 @@ public static class ChannelPolicyResolver
     {
         var key = ChannelKey.Parse(channel);
         var policy = options.ChannelPolicies
-            .Where(pair => ChannelPattern.Matches(pair.Key, key.Name))
+            .Where(pair => Wildcards.Covers(pair.Key, key.Name))
             .OrderBy(static pair => pair.Key, PatternWidth.Order)
             .Select(static pair => pair.Value)
             .LastOrDefault(ChannelPolicy.Default);

@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
+using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Storage.Subjects;
 using Microsoft.Extensions.Logging;
@@ -184,9 +185,9 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         foreach (var settings in await ListAsync())
         {
             var filters = settings.Filters is [] ? [ChannelPattern.All] : settings.Filters;
-            if (Array.Exists(filters, filter => ChannelPattern.Overlap(filter, subject)) && await FindAsync(settings.Name) is { } delivery)
+            if (Array.Exists(filters, filter => Wildcards.Overlap(filter, subject)) && await FindAsync(settings.Name) is { } delivery)
             {
-                var isAllPurged = Array.TrueForAll(filters, filter => ChannelPattern.Matches(subject, filter));
+                var isAllPurged = Array.TrueForAll(filters, filter => Wildcards.Covers(subject, filter));
                 await delivery.PassPurgedAsync(isAllPurged ? purgedTo : channel.FirstSequence - 1);
             }
         }

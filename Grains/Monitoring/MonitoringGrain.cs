@@ -5,6 +5,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
+using Bayou.Records;
 using Orleans.Concurrency;
 
 namespace Bayou.Grains.Monitoring;
@@ -38,7 +39,7 @@ public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions,
 
     public async Task<StatsPage<ChannelStats>> FindChannelsAsync(string pattern, int offset, int limit)
     {
-        var channels = (await ListAsync()).Where(channel => ChannelPattern.Matches(pattern, channel.Name)).ToList();
+        var channels = (await ListAsync()).Where(channel => Wildcards.Covers(pattern, channel.Name)).ToList();
         var unanswered = new List<string>();
         var page = await ReadAsync(channels.Skip(offset).Take(limit), unanswered, withSubscriptions: true);
         return new StatsPage<ChannelStats>(channels.Count, page) { Unanswered = unanswered };

@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Records;
 
 namespace Bayou.Storage.Subjects;
 
@@ -49,40 +50,13 @@ public sealed class SubjectFilter
     {
         foreach (var pattern in _patterns)
         {
-            if (Matches(pattern, subject))
+            if (Wildcards.MatchesStored(pattern, subject))
             {
                 return true;
             }
         }
 
         return false;
-    }
-
-    private static bool Matches(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> subject)
-    {
-        while (true)
-        {
-            var patternDot = pattern.IndexOf(Separator);
-            if (patternDot < 0 && pattern is [(byte)'>'])
-            {
-                return true;
-            }
-
-            var subjectDot = subject.IndexOf(Separator);
-            var token = patternDot < 0 ? pattern : pattern[..patternDot];
-            if (token is not [(byte)'*'] && !token.SequenceEqual(subjectDot < 0 ? subject : subject[..subjectDot]))
-            {
-                return false;
-            }
-
-            if (patternDot < 0 || subjectDot < 0)
-            {
-                return patternDot == subjectDot;
-            }
-
-            pattern = pattern[(patternDot + 1)..];
-            subject = subject[(subjectDot + 1)..];
-        }
     }
 
     private static Range RangeOf(byte[] pattern)

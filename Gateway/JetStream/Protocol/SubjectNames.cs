@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.Protocol;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 
@@ -31,11 +31,11 @@ internal static class SubjectNames
 
     /// <summary>Whether any subject matches a pattern in both lists.</summary>
     public static bool Overlap(IReadOnlyList<string> some, IReadOnlyList<string> others) =>
-        some.Any(one => others.Any(other => ChannelPattern.Overlap(one, other)));
+        some.Any(one => others.Any(other => Wildcards.Overlap(one, other)));
 
     /// <summary>Whether another filter of a list matches all that the one at an index does.</summary>
-    public static bool IsCovered(IReadOnlyList<string> filters, int index) => filters
-        .Where((other, place) => place != index && ChannelPattern.Overlap(other, filters[index]) && ChannelPattern.Matches(other, filters[index])).Any();
+    public static bool IsCovered(IReadOnlyList<string> filters, int index) =>
+        filters.Where((other, place) => place != index && Wildcards.Covers(other, filters[index])).Any();
 
     /// <summary>Bytes of all keys and values.</summary>
     public static int CountBytes(IReadOnlyDictionary<string, string>? metadata) =>

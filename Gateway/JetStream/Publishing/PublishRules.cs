@@ -111,7 +111,7 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
         : config.AllowSchedules ? null
         : MessageSchedulesDisabled;
 
-    private bool IsOwn(string subject) => IsLiteral(subject) && config.Subjects.Any(pattern => ChannelPattern.Matches(pattern, subject));
+    private bool IsOwn(string subject) => IsLiteral(subject) && config.Subjects.Any(pattern => Wildcards.Covers(pattern, subject));
 
     /// <summary>Adds the headers that the stream's rules imply, and takes out those that were meant for the way to the stream.</summary>
     private ReadOnlySpan<byte> Complete(ReadOnlySpan<byte> block, in PublishHeaders headers)

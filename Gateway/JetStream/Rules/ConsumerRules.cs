@@ -4,6 +4,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using static Bayou.Gateway.JetStream.Protocol.ApiErrors;
 
 namespace Bayou.Gateway.JetStream.Rules;
@@ -203,7 +204,7 @@ internal static class ConsumerRules
     {
         _ when !SubjectNames.IsLiteral(config.DeliverSubject!) => ConsumerDeliverToWildcards,
         _ when !SubjectNames.IsSubject(config.DeliverSubject!) => ConsumerInvalidDeliverSubject,
-        _ when stream.Subjects.Any(subject => ChannelPattern.Matches(subject, config.DeliverSubject!)) => ConsumerDeliverCycle,
+        _ when stream.Subjects.Any(subject => Wildcards.Covers(subject, config.DeliverSubject!)) => ConsumerDeliverCycle,
         { MaxWaiting: not 0 } => ConsumerPushMaxWaiting,
         { MaxAckPending: > 0, AckPolicy: AckPolicy.None } => ConsumerMaxPendingAckPolicyRequired,
         _ when config.IdleHeartbeat > TimeSpan.Zero && config.IdleHeartbeat < ShortestHeartbeat => ConsumerSmallHeartbeat,

@@ -1,6 +1,6 @@
 using Bayou.Gateway.JetStream.Protocol;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Records;
 using static Bayou.Gateway.JetStream.Protocol.ApiErrors;
 
 namespace Bayou.Gateway.JetStream.Rules;
@@ -46,7 +46,7 @@ internal static class SourceRules
 
     private static ApiError? CheckMirrorTransforms(IReadOnlyList<TransformConfig> transforms, HashSet<TransformConfig> known) => transforms
         .Select((one, index) => StreamSubjectRules.CheckTransform(one, known.Contains(one), MirrorInvalidSubjectFilter, MirrorInvalidTransformDestination)
-            ?? (transforms.Skip(index + 1).Any(other => ChannelPattern.Overlap(one.Source, other.Source)) ? MirrorOverlappingSubjectFilters : null))
+            ?? (transforms.Skip(index + 1).Any(other => Wildcards.Overlap(one.Source, other.Source)) ? MirrorOverlappingSubjectFilters : null))
         .FirstOrDefault(static error => error is not null);
 
     private static ApiError? CheckSources(StreamConfig config, StreamLookup find, HashSet<TransformConfig> known)

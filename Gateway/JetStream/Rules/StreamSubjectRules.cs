@@ -1,6 +1,7 @@
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using static Bayou.Gateway.JetStream.Protocol.ApiErrors;
 
 namespace Bayou.Gateway.JetStream.Rules;
@@ -43,7 +44,7 @@ internal static class StreamSubjectRules
     };
 
     /// <summary>Whether a stream with this subject would store requests of the API, and answer them with its acknowledgements.</summary>
-    public static bool CapturesApi(string subject) => ChannelPattern.Overlap(subject, ApiSubject.Prefix + ChannelPattern.All);
+    public static bool CapturesApi(string subject) => Wildcards.Overlap(subject, ApiSubject.Prefix + ChannelPattern.All);
 
     private static ApiError? CheckRepublish(StreamConfig requested, StreamConfig config) => config.Republish switch
     {
@@ -75,7 +76,7 @@ internal static class StreamSubjectRules
     {
         var known = new HashSet<string>(stored is { NoAck: false } ? stored.Subjects : [], StringComparer.Ordinal);
         return config.Subjects.Select((subject, index) => FindWrong(subject, config, known.Contains(subject))
-                ?? (config.Subjects.Skip(index + 1).FirstOrDefault(later => ChannelPattern.Overlap(subject, later)) is { } other
+                ?? (config.Subjects.Skip(index + 1).FirstOrDefault(later => Wildcards.Overlap(subject, later)) is { } other
                     ? $"subject \"{subject}\" overlaps with \"{other}\""
                     : null))
             .FirstOrDefault(static reason => reason is not null);
@@ -89,13 +90,13 @@ internal static class StreamSubjectRules
             _ when !SubjectNames.IsSubject(subject) => "invalid subject",
             ChannelPattern.All when !config.NoAck => "capturing all subjects requires no-ack to be true",
             ChannelPattern.All when config.Replicas != 1 => "capturing all subjects requires replicas of 1",
-            _ when config.NoAck || ChannelPattern.Matches("$JS.EVENT.>", subject) || ChannelPattern.Matches("$SYS.ACCOUNT.>", subject) => null,
+            _ when config.NoAck || Wildcards.Covers("$JS.EVENT.>", subject) || Wildcards.Covers("$SYS.ACCOUNT.>", subject) => null,
             _ when Touches("$JS.>") || Touches("$JSC.>") || (!isStored && Touches("$NRG.>")) =>
                 "subjects that overlap with jetstream api require no-ack to be true",
             _ when Touches("$SYS.>") => "subjects that overlap with system api require no-ack to be true",
             _ => null,
         };
 
-        bool Touches(string pattern) => isStored ? ChannelPattern.Matches(pattern, subject) : ChannelPattern.Overlap(pattern, subject);
+        bool Touches(string pattern) => isStored ? Wildcards.Covers(pattern, subject) : Wildcards.Overlap(pattern, subject);
     }
 }

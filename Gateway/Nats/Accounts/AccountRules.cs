@@ -2,8 +2,8 @@ using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Accounts;
 
@@ -42,7 +42,7 @@ public static class AccountRules
 
     /// <summary>The export that lets an account import a subject; null where there is none.</summary>
     internal static ExportOptions? FindExport(AccountOptions exporter, string importer, ImportOptions import) => exporter.Exports.FirstOrDefault(export =>
-        export.IsService == import.IsService && ChannelPattern.Matches(export.Subject, import.Subject) && Allows(export, importer, import.Subject));
+        export.IsService == import.IsService && Wildcards.Covers(export.Subject, import.Subject) && Allows(export, importer, import.Subject));
 
     private static bool Allows(ExportOptions export, string importer, string subject) => export.AccountTokenPosition > 0
         ? subject.Split('.').ElementAtOrDefault(export.AccountTokenPosition - 1) == importer

@@ -1,5 +1,6 @@
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Accounts;
 
@@ -29,7 +30,7 @@ internal sealed class ImportGraph
         var ahead = new Stack<ImportOptions>([import]);
         while (ahead.TryPop(out var next))
         {
-            if (next.Account == importer && SubjectOverlap.Find(local, next.Subject) is not null)
+            if (next.Account == importer && Wildcards.Intersect(local, next.Subject) is not null)
             {
                 return true;
             }

@@ -1,6 +1,7 @@
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Records;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Accounts;
@@ -34,7 +35,7 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
     public void End() => importer.Router.Unsubscribe(Subscription!);
 
     /// <summary>Whether this import covers a subject in the importer's account.</summary>
-    public bool Takes(ReadOnlySpan<byte> subject) => SubjectRules.Matches(_renaming.Here, subject);
+    public bool Takes(ReadOnlySpan<byte> subject) => Wildcards.Matches(_renaming.Here, subject);
 
     /// <summary>
     /// Whether a message from another account keeps its reply subject. A JetStream message does: its reply subject identifies it, and is where clients send the

@@ -1,6 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Protocol;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Permissions;
 
@@ -18,7 +18,7 @@ internal sealed class SubjectPatterns(IEnumerable<string> patterns)
     {
         foreach (var pattern in _patterns)
         {
-            if (SubjectRules.Matches(pattern, subject))
+            if (Wildcards.Matches(pattern, subject))
             {
                 return true;
             }
@@ -44,17 +44,9 @@ internal sealed class SubjectPatterns(IEnumerable<string> patterns)
     /// <summary>Whether any pattern overlaps the subject, which may have wildcards.</summary>
     public bool Overlap(ReadOnlySpan<byte> subject)
     {
-        var other = Encoding.UTF8.GetString(subject);
-        return Array.Exists(_patterns, pattern => ChannelPattern.Overlap(Encoding.UTF8.GetString(pattern), other));
-    }
-
-    /// <summary>Whether any pattern has more tokens than the subject, and its leading tokens match the subject.</summary>
-    public bool ReachBelow(ReadOnlySpan<byte> subject)
-    {
-        var depth = subject.Count(SubjectRules.Separator);
         foreach (var pattern in _patterns)
         {
-            if (TryCut(pattern, depth, out var head) && SubjectRules.Matches(head, subject))
+            if (Wildcards.Overlap(pattern, subject))
             {
                 return true;
             }
@@ -63,9 +55,27 @@ internal sealed class SubjectPatterns(IEnumerable<string> patterns)
         return false;
     }
 
-    /// <summary>Matches token by token, as for a literal subject, except that a full wildcard is covered only by a full wildcard.</summary>
+    /// <summary>Whether any pattern has more tokens than the subject, and its leading tokens match the subject.</summary>
+    public bool ReachBelow(ReadOnlySpan<byte> subject)
+    {
+        var depth = subject.Count(SubjectRules.Separator);
+        foreach (var pattern in _patterns)
+        {
+            if (TryCut(pattern, depth, out var head) && Wildcards.Matches(head, subject))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// For a valid subject this is what <c>Wildcards.Covers</c> says. Permissions also meet queue groups and subjects that are not checked yet, in which an
+    /// empty token matches nothing and a full wildcard before the end is an ordinary token.
+    /// </summary>
     public static bool Covers(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> subject) =>
-        SubjectRules.Matches(pattern, subject) && (!HasOpenEnd(subject) || HasOpenEnd(pattern));
+        Wildcards.Matches(pattern, subject) && (!HasOpenEnd(subject) || HasOpenEnd(pattern));
 
     /// <summary>The tokens of a pattern before its separator number <paramref name="index"/>, from 0; false if it has none.</summary>
     private static bool TryCut(ReadOnlySpan<byte> pattern, int index, out ReadOnlySpan<byte> head)

@@ -1,6 +1,6 @@
 using System.Text;
-using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Permissions;
 
@@ -77,7 +77,7 @@ internal sealed class QueuePermissions(IEnumerable<(string Subject, string Queue
         bool? isNamed = null;
         foreach ((var pattern, var group) in _entries)
         {
-            if (!(whole ? SubjectPatterns.Covers(pattern, subject) : SubjectRules.Matches(pattern, subject)))
+            if (!(whole ? SubjectPatterns.Covers(pattern, subject) : Wildcards.Matches(pattern, subject)))
             {
                 continue;
             }

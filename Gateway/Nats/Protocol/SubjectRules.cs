@@ -83,39 +83,5 @@ public static class SubjectRules
 
     public static int CountTokens(ReadOnlySpan<byte> subject) => subject.Count(Separator) + 1;
 
-    /// <summary>Whether the pattern matches a literal subject.</summary>
-    public static bool Matches(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> subject)
-    {
-        while (true)
-        {
-            var patternDot = pattern.IndexOf(Separator);
-            var subjectDot = subject.IndexOf(Separator);
-            var expected = patternDot < 0 ? pattern : pattern[..patternDot];
-            var actual = subjectDot < 0 ? subject : subject[..subjectDot];
-            if (actual.IsEmpty)
-            {
-                return false;
-            }
-
-            if (IsFullWildcard(expected) && patternDot < 0)
-            {
-                return !HasEmptyToken(subject);
-            }
-
-            if (!IsPartialWildcard(expected) && !expected.SequenceEqual(actual))
-            {
-                return false;
-            }
-
-            if (patternDot < 0 || subjectDot < 0)
-            {
-                return patternDot < 0 && subjectDot < 0;
-            }
-
-            pattern = pattern[(patternDot + 1)..];
-            subject = subject[(subjectDot + 1)..];
-        }
-    }
-
     internal static MemoryExtensions.SpanSplitEnumerator<byte> Tokens(ReadOnlySpan<byte> subject) => subject.Split(Separator);
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Settings;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Routing;
 
@@ -16,7 +17,7 @@ internal sealed class StreamImport(SubjectRouter exporter, ImportOptions options
     /// <summary>The shadow of a subscription; null where none of its subjects is imported.</summary>
     public ClientSubscription? Shadow(ClientSubscription subscription)
     {
-        var common = SubjectOverlap.Find(Encoding.UTF8.GetString(subscription.Subject), Encoding.UTF8.GetString(_renaming.Here));
+        var common = Wildcards.Intersect(Encoding.UTF8.GetString(subscription.Subject), Encoding.UTF8.GetString(_renaming.Here));
         return common is not null && _renaming.TrySend(Encoding.UTF8.GetBytes(common), out var there)
             ? new ClientSubscription(subscription, this, there.ToArray())
             : null;

@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Routing;
 
@@ -22,7 +23,7 @@ internal sealed class SubjectMappings
     {
         foreach (var mapping in _mappings)
         {
-            if (SubjectRules.Matches(mapping.Source, subject))
+            if (Wildcards.Matches(mapping.Source, subject))
             {
                 return mapping.Subscription;
             }

@@ -1,5 +1,5 @@
 using Bayou.Gateway.SystemServices.Monitoring;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.Pages.Administration;
@@ -34,7 +34,7 @@ internal sealed class ListOrder<T>(Func<T, IEnumerable<string?>> texts, params (
 
     /// <summary>A part of the text in any case, or a pattern such as <c>orders.*</c>.</summary>
     private static bool Matches(string text, string search) => text.Contains(search, StringComparison.OrdinalIgnoreCase)
-        || (search.AsSpan().ContainsAny('*', '>') && ChannelPattern.Matches(search, text));
+        || (search.AsSpan().ContainsAny('*', '>') && Wildcards.Covers(search, text));
 }
 
 /// <summary>The rows of one page, and the number of all rows that pass the search.</summary>

@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Stan.Partitioning;
 
@@ -30,10 +30,10 @@ public sealed class Partition(IEnumerable<string> channels, Guid server)
 
     /// <summary>The first of another server's channels that overlaps this server's; null if there is none.</summary>
     public string? FindConflict(IEnumerable<string> others) =>
-        others.FirstOrDefault(other => Array.Exists(_channels, own => ChannelPattern.Overlap(own, other)));
+        others.FirstOrDefault(other => Array.Exists(_channels, own => Wildcards.Overlap(own, other)));
 
     /// <summary>Index of the first entry that matches a channel; -1 for none. Entries may overlap, and a message must be taken only once.</summary>
-    internal int PlaceOf(string channel) => Array.FindIndex(_channels, pattern => ChannelPattern.Matches(pattern, channel));
+    internal int PlaceOf(string channel) => Array.FindIndex(_channels, pattern => Wildcards.Covers(pattern, channel));
 
     internal bool Owns(ReadOnlySpan<byte> channel) => Owns(Encoding.UTF8.GetString(channel));
 }

@@ -10,6 +10,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Hosting.Configuration.Language;
+using Bayou.Records;
 
 namespace Bayou.Hosting.Configuration;
 
@@ -669,7 +670,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             {
                 Add(path, $"dead_letters of \"{name}\" must be the name of one channel, not \"{target}\"");
             }
-            else if (streaming.IsPartitioned && !streaming.ChannelLimits.Keys.Any(pattern => ChannelPattern.Matches(pattern, target)))
+            else if (streaming.IsPartitioned && !streaming.ChannelLimits.Keys.Any(pattern => Wildcards.Covers(pattern, target)))
             {
                 Add(path, $"dead_letters of \"{name}\" must be a channel of this server in store_limits.channels, not \"{target}\"");
             }

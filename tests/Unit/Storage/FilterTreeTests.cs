@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using Bayou.Storage.Subjects;
 using Xunit;
 
@@ -36,7 +36,7 @@ public sealed class FilterTreeTests
         var tree = new FilterTree<string>();
         Array.ForEach(Patterns, pattern => tree.Add(SubjectFilter.Of([pattern])!, pattern));
         Assert.All(Patterns.Concat(["c", "b.>", "*.c.>", "*.*.*", "b.c.d.e"]), asked => Assert.Equal(
-            Patterns.Where(pattern => ChannelPattern.Overlap(pattern, asked)).Order(StringComparer.Ordinal),
+            Patterns.Where(pattern => Wildcards.Overlap(pattern, asked)).Order(StringComparer.Ordinal),
             tree.FindOverlapping(SubjectFilter.Of([asked])!).Order(StringComparer.Ordinal)));
     }
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Gateway.Protocol;
+using Bayou.Records;
 using Bayou.Storage.Subjects;
 using CsCheck;
 using Xunit;
@@ -171,7 +171,7 @@ public sealed class SubjectIndexTests
 
     [Fact]
     public void Filter_MatchesAsTheGatewayDoes() => Gen.Select(Subjects, Gen.Int[0, Filters.Length - 1]).SampleMany(static (subject, filter) => Assert.Equal(
-        SubjectRules.Matches(Bytes(Filters[filter]), Bytes(subject)), new SubjectFilter(Bytes(Filters[filter])).Matches(Bytes(subject))));
+        Wildcards.Matches(Bytes(Filters[filter]), Bytes(subject)), new SubjectFilter(Bytes(Filters[filter])).Matches(Bytes(subject))));
 
     private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 

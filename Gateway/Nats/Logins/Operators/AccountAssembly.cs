@@ -1,6 +1,6 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Logins.Operators;
 
@@ -139,7 +139,7 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
             ? activation.Issuer == exporter.Name
             : claims.IssuerAccount == exporter.Name && exporter.TryFindSigner(activation.Issuer, out _);
         return isSigned && activation.Subject == importer && claims.ImportType == import.Claims.Type
-            && ChannelPattern.Matches(claims.Subject, import.Options.Subject);
+            && Wildcards.Covers(claims.Subject, import.Options.Subject);
     }
 
     /// <summary>

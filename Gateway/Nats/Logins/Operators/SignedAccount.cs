@@ -3,7 +3,7 @@ using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
-using Bayou.Grains.Interfaces;
+using Bayou.Records;
 using NATS.NKeys;
 
 namespace Bayou.Gateway.Logins.Operators;
@@ -102,7 +102,7 @@ internal sealed class SignedAccount
         var kind = import.IsService ? ShareKind.Service : ShareKind.Stream;
         var exports = Claims.Exports.Where(export => export.Type == kind);
         return exports.FirstOrDefault(export => export.Subject == import.Subject)
-            ?? exports.FirstOrDefault(export => ChannelPattern.Matches(export.Subject, import.Subject));
+            ?? exports.FirstOrDefault(export => Wildcards.Covers(export.Subject, import.Subject));
     }
 
     /// <summary>The account's options. The same object is returned while they are unchanged, so that callers need not compare their contents.</summary>

@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
+using Bayou.Records;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.SystemServices.Monitoring;
@@ -83,7 +84,7 @@ internal sealed class ConnzPage(ConnectionRegistry registry, ServerIdentity iden
     private static bool HasInterest(ConnectionView view, string filter)
     {
         var subject = Encoding.UTF8.GetBytes(filter);
-        return view.Subjects.Any(pattern => SubjectRules.Matches(Encoding.UTF8.GetBytes(pattern), subject));
+        return view.Subjects.Any(pattern => Wildcards.Matches(Encoding.UTF8.GetBytes(pattern), subject));
     }
 
     /// <summary>Sorts the connections: oldest first by id or start time, largest first by any counter.</summary>

@@ -4,6 +4,7 @@ using Bayou.Gateway.Clients;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Records;
 using Microsoft.AspNetCore.Http;
 
 namespace Bayou.Gateway.SystemServices.Monitoring;
@@ -46,7 +47,7 @@ internal sealed class SubszPage(AccountTable accounts, ConnectionRegistry regist
         .. registry.Open
             .Where(connection => string.IsNullOrEmpty(account) || connection.Account.Name == account)
             .SelectMany(static connection => connection.Subscriptions.Snapshot())
-            .Where(subscription => testSubject.Length == 0 || SubjectRules.Matches(subscription.Subject, testSubject))
+            .Where(subscription => testSubject.Length == 0 || Wildcards.Matches(subscription.Subject, testSubject))
             .Select(static subscription => SubscriptionReport.Of(subscription, subscription.Connection.AccountName)),
     ];
 }

@@ -1,6 +1,7 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
+using Bayou.Records;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Accounts;
@@ -42,7 +43,7 @@ public sealed class ImportGraphTests
         while (ahead.TryDequeue(out var from))
         {
             foreach (var (_, next) in all.Where(one => one.Importer == from.Account && one.Import.IsService == from.IsService
-                && SubjectOverlap.Find(one.Import.To, from.Subject) is not null))
+                && Wildcards.Intersect(one.Import.To, from.Subject) is not null))
             {
                 if (reached.Add(next))
                 {

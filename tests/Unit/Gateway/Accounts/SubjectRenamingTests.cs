@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Routing;
+using Bayou.Records;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Accounts;
@@ -48,7 +49,7 @@ public sealed class SubjectRenamingTests
     [InlineData("a.b", "a", null)]
     public void WhatTwoPatternsShare_IsAPattern(string one, string other, string? expected)
     {
-        Assert.Equal(expected, SubjectOverlap.Find(one, other));
-        Assert.Equal(expected, SubjectOverlap.Find(other, one));
+        Assert.Equal(expected, Wildcards.Intersect(one, other));
+        Assert.Equal(expected, Wildcards.Intersect(other, one));
     }
 }

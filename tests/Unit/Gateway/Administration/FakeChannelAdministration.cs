@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
 
 namespace Bayou.Unit.Gateway.Administration;
 
@@ -18,7 +19,7 @@ internal sealed class FakeChannelAdministration : IChannelAdministration
 
     public Task<StatsPage<ChannelStats>> ListAsync(string pattern, int offset, int limit)
     {
-        var found = Channels.Where(channel => ChannelPattern.Matches(pattern, channel.Name)).ToList();
+        var found = Channels.Where(channel => Wildcards.Covers(pattern, channel.Name)).ToList();
         return Task.FromResult(new StatsPage<ChannelStats>(found.Count, [.. found.Skip(offset).Take(limit)]) { Unanswered = ["b"] });
     }
 

@@ -86,7 +86,8 @@ internal sealed class OpenApiSchemas
             (schema["minItems"], schema["maxItems"]) = (length.MinimumLength, length.MaximumLength);
         }
 
-        var comments = property.DeclaringType!.GetInterfaces().Prepend(property.DeclaringType).Select(owner => CommentOf($"P:{owner.FullName}.{property.Name}"));
+        var comments = property.DeclaringType!.GetInterfaces().Prepend(property.DeclaringType)
+            .Select(owner => CommentOf($"P:{owner.FullName}.{property.Name}"));
         return WithText(schema, comments.FirstOrDefault(static comment => comment is not null));
     }
 

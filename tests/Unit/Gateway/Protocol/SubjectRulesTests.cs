@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Protocol;
+using Bayou.Records;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Protocol;
@@ -65,7 +66,7 @@ public sealed class SubjectRulesTests
     [InlineData("a.*", "a.", false)]
     [InlineData(">", "*", true)]
     public void Pattern_MatchesOrNot(string pattern, string subject, bool expected) =>
-        Assert.Equal(expected, SubjectRules.Matches(Bytes(pattern), Bytes(subject)));
+        Assert.Equal(expected, Wildcards.Matches(Bytes(pattern), Bytes(subject)));
 
     [Theory]
     [InlineData("_R_.x", true)]

@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Records;
 using Bayou.Unit.Gateway.Connections;
 using CsCheck;
 using Xunit;
@@ -153,7 +154,7 @@ public sealed class SubjectTreeTests
         {
             var bytes = Encoding.ASCII.GetBytes(subject);
             var result = tree.Match(bytes);
-            ClientSubscription[] expected = [.. live.Where(one => SubjectRules.Matches(one.Subject, bytes))];
+            ClientSubscription[] expected = [.. live.Where(one => Wildcards.Matches(one.Subject, bytes))];
             Assert.Equal(Names(expected.Where(static one => one.QueueGroup is null)), Names(result.Plain));
             string[] expectedGroups = [.. expected.Where(static one => one.QueueGroup is not null)
                 .GroupBy(static one => Encoding.ASCII.GetString(one.QueueGroup!)).Select(static group => Names(group)).Order(StringComparer.Ordinal)];

@@ -1,5 +1,5 @@
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Metadata;
+using Bayou.Records;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Metadata;
@@ -18,7 +18,7 @@ public sealed class StreamSubjectsTests
             for (var step = 0; step < 40; step++)
             {
                 var subject = NewSubject(random);
-                var others = taken.Where(other => ChannelPattern.Overlap(other.Key, subject)).ToList();
+                var others = taken.Where(other => Wildcards.Overlap(other.Key, subject)).ToList();
                 var found = subjects.FindOther([subject], owner: "nobody");
                 Assert.Equal(others.Count > 0, found is not null);
                 if (found is null)

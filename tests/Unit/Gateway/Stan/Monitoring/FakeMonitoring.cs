@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Records;
 
 namespace Bayou.Unit.Gateway.Stan.Monitoring;
 
@@ -31,7 +32,7 @@ internal sealed class FakeMonitoring : IMonitoringGrain
     public Task<StatsPage<ChannelStats>> GetChannelsAsync(int offset, int limit) => Answer(Page(Channels, offset, limit));
 
     public Task<StatsPage<ChannelStats>> FindChannelsAsync(string pattern, int offset, int limit) =>
-        Answer(Page([.. Channels.Where(channel => ChannelPattern.Matches(pattern, channel.Name))], offset, limit));
+        Answer(Page([.. Channels.Where(channel => Wildcards.Covers(pattern, channel.Name))], offset, limit));
 
     public Task<ChannelStats?> GetChannelAsync(ChannelName channel, bool withSubscriptions) => Answer(Channels
         .Where(one => one.Name == channel.Value)

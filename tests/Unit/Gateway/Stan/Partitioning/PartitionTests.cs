@@ -1,5 +1,4 @@
 using Bayou.Gateway.Stan.Partitioning;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Records;
 using Xunit;
@@ -44,7 +43,7 @@ public sealed class PartitionTests
         var inbox = new AckInbox(new SubscriptionId(new GroupId(7), 3), 0xabc);
         var told = _partition.Acks.ToClient(inbox.ToString());
         Assert.Equal("_INBOX.0123456789abcdef0123456789abcdef.bayou-7-3-0000000000000abc", told);
-        Assert.True(ChannelPattern.Matches(_partition.Acks.Subject, told));
+        Assert.True(Wildcards.Covers(_partition.Acks.Subject, told));
         Assert.Equal(inbox.ToString(), _partition.Acks.FromClient(told));
         Assert.Equal("_INBOX.mine", _partition.Acks.FromClient("_INBOX.mine"));
         Assert.True(AckInbox.TryParseToken(System.Text.Encoding.UTF8.GetBytes(told).AsSpan(_partition.Acks.Length), out var parsed));
