@@ -1,5 +1,4 @@
 using System.Net;
-using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Permissions;
 using Bayou.Gateway.Protocol;
