@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Net;
 using Bayou.Hosting.Configuration.Language;
+using Bayou.Hosting.Configuration.Schema;
 
 namespace Bayou.Hosting.Configuration;
 
@@ -32,7 +33,7 @@ internal sealed record ConfigurationEnvironment
         ResolveHost = ResolveByDns,
     };
 
-    internal ConfigReadContext ReadContext => new(name => Variables.GetValueOrDefault(name), ReadFile);
+    internal ConfigReadContext ReadContext => new(name => Variables.GetValueOrDefault(name), ReadFile, SecretKeys.Contain);
 
     private static IPAddress? ResolveByDns(string host)
     {

@@ -79,7 +79,7 @@ internal static class HostLayers
         var children = section.GetChildren().ToList();
         if (children.Count == 0)
         {
-            return ConfigText.For(section.Key, section.Value ?? "");
+            return SecretKeys.TextFor(section.Key, section.Value ?? "");
         }
 
         return children.TrueForAll(static child => child.Key.All(char.IsAsciiDigit))

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Bayou.Hosting.Configuration.Language;
+using Bayou.Hosting.Configuration.Schema;
 using CsCheck;
 using Xunit;
 
@@ -278,7 +279,8 @@ public sealed class ConfigLanguageTests
         };
         return ConfigParser.ParseFile("main.conf", new ConfigReadContext(
             name => variables.GetValueOrDefault(name),
-            path => files.GetValueOrDefault(path) ?? throw new FileNotFoundException(null, path)));
+            path => files.GetValueOrDefault(path) ?? throw new FileNotFoundException(null, path),
+            SecretKeys.Contain));
     }
 
     private static string Show(ConfigValue value) => value switch

@@ -116,7 +116,7 @@ public sealed partial class PageExampleTests
     {
         var report = new ConfigReport();
         var environment = new ConfigurationEnvironment { ReadFile = static _ => "", ResolveHost = static _ => IPAddress.Loopback };
-        var map = ConfigParser.ParseText(text, "page", new ConfigReadContext(static _ => "1", static _ => ""));
+        var map = ConfigParser.ParseText(text, "page", new ConfigReadContext(static _ => "1", static _ => "", SecretKeys.Contain));
         new SchemaReader(report, environment).Read(schema, map, new ServerOptions());
         Assert.Empty(report.Errors.Concat(report.Warnings));
         Assert.Empty(report.WithoutEffect);

@@ -1,4 +1,5 @@
 using Bayou.Hosting.Configuration.Language;
+using Bayou.Hosting.Configuration.Schema;
 
 namespace Bayou.Hosting.Configuration.CommandLine;
 
@@ -58,7 +59,7 @@ internal sealed class CommandLineArguments
         var location = new SourceLocation($"flag {use.Spelling}");
         if (path.Length == 1)
         {
-            map.Set(new ConfigEntry(path[0], location, ConfigText.For(path[0], use.Value)));
+            map.Set(new ConfigEntry(path[0], location, SecretKeys.TextFor(path[0], use.Value)));
             return;
         }
 

@@ -1,4 +1,4 @@
-using Bayou.Hosting.Configuration.Language;
+using Bayou.Hosting.Configuration.Schema;
 
 namespace Bayou.Hosting.Configuration.CommandLine;
 

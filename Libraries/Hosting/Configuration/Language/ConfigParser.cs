@@ -195,7 +195,7 @@ internal sealed class ConfigParser
         }
 
         var mayBeSecret = location.Line == _bareSecretLine;
-        map.Set(new ConfigEntry(key, location, ParseValue(SecretKeys.Contain(key))) { MayBeSecret = mayBeSecret });
+        map.Set(new ConfigEntry(key, location, ParseValue(_context.IsSecret(key))) { MayBeSecret = mayBeSecret });
     }
 
     private ConfigValue ParseValue(bool isSecret)
@@ -311,4 +311,5 @@ internal sealed class ConfigParser
 /// <summary>Access to the environment variables and files that reading a configuration needs.</summary>
 /// <param name="ReadVariable">The value of an environment variable; null where it is not set.</param>
 /// <param name="ReadFile">The text of a file; throws <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.</param>
-internal sealed record ConfigReadContext(Func<string, string?> ReadVariable, Func<string, string> ReadFile);
+/// <param name="IsSecret">Whether the value of a key must not appear in a message. The schema knows that, the language does not.</param>
+internal sealed record ConfigReadContext(Func<string, string?> ReadVariable, Func<string, string> ReadFile, Func<string, bool> IsSecret);

@@ -66,9 +66,6 @@ internal sealed record ConfigArray(IReadOnlyList<ConfigValue> Items) : ConfigVal
 /// <param name="Meaning">The text parsed as a value of the language, if known already; null to parse it when needed.</param>
 internal sealed record ConfigText(string Text, ConfigValue? Meaning = null) : ConfigValue
 {
-    /// <summary>Wraps the text given for a key. Trims it, since a file of variables may leave a trailing line end; a secret is not trimmed.</summary>
-    public static ConfigText For(string key, string text) => new(SecretKeys.Contain(key) ? text : text.Trim());
-
     public override string Kind => "a string";
 
     public override string Shown => $"\"{Text}\"";

@@ -6,7 +6,7 @@ namespace Bayou.Hosting.Configuration.Schema;
 /// <summary>Turns a value of the language, or a text without a type, into what an option takes.</summary>
 internal static class OptionValue
 {
-    private static readonly ConfigReadContext NoContext = new(_ => null, path => throw new FileNotFoundException(null, path));
+    private static readonly ConfigReadContext NoContext = new(_ => null, path => throw new FileNotFoundException(null, path), SecretKeys.Contain);
 
     /// <summary>Converts; where that fails, <paramref name="expected"/> names what the value should have been.</summary>
     public static bool TryConvert(ConfigValue value, OptionType type, out object result, out string expected)

@@ -1,6 +1,6 @@
-using Bayou.Hosting.Configuration.Schema;
+using Bayou.Hosting.Configuration.Language;
 
-namespace Bayou.Hosting.Configuration.Language;
+namespace Bayou.Hosting.Configuration.Schema;
 
 /// <summary>
 /// Keys that the schema marks as secret. No message repeats such a value or a part of it, and a variable that supplies one must not be empty, which would leave
@@ -14,4 +14,7 @@ internal static class SecretKeys
         .ToHashSet(StringComparer.OrdinalIgnoreCase));
 
     public static bool Contain(string key) => Names.Value.Contains(key);
+
+    /// <summary>Wraps the text given for a key. Trims it, since a file of variables may leave a trailing line end; a secret is not trimmed.</summary>
+    public static ConfigText TextFor(string key, string text) => new(Contain(key) ? text : text.Trim());
 }
