@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 

@@ -150,7 +150,7 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
 
         trace?.OnArrived(Connection, message.Subject, error: null);
         var span = MessageTracing.Start(message.Subject, message.Headers);
-        var outcome = trace is null ? Connection.Dispatcher.Dispatch(message) : Connection.Dispatcher.DispatchTraced(message, trace);
+        var outcome = trace is null ? Connection.Dispatcher.Dispatch(message) : Connection.Dispatcher.DispatchTraced(message, trace, default(LocalSource));
         MessageTracing.End(span, outcome.ReceiverCount);
         if (trace is not null)
         {

@@ -1,3 +1,4 @@
+using Bayou.Gateway.Routing;
 using static Bayou.Gateway.Protocol.ControlLine;
 
 namespace Bayou.Gateway.Protocol;

@@ -32,16 +32,6 @@ public sealed class InternalSubscription : Subscription
 
     /// <summary>The subscription's sid on the uplink, if this server is a client of another. Guarded by the lock of <see cref="Uplink"/>.</summary>
     internal int Sid { get; set; }
-
-    /// <summary>Whether the subscription takes messages that come from this peer.</summary>
-    internal bool Accepts(Peer peer) => Scope switch
-    {
-        InterestScope.Cluster => true,
-        InterestScope.Expected => peer.IsForeign,
-        InterestScope.OwnClients => false,
-        InterestScope.WithStandbys => !peer.IsForeign,
-        _ => peer.IsServed,
-    };
 }
 
 /// <summary>Forwards messages to another subject, or to another account, on behalf of their publisher.</summary>

@@ -86,7 +86,8 @@ internal sealed partial class MessageDispatcher
         return Next(ref _mapped, _router, isOfClient: false)?.Continue(message.As(subject), Trace) ?? default;
     }
 
-    private PublishOutcome Continue(in PublishedMessage message, MessageTrace? trace) => trace is null ? Dispatch(message) : DispatchTraced(message, trace);
+    private PublishOutcome Continue(in PublishedMessage message, MessageTrace? trace) =>
+        trace is null ? Dispatch(message) : DispatchTraced(message, trace, default(LocalSource));
 
     /// <summary>Gets a nested dispatcher, whose flushes this dispatcher performs; null at the maximum depth.</summary>
     private MessageDispatcher? Next(ref MessageDispatcher? next, SubjectRouter account, bool isOfClient)

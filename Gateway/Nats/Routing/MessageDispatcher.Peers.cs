@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
@@ -6,111 +7,96 @@ internal sealed partial class MessageDispatcher
 {
     private readonly PeerTargets _targets = new();
 
-    /// <summary>
-    /// Queues a message that came from a peer for the receivers on this server. A message makes only one hop: the publisher's server has sent it to
-    /// every other server that needs it.
-    /// </summary>
-    /// <param name="message">The message.</param>
-    /// <param name="queueGroups">Names of the queue groups of which a member is to be chosen here, separated by blanks.</param>
-    /// <param name="peer">The peer from which the message came.</param>
-    public void DispatchRouted(in PublishedMessage message, ReadOnlySpan<byte> queueGroups, Peer peer)
-    {
-        var match = _cache.Get(_tree, message.Subject);
-        if (match.FanOut == 0)
-        {
-            return;
-        }
+    /// <summary>Draws one of a queue group's members on all servers, with equal chances. True if it is on this server.</summary>
+    private bool DrawsLocalMember(QueueGroupMatch group) =>
+        NextRandom() % Math.Max(1, (uint)(group.Members.Length + group.RemoteWeight)) < group.Members.Length;
 
-        Span<byte> digits = stackalloc byte[MaxSizeDigits];
-        var plainSizeDigits = PlainSizeDigits(message, digits);
-        var tally = new Tally();
-        foreach (var subscription in match.Plain)
-        {
-            Deliver(subscription, message, plainSizeDigits, ref tally);
-        }
-
-        if (!queueGroups.IsEmpty)
-        {
-            foreach (var group in match.QueueGroups)
-            {
-                if (HasWord(queueGroups, group.Name))
-                {
-                    DeliverToOne(group.Members, message, plainSizeDigits, ref tally);
-                }
-            }
-        }
-
-        foreach (var subscription in match.Internals)
-        {
-            if (subscription.Accepts(peer))
-            {
-                Deliver(subscription, message, ref tally);
-            }
-        }
-    }
-
-    /// <summary>Picks a queue group member from the whole cluster, with equal chances. If no local member takes the message, another server gets it.</summary>
-    private void DeliverToOneAnywhere(QueueGroupMatch group, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
-    {
-        var choice = NextRandom() % Math.Max(1, (uint)(group.Members.Length + group.RemoteWeight));
-        if (choice < group.Members.Length && DeliverToOne(group.Members, message, plainSizeDigits, ref tally))
-        {
-            return;
-        }
-
-        ChooseRemote(group);
-    }
-
-    private void ChooseRemote(QueueGroupMatch group)
+    /// <summary>Leaves a queue group to another server, chosen by its number of members.</summary>
+    private void ChooseRemote<TSource>(QueueGroupMatch group, TSource source)
+        where TSource : struct, IMessageSource, allows ref struct
     {
         var weight = NextRandom() % Math.Max(1, (uint)group.RemoteWeight);
-        var chosen = group.Remotes[^1];
+        Peer? chosen = null;
         foreach (var remote in group.Remotes)
         {
+            if (!source.Reaches(remote.Peer))
+            {
+                continue;
+            }
+
+            // The last one stays chosen if weights have dropped since they were summed.
+            chosen = remote.Peer;
             if (weight < remote.Weight)
             {
-                chosen = remote;
                 break;
             }
 
             weight -= (uint)remote.Weight;
         }
 
-        // Defaults to the last remote if weights have dropped since they were summed.
-        _targets.Add(chosen.Peer.Target, group.Name);
+        if (chosen is not null)
+        {
+            _targets.Add(chosen.Target, group.Name);
+        }
     }
 
     /// <summary>Sends one copy to each server that wants the message for its plain subscriptions or was chosen for queue groups.</summary>
-    private void Relay(Peer[] peers, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+    private void Relay<TSource, TTracing>(Peer[] peers, TSource source, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+        where TSource : struct, IMessageSource, allows ref struct
+        where TTracing : struct, ITracing
     {
-        if (_targets.Count == 0)
+        var isDirect = !TTracing.IsOn && _targets.Count == 0;
+        foreach (var peer in peers)
         {
-            foreach (var peer in peers)
+            if (!source.Reaches(peer))
+            {
+                continue;
+            }
+
+            if (isDirect)
             {
                 Relay(peer.Target, message, default, plainSizeDigits, ref tally);
             }
-
-            return;
-        }
-
-        foreach (var peer in peers)
-        {
-            _targets.Add(peer.Target);
+            else
+            {
+                _targets.Add(peer.Target);
+            }
         }
 
         for (var i = 0; i < _targets.Count; i++)
         {
-            Relay(_targets.Peer(i), message, _targets.QueueGroups(i), plainSizeDigits, ref tally);
+            if (TTracing.IsOn)
+            {
+                RelayTraced(_targets.Peer(i), message, _targets.QueueGroups(i), ref tally);
+            }
+            else
+            {
+                Relay(_targets.Peer(i), message, _targets.QueueGroups(i), plainSizeDigits, ref tally);
+            }
         }
 
         _targets.Clear();
     }
 
-    private void Relay(
-        Peer peer, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+    /// <summary>Queues a message for a peer, in the format of its kind.</summary>
+    private void Relay(Peer peer, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
     {
         var withHeaders = !message.Headers.IsEmpty && peer.TakesHeaders;
-        var result = peer.Outbound.Relay(_account, message, queueGroups, plainSizeDigits, withHeaders);
+        AppendResult result;
+        switch (peer.Kind)
+        {
+            case ConnectionKind.Route:
+                var forRoute = new RouteEncoder(_account, queueGroups, plainSizeDigits, withHeaders);
+                result = peer.Outbound.Append(message, ref forRoute);
+                break;
+            case ConnectionKind.Uplink:
+                var forUplink = default(UplinkEncoder);
+                result = peer.Outbound.Append(message, ref forUplink);
+                break;
+            default:
+                throw new UnreachableException();
+        }
+
         if (result == AppendResult.Refused)
         {
             return;
@@ -119,18 +105,5 @@ internal sealed partial class MessageDispatcher
         peer.Trace?.OnRelayed(_account, message, queueGroups, plainSizeDigits, withHeaders);
         Settle(peer, result);
         tally.Add(peer);
-    }
-
-    private static bool HasWord(ReadOnlySpan<byte> words, ReadOnlySpan<byte> word)
-    {
-        foreach (var range in words.SplitAny((byte)' ', (byte)'\t'))
-        {
-            if (words[range].SequenceEqual(word))
-            {
-                return true;
-            }
-        }
-
-        return false;
     }
 }

@@ -5,55 +5,25 @@ using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.Routing;
 
-/// <summary>The way of a traced message. It stands beside the usual way, so that other messages pay nothing for it.</summary>
+/// <summary>The steps that a traced message takes in place of the usual ones. Other messages pay nothing for them.</summary>
 internal sealed partial class MessageDispatcher
 {
     /// <summary>The trace of the message that is being dispatched; null for none.</summary>
     public MessageTrace? Trace { get; private set; }
 
-    /// <summary>
-    /// As <see cref="Dispatch"/>, or as <see cref="DispatchRouted"/> for a message that came from a <paramref name="peer"/>, and notes each step in the trace.
-    /// </summary>
-    public PublishOutcome DispatchTraced(
-        in PublishedMessage message, MessageTrace trace, Peer? peer = null, ReadOnlySpan<byte> queueGroups = default)
+    /// <summary>Dispatches a message, and notes each step in its trace.</summary>
+    public PublishOutcome DispatchTraced<TSource>(in PublishedMessage message, MessageTrace trace, TSource source)
+        where TSource : struct, IMessageSource, allows ref struct
     {
-        var (match, tally) = (_cache.Get(_tree, message.Subject), new Tally());
         Trace = trace;
         try
         {
-            foreach (var subscription in match.Plain)
-            {
-                DeliverTraced(subscription, message, ref tally);
-            }
-
-            foreach (var group in match.QueueGroups)
-            {
-                if ((peer is null || HasWord(queueGroups, group.Name)) && !DeliverTraced(group, isLocal: peer is not null, message, ref tally)
-                    && peer is null && group.Remotes.Length > 0)
-                {
-                    ChooseRemote(group);
-                }
-            }
-
-            foreach (var subscription in match.Internals)
-            {
-                if (peer is null || subscription.Accepts(peer))
-                {
-                    DeliverTraced(subscription, message, ref tally);
-                }
-            }
-
-            if (peer is null)
-            {
-                RelayTraced(match.Peers, message, ref tally);
-            }
+            return Dispatch<TSource, Traced>(message, source);
         }
         finally
         {
             Trace = null;
         }
-
-        return new PublishOutcome(tally.ReceiverCount, tally.MostPending);
     }
 
     /// <summary>Publishes a trace's event in the account that the dispatcher is in.</summary>
@@ -64,7 +34,7 @@ internal sealed partial class MessageDispatcher
 
     private static byte[] DigitsOf(int size) => Encoding.ASCII.GetBytes(size.ToString(CultureInfo.InvariantCulture));
 
-    private bool DeliverTraced(ClientSubscription subscription, in PublishedMessage message, ref Tally tally)
+    private bool DeliverTraced(ClientSubscription subscription, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
     {
         var (trace, own) = (Trace!, subscription.Original ?? subscription);
         var shown = message;
@@ -81,7 +51,7 @@ internal sealed partial class MessageDispatcher
         var receiver = own.Connection;
         var error = ReferenceEquals(receiver, message.Publisher) && !receiver.Options.Echo ? "Not delivered because of no echo"
             : receiver.Permissions?.AllowDelivery(shown) is false ? "Not delivered because subscription denies this subject"
-            : (trace.IsProbe ? own.IsActive : DeliverShown(own, shown, DigitsOf(message.Payload.Length), ref tally)) ? null
+            : (trace.IsProbe ? own.IsActive : DeliverShown(own, shown, plainSizeDigits, ref tally)) ? null
             : "Not delivered because subscription is closed";
         tally.ReceiverCount += trace.IsProbe && error is null ? 1 : 0;
 
@@ -99,23 +69,8 @@ internal sealed partial class MessageDispatcher
         return error is null;
     }
 
-    /// <summary>Delivers to a member here; false if none takes the message, or the lot falls on another server.</summary>
-    private bool DeliverTraced(QueueGroupMatch group, bool isLocal, in PublishedMessage message, ref Tally tally)
-    {
-        var members = group.Members;
-        var first = Choose(Math.Max(1, members.Length + (isLocal ? 0 : group.RemoteWeight)));
-        for (var i = 0; first < members.Length && i < members.Length; i++)
-        {
-            if (DeliverTraced(members[(first + i) % members.Length], message, ref tally))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
-    private void DeliverTraced(InternalSubscription subscription, in PublishedMessage message, ref Tally tally)
+    /// <summary>Notes what a stream would do with the message. False if the subscription must not get it, because it is a probe.</summary>
+    private bool TraceInternal(InternalSubscription subscription, in PublishedMessage message, ref Tally tally)
     {
         if (subscription.Subscriber?.Trace(message) is { } store)
         {
@@ -124,38 +79,46 @@ internal sealed partial class MessageDispatcher
 
         if (!Trace!.IsProbe || subscription.Forwarder is { TakesProbes: true })
         {
-            Deliver(subscription, message, ref tally);
+            return true;
         }
-        else if (subscription.Subscriber is not null)
-        {
-            tally.ReceiverCount++;
-        }
+
+        tally.ReceiverCount += subscription.Subscriber is null ? 0 : 1;
+        return false;
     }
 
     /// <summary>
-    /// Numbers the copies for other servers, which then send events of their own. They cannot in another account, where they would publish the event. A probe
-    /// goes only to servers that know not to deliver it.
+    /// Numbers the copy for another server, which then sends an event of its own. It cannot in another account, where it would publish the event. A probe
+    /// goes only to a server that knows not to deliver it.
     /// </summary>
-    private void RelayTraced(Peer[] peers, in PublishedMessage message, ref Tally tally)
+    private void RelayTraced(Peer peer, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ref Tally tally)
     {
-        Array.ForEach(peers, peer => _targets.Add(peer.Target));
         var trace = Trace!;
-        for (var i = 0; i < _targets.Count; i++)
+        var hop = peer.TakesTraces && trace.Router == _router ? (++trace.Hops).ToString(CultureInfo.InvariantCulture) : null;
+        if (hop is null && trace.IsProbe)
         {
-            var peer = _targets.Peer(i);
-            var hop = peer.TakesTraces && trace.Router == _router ? (++trace.Hops).ToString(CultureInfo.InvariantCulture) : null;
-            if (hop is null && trace.IsProbe)
-            {
-                trace.OnRelayed(peer, hop, "Not delivered because remote does not support message tracing");
-                continue;
-            }
-
-            var headers = hop is null ? message.Headers : HeaderBlock.Rewrite(message.Headers, $"Nats-Trace-Hop: {hop}\r\n", "Nats-Trace-Hop:");
-            var copy = (message with { Headers = headers }).WithSizes(DigitsOf(headers.Length), DigitsOf(headers.Length + message.Payload.Length));
-            Relay(peer, copy, _targets.QueueGroups(i), DigitsOf(message.Payload.Length), ref tally);
-            trace.OnRelayed(peer, hop, error: null);
+            trace.OnRelayed(peer, hop, "Not delivered because remote does not support message tracing");
+            return;
         }
 
-        _targets.Clear();
+        var headers = hop is null ? message.Headers : HeaderBlock.Rewrite(message.Headers, $"Nats-Trace-Hop: {hop}\r\n", "Nats-Trace-Hop:");
+        var copy = (message with { Headers = headers }).WithSizes(DigitsOf(headers.Length), DigitsOf(headers.Length + message.Payload.Length));
+        Relay(peer, copy, queueGroups, DigitsOf(message.Payload.Length), ref tally);
+        trace.OnRelayed(peer, hop, error: null);
+    }
+
+    /// <summary>Tells the compiler whether a copy of the dispatch loop is for traced messages.</summary>
+    private interface ITracing
+    {
+        static abstract bool IsOn { get; }
+    }
+
+    private readonly struct Traced : ITracing
+    {
+        public static bool IsOn => true;
+    }
+
+    private readonly struct Untraced : ITracing
+    {
+        public static bool IsOn => false;
     }
 }

@@ -17,13 +17,12 @@ internal sealed partial class MessageDispatcher
 
         if (uplink.Accepts(message))
         {
-            var result = uplink.Outbound.Publish(message);
-            if (result == AppendResult.Refused)
+            var tally = new Tally();
+            Relay(uplink, message, queueGroups: default, message.TotalSizeDigits, ref tally);
+            if (tally.ReceiverCount == 0)
             {
                 return default;
             }
-
-            Settle(uplink, result);
         }
 
         return new PublishOutcome(ReceiverCount: 1, uplink);

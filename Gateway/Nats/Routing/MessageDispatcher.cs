@@ -23,47 +23,13 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
     /// <summary>The match of a subject.</summary>
     public MatchResult Match(ReadOnlySpan<byte> subject) => _cache.Get(_tree, subject);
 
-    /// <summary>Queues a message for every receiver. They get it when <see cref="Flush"/> is called, at the latest.</summary>
-    public PublishOutcome Dispatch(in PublishedMessage message)
-    {
-        var match = _cache.Get(_tree, message.Subject);
-        if (match.FanOut == 0)
-        {
-            return default;
-        }
+    /// <summary>Queues a message of a client, or of this server, for every receiver. They get it when <see cref="Flush"/> is called, at the latest.</summary>
+    public PublishOutcome Dispatch(in PublishedMessage message) => Dispatch<LocalSource, Untraced>(message, default);
 
-        Span<byte> digits = stackalloc byte[MaxSizeDigits];
-        var plainSizeDigits = PlainSizeDigits(message, digits);
-        var tally = new Tally();
-        foreach (var subscription in match.Plain)
-        {
-            Deliver(subscription, message, plainSizeDigits, ref tally);
-        }
-
-        foreach (var group in match.QueueGroups)
-        {
-            if (group.Remotes.Length == 0)
-            {
-                DeliverToOne(group.Members, message, plainSizeDigits, ref tally);
-            }
-            else
-            {
-                DeliverToOneAnywhere(group, message, plainSizeDigits, ref tally);
-            }
-        }
-
-        foreach (var subscription in match.Internals)
-        {
-            Deliver(subscription, message, ref tally);
-        }
-
-        if (match.IsRelayed)
-        {
-            Relay(match.Peers, message, plainSizeDigits, ref tally);
-        }
-
-        return new PublishOutcome(tally.ReceiverCount, tally.MostPending);
-    }
+    /// <summary>Queues a message that came from another server.</summary>
+    /// <param name="message">The message.</param>
+    /// <param name="source">The server, and the queue groups of which a member is to be chosen here.</param>
+    public void Dispatch(in PublishedMessage message, PeerSource source) => Dispatch<PeerSource, Untraced>(message, source);
 
     /// <summary>Appends a control line to a connection, to be flushed with the rest.</summary>
     public void Append(Connection connection, ReadOnlySpan<byte> line)
@@ -100,6 +66,63 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
         _internalsTouched.Clear();
     }
 
+    /// <summary>The way of every message. The compiler makes a copy for each source, with and without tracing, and drops the branches that it lacks.</summary>
+    private PublishOutcome Dispatch<TSource, TTracing>(in PublishedMessage message, TSource source)
+        where TSource : struct, IMessageSource, allows ref struct
+        where TTracing : struct, ITracing
+    {
+        var match = _cache.Get(_tree, message.Subject);
+        if (match.FanOut == 0)
+        {
+            return default;
+        }
+
+        Span<byte> digits = stackalloc byte[MaxSizeDigits];
+        var plainSizeDigits = PlainSizeDigits(message, digits);
+        var tally = new Tally();
+        foreach (var subscription in match.Plain)
+        {
+            Deliver<TTracing>(subscription, message, plainSizeDigits, ref tally);
+        }
+
+        foreach (var group in match.QueueGroups)
+        {
+            if (!source.Reaches(group))
+            {
+                continue;
+            }
+
+            if (group.Remotes.Length == 0 || !source.LeavesServer)
+            {
+                DeliverToOne<TTracing>(group.Members, message, plainSizeDigits, ref tally);
+            }
+            else if (!DrawsLocalMember(group) || !DeliverToOne<TTracing>(group.Members, message, plainSizeDigits, ref tally))
+            {
+                ChooseRemote(group, source);
+            }
+        }
+
+        foreach (var subscription in match.Internals)
+        {
+            if (source.Reaches(subscription) && (!TTracing.IsOn || TraceInternal(subscription, message, ref tally)))
+            {
+                Deliver(subscription, message, ref tally);
+            }
+        }
+
+        if (match.IsRelayed && source.LeavesServer)
+        {
+            Relay<TSource, TTracing>(match.Peers, source, message, plainSizeDigits, ref tally);
+        }
+
+        return new PublishOutcome(tally.ReceiverCount, tally.MostPending);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool Deliver<TTracing>(ClientSubscription subscription, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+        where TTracing : struct, ITracing =>
+        TTracing.IsOn ? DeliverTraced(subscription, message, plainSizeDigits, ref tally) : Deliver(subscription, message, plainSizeDigits, ref tally);
+
     private static ReadOnlySpan<byte> PlainSizeDigits(in PublishedMessage message, Span<byte> digits)
     {
         if (message.Headers.IsEmpty)
@@ -129,14 +152,14 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
             return false;
         }
 
-        var withHeaders = !message.Headers.IsEmpty && receiver.Options.Headers;
-        var result = receiver.Outbound.Deliver(subscription, message, plainSizeDigits, withHeaders, out var hasEnded);
+        var encoder = new SubscriptionEncoder(subscription, plainSizeDigits, withHeaders: !message.Headers.IsEmpty && receiver.Options.Headers);
+        var result = receiver.Outbound.Append(message, ref encoder);
         if (result == AppendResult.Refused)
         {
             return false;
         }
 
-        if (hasEnded)
+        if (encoder.HasEnded)
         {
             receiver.Subscriptions.Remove(subscription);
         }
@@ -169,15 +192,15 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
             return false;
         }
 
-        var withHeaders = !message.Headers.IsEmpty && receiver.Options.Headers;
-        var result = receiver.Outbound.Deliver(subscription, message, plainSizeDigits, withHeaders, out var hasEnded);
+        var encoder = new SubscriptionEncoder(subscription, plainSizeDigits, withHeaders: !message.Headers.IsEmpty && receiver.Options.Headers);
+        var result = receiver.Outbound.Append(message, ref encoder);
         if (result == AppendResult.Refused)
         {
             return false;
         }
 
-        receiver.Trace?.OnDelivered(message, subscription.Sid, plainSizeDigits, withHeaders);
-        if (hasEnded)
+        receiver.Trace?.OnDelivered(message, subscription.Sid, plainSizeDigits, encoder.WithHeaders);
+        if (encoder.HasEnded)
         {
             receiver.Subscriptions.Remove(subscription);
         }
@@ -204,12 +227,13 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
     }
 
     /// <summary>Starts at a random member and walks on until one takes the message.</summary>
-    private bool DeliverToOne(ClientSubscription[] members, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+    private bool DeliverToOne<TTracing>(ClientSubscription[] members, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+        where TTracing : struct, ITracing
     {
         var index = members.Length < 2 ? 0 : (int)(NextRandom() % (uint)members.Length);
         for (var i = 0; i < members.Length; i++)
         {
-            if (Deliver(members[index], message, plainSizeDigits, ref tally))
+            if (Deliver<TTracing>(members[index], message, plainSizeDigits, ref tally))
             {
                 return true;
             }

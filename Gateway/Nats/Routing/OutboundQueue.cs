@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Runtime.CompilerServices;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
@@ -88,82 +87,26 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         }
     }
 
-    /// <summary>Delivers a message to one subscription of this connection.</summary>
-    /// <param name="subscription">The receiver, whose counters this updates.</param>
-    /// <param name="message">The message.</param>
-    /// <param name="plainSizeDigits">Length of the payload alone.</param>
-    /// <param name="withHeaders">Whether the header block goes with it.</param>
-    /// <param name="hasEnded">Whether this was the last message that the subscription takes.</param>
-    public AppendResult Deliver(
-        ClientSubscription subscription, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, bool withHeaders, out bool hasEnded)
+    /// <summary>Appends a message, which the receiver's encoder writes straight into a slab.</summary>
+    public AppendResult Append<TEncoder>(scoped in PublishedMessage message, scoped ref TEncoder encoder)
+        where TEncoder : struct, IMessageEncoder, allows ref struct
     {
-        hasEnded = false;
-        var length = ServerWriter.MeasureMessage(message, subscription.Sid, plainSizeDigits, withHeaders);
+        var length = encoder.Measure(message);
         lock (_gate)
         {
-            if (_isClosed || !subscription.IsActive)
+            if (_isClosed || !encoder.TryTake())
             {
                 return AppendResult.Refused;
             }
 
-            var written = ServerWriter.WriteMessage(Reserve(length), message, subscription.Sid, plainSizeDigits, withHeaders);
+            var written = encoder.Write(Reserve(length), message);
             if (written != length)
             {
                 throw new InvalidOperationException($"A message of {length} bytes took {written}.");
             }
 
-            CountMessage(message, withHeaders);
-            if (++subscription.DeliveredCount == subscription.MaxDeliveries)
-            {
-                subscription.IsActive = false;
-                hasEnded = true;
-            }
-
-            return Commit(length);
-        }
-    }
-
-    /// <summary>Queues a message of an account for another server, which picks one member of each of the <paramref name="queueGroups"/>.</summary>
-    public AppendResult Relay(
-        ReadOnlySpan<byte> account, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, bool withHeaders)
-    {
-        var length = RouteWriter.MeasureMessage(account, message, queueGroups, plainSizeDigits, withHeaders);
-        lock (_gate)
-        {
-            if (_isClosed)
-            {
-                return AppendResult.Refused;
-            }
-
-            var written = RouteWriter.WriteMessage(Reserve(length), account, message, queueGroups, plainSizeDigits, withHeaders);
-            if (written != length)
-            {
-                throw new InvalidOperationException($"A message of {length} bytes took {written}.");
-            }
-
-            CountMessage(message, withHeaders);
-            return Commit(length);
-        }
-    }
-
-    /// <summary>Queues a message for the server of which this server is a client.</summary>
-    public AppendResult Publish(in PublishedMessage message)
-    {
-        var length = ClientWriter.MeasureMessage(message);
-        lock (_gate)
-        {
-            if (_isClosed)
-            {
-                return AppendResult.Refused;
-            }
-
-            var written = ClientWriter.WriteMessage(Reserve(length), message);
-            if (written != length)
-            {
-                throw new InvalidOperationException($"A message of {length} bytes took {written}.");
-            }
-
-            CountMessage(message, withHeaders: false);
+            DeliveredMessageCount++;
+            DeliveredBytes += message.Payload.Length + (encoder.WithHeaders ? message.Headers.Length : 0);
             return Commit(length);
         }
     }
@@ -462,13 +405,6 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
 
         _tail = ArrayPool<byte>.Shared.Rent(Math.Max(length, _slabBytes));
         _tailLength = 0;
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void CountMessage(in PublishedMessage message, bool withHeaders)
-    {
-        DeliveredMessageCount++;
-        DeliveredBytes += message.Payload.Length + (withHeaders ? message.Headers.Length : 0);
     }
 
     private AppendResult Commit(int length)

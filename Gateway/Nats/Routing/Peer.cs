@@ -52,4 +52,17 @@ public abstract class Peer : Connection
 
     /// <inheritdoc/>
     public sealed override Task SettleAsync() => RoundTrips.AskAsync();
+
+    /// <summary>Whether messages that come from this peer go on to another. None goes back to the server that sent it.</summary>
+    internal bool ForwardsTo(Peer other) => Forwarding.Allows(Kind, other.Kind) && other.Target != Target;
+
+    /// <summary>Whether a subscription of this scope takes the messages of the other server's clients.</summary>
+    internal bool IsIn(InterestScope scope) => scope switch
+    {
+        InterestScope.Cluster => true,
+        InterestScope.Expected => IsForeign,
+        InterestScope.OwnClients => false,
+        InterestScope.WithStandbys => !IsForeign,
+        _ => IsServed,
+    };
 }

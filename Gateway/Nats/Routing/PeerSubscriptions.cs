@@ -41,14 +41,17 @@ internal sealed class PeerSubscriptions(Peer peer)
                     return;
                 }
 
+                var before = known.Count;
                 known.Weight = weight;
                 router.Tree.Refresh(known);
+                router.PassOn(known, known.Count - before);
                 return;
             }
 
             var added = new PeerSubscription(peer, router, subject.ToArray(), queueGroup.IsEmpty ? null : queueGroup.ToArray()) { Weight = weight };
             _byKey.Add(key, added);
             router.Tree.Insert(added);
+            router.PassOn(added, added.Count);
             router.Watches.OnSubscribed(added.Subject);
         }
     }
@@ -60,6 +63,7 @@ internal sealed class PeerSubscriptions(Peer peer)
             if (_byKey.Remove(InterestKey.Of(account, subject, queueGroup), out var removed))
             {
                 removed.Router.Tree.Remove(removed);
+                removed.Router.PassOn(removed, -removed.Count);
             }
         }
     }
@@ -71,6 +75,11 @@ internal sealed class PeerSubscriptions(Peer peer)
             foreach (var account in _byKey.Values.GroupBy(static subscription => subscription.Router))
             {
                 account.Key.Tree.Remove(account);
+            }
+
+            foreach (var removed in _byKey.Values)
+            {
+                removed.Router.PassOn(removed, -removed.Count);
             }
 
             _byKey.Clear();
@@ -102,4 +111,7 @@ internal sealed class PeerSubscription(Peer peer, SubjectRouter router, byte[] s
         get => Volatile.Read(ref _weight);
         set => Volatile.Write(ref _weight, value);
     }
+
+    /// <summary>The number of subscriptions that this one counts as. A server announces plain interest once, however many clients have it.</summary>
+    public int Count => QueueGroup is null ? 1 : Weight;
 }

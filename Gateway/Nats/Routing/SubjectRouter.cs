@@ -143,6 +143,9 @@ public sealed class SubjectRouter
         }
     }
 
+    /// <summary>Passes a change in the interest of a peer on to the other peers that forward to it.</summary>
+    internal void PassOn(PeerSubscription subscription, int delta) => _interest?.Change(Account, subscription, delta);
+
     /// <summary>Creates the router of another account on this server.</summary>
     internal SubjectRouter For(byte[] account) => new(_interest, uplink: null, account);
 

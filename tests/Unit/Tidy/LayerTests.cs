@@ -30,12 +30,13 @@ public sealed class LayerTests
     {
         var uses = CompiledUses.Of("Gateway").Where(static use => IsOurs(use.User) && IsOurs(use.Used)).ToList();
         Assert.NotEmpty(uses);
-        Assert.Empty(
+        var upward = string.Join('\n',
             from use in uses
             let user = FolderOf(use.User)
             let used = FolderOf(use.Used)
             where user != used && LayerOf(used) >= LayerOf(user)
             select $"{use.User} uses {use.Used}");
+        Assert.True(upward.Length == 0, upward);
     }
 
     /// <summary>The layers are checked by namespace, which says something about folders only if the two agree.</summary>

@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.Peers.Routes;
 
@@ -109,7 +110,7 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
         };
         if (command.Headers.IsEmpty || !TryTrace(message, command))
         {
-            Route.Dispatcher.DispatchRouted(message, command.QueueGroups, Route);
+            Route.Dispatcher.Dispatch(message, new PeerSource(Route, command.QueueGroups));
         }
 
         return ProtocolError.None;
@@ -135,7 +136,7 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
         }
 
         trace.OnArrived(Route, message.Subject, error: null);
-        Route.Dispatcher.DispatchTraced(message, trace, Route, command.QueueGroups);
+        Route.Dispatcher.DispatchTraced(message, trace, new PeerSource(Route, command.QueueGroups));
         session.Services.Traces.Report(trace, message, Route.Dispatcher);
         return true;
     }

@@ -73,7 +73,7 @@ public sealed class AccountTests : IDisposable
         foreach (var name in new[] { "EAST", "WEST", "EAST" })
         {
             _route.Route.Dispatcher.Enter(_accounts.GetOrAdd(Encoding.ASCII.GetBytes(name)).Router);
-            _route.Route.Dispatcher.DispatchRouted(Message("a"), default, _route.Route);
+            _route.Route.Dispatcher.Dispatch(Message("a"), new PeerSource(_route.Route, default));
         }
 
         _route.Route.Dispatcher.Flush();

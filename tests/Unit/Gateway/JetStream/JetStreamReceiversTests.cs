@@ -81,7 +81,7 @@ public sealed class JetStreamReceiversTests
             elsewhere.TakeLines().Where(static line => line.StartsWith("Nats-", StringComparison.Ordinal)));
 
         var answer = new PublishedMessage { Publisher = elsewhere.Route, Subject = Encoding.ASCII.GetBytes(question), TotalSizeDigits = "0"u8 };
-        elsewhere.Route.Dispatcher.DispatchRouted(answer, queueGroups: [], elsewhere.Route);
+        elsewhere.Route.Dispatcher.Dispatch(answer, new PeerSource(elsewhere.Route, []));
         await flushing;
     }
 

@@ -1,6 +1,5 @@
 using System.Text;
 using Bayou.Gateway.Protocol;
-using Bayou.Gateway.Routing;
 using CsCheck;
 using Xunit;
 
@@ -138,7 +137,8 @@ public sealed class RouteParserTests
     [InlineData("EAST foo.* q", 0, "RS- EAST foo.* q\r\n")]
     public void InterestLine_NamesTheWeightOfAQueueGroup(string key, int weight, string expected)
     {
-        InterestKey.Split(Encoding.ASCII.GetBytes(key), out var account, out var subject, out var queueGroup);
+        var words = Array.ConvertAll(key.Split(' '), Encoding.ASCII.GetBytes);
+        var (account, subject, queueGroup) = (words[0], words[1], words.ElementAtOrDefault(2));
         Assert.Equal(expected, Encoding.ASCII.GetString(RouteWriter.InterestLine(account, subject, queueGroup, weight)));
     }
 

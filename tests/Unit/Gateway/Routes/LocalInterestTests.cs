@@ -122,7 +122,7 @@ public sealed class LocalInterestTests : IDisposable
         _interest.Join(_route.Route);
         _interest.Join(foreign.Route);
         var requests = _router.Subscribe("$JS.API.>"u8, new Silent(), scope: InterestScope.WithStandbys);
-        Assert.Equal((true, false), (requests.Accepts(_route.Route), requests.Accepts(foreign.Route)));
+        Assert.Equal((true, false), (_route.Route.IsIn(requests.Scope), foreign.Route.IsIn(requests.Scope)));
         _router.Unsubscribe(requests);
         Assert.Equal(["RS+ $G $JS.API.>", "RS- $G $JS.API.>"], _route.TakeLines());
         Assert.Empty(foreign.TakeLines());

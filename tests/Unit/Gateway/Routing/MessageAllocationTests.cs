@@ -102,7 +102,7 @@ public sealed class MessageAllocationTests : IDisposable
         var dispatcher = _route.Route.Dispatcher;
         var message =
             new PublishedMessage { Publisher = _route.Route, Subject = "a.b"u8, ReplyTo = "r"u8, Payload = "0123456789abcdef"u8, TotalSizeDigits = "16"u8 };
-        dispatcher.DispatchRouted(message, "q p"u8, _route.Route);
+        dispatcher.Dispatch(message, new PeerSource(_route.Route, "q p"u8));
         dispatcher.Flush();
     }
 

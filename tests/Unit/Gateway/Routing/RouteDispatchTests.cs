@@ -279,7 +279,7 @@ public sealed class RouteDispatchTests : IDisposable
             Payload = Encoding.ASCII.GetBytes(payload),
             TotalSizeDigits = Encoding.ASCII.GetBytes($"{payload.Length}"),
         };
-        dispatcher.DispatchRouted(message, Encoding.ASCII.GetBytes(queueGroups), _one.Route);
+        dispatcher.Dispatch(message, new PeerSource(_one.Route, Encoding.ASCII.GetBytes(queueGroups)));
         dispatcher.CompleteRead(_one.Route);
         dispatcher.Flush();
     }

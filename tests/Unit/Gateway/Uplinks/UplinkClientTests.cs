@@ -18,7 +18,6 @@ public sealed class UplinkClientTests : IDisposable
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly FakeTimeProvider _time = new();
-    private readonly PasswordChecks _passwords = new();
     private readonly TcpListener _first = new(IPAddress.Loopback, 0);
     private readonly TcpListener _second = new(IPAddress.Loopback, 0);
 
@@ -32,7 +31,6 @@ public sealed class UplinkClientTests : IDisposable
     {
         _first.Dispose();
         _second.Dispose();
-        _passwords.Dispose();
     }
 
     /// <summary>The clock stands still, so that a pause would never end.</summary>

@@ -1,0 +1,41 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Bayou.Gateway.Protocol;
+
+namespace Bayou.Gateway.Routing;
+
+/// <summary>
+/// The one table of which kind of connection forwards to which kind of peer. Messages follow it, and interest follows it backwards. The subscribers on
+/// this server get messages from every kind, and a message of the server itself travels like a client's.
+/// </summary>
+internal static class Forwarding
+{
+    private const int NoPeers = 0;
+    private const int Routes = 1 << (int)ConnectionKind.Route;
+    private const int Uplinks = 1 << (int)ConnectionKind.Uplink;
+
+    private static readonly int TargetsOfPeers =
+        Enum.GetValues<ConnectionKind>().Where(static kind => kind != ConnectionKind.Client).Aggregate(NoPeers, static (all, kind) => all | TargetsOf(kind));
+
+    /// <summary>Whether a message that came over one kind of connection goes on to a peer of another.</summary>
+    public static bool Allows(ConnectionKind from, ConnectionKind to) => (TargetsOf(from) & (1 << (int)to)) != 0;
+
+    /// <summary>Whether a message that came over this kind of connection goes on to any peer.</summary>
+    public static bool LeavesServer(ConnectionKind from) => TargetsOf(from) != NoPeers;
+
+    /// <summary>Whether peers of this kind get messages of other peers, which must then hear of their interest.</summary>
+    public static bool IsFedByPeers(ConnectionKind to) => (TargetsOfPeers & (1 << (int)to)) != 0;
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int TargetsOf(ConnectionKind from) => from switch
+    {
+        ConnectionKind.Client => Routes | Uplinks,
+
+        // The servers of a cluster are all connected, so the publisher's server has reached every one that wants the message.
+        ConnectionKind.Route => NoPeers,
+
+        // The NATS system has its own ways to its other subscribers.
+        ConnectionKind.Uplink => NoPeers,
+        _ => throw new UnreachableException(),
+    };
+}
