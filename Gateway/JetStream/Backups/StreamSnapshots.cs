@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Text;
-using System.Text.Json.Serialization;
 using Bayou.Gateway.JetStream.Consumers;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using Bayou.Gateway.Routing;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 

@@ -53,7 +53,7 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
             var authenticator = Users;
             connection.Options = authenticator.Identify(options, connection.Transport.Certificate);
             var attempt = Find(authenticator);
-            if (StartWait(attempt) is { } check)
+            if (TryStartCheck(attempt, out var check))
             {
                 return new(ProtocolError.Undecided, check);
             }
@@ -70,9 +70,9 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
             {
                 return new(ProtocolError.Undecided, AskAsync(question), IsAsking: true);
             }
-            else if (StartWait(attempt = Find(authenticator, _answer)) is { } answeredCheck)
+            else if (TryStartCheck(attempt = Find(authenticator, _answer), out check))
             {
-                return new(ProtocolError.Undecided, answeredCheck);
+                return new(ProtocolError.Undecided, check);
             }
 
             attempt = CheckProxy(authenticator, attempt);
@@ -179,17 +179,17 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
     private bool IsToBeAsked(Authenticator authenticator, LoginAttempt attempt) => _answer is null && attempt is not RefusedAttempt
         && authenticator.FindQuestion(connection.Options, connection.Options, attempt) is not null;
 
-    /// <summary>Starts a slow password check or an account lookup if one is needed; null if none is.</summary>
-    private Task? StartWait(LoginAttempt? attempt)
+    /// <summary>Starts a slow password check or an account lookup if one is needed. True if it did.</summary>
+    private bool TryStartCheck(LoginAttempt? attempt, [NotNullWhen(true)] out Task? check)
     {
+        check = null;
         if (attempt is not null && IsUndecided(attempt))
         {
-            return VerifyAsync(attempt);
+            check = VerifyAsync(attempt);
+            return true;
         }
 
-        return attempt is RefusedAttempt { MayChange: true } && services.Accounts.Source is { } source && source.TryFetch(attempt.Account, out var search)
-            ? search
-            : null;
+        return attempt is RefusedAttempt { MayChange: true } && services.Accounts.Source is { } source && source.TryFetch(attempt.Account, out check);
     }
 
     private async Task AskAsync(CalloutQuestion question)

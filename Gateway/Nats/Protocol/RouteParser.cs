@@ -1,4 +1,3 @@
-using Bayou.Gateway.Routing;
 using static Bayou.Gateway.Protocol.ControlLine;
 
 namespace Bayou.Gateway.Protocol;
