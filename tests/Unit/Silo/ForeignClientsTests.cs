@@ -4,7 +4,7 @@ using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Clustering;
-using Bayou.Unit.Gateway.Routes;
+using Bayou.Unit.Gateway.Peers.Routes;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Testing;

@@ -3,8 +3,8 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
-using Bayou.Unit.Gateway.Connections;
-using Bayou.Unit.Gateway.Routes;
+using Bayou.Unit.Gateway.Peers.Routes;
+using Bayou.Unit.Gateway.Routing;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Accounts;

@@ -1,6 +1,6 @@
 using Bayou.Gateway.Channels;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Unit.Gateway.Connections;
+using Bayou.Unit.Gateway.Routing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 

@@ -5,7 +5,7 @@ using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan;
 using Bayou.Gateway.Stan.Wire;
 using Bayou.Grains.Interfaces;
-using Bayou.Unit.Gateway.Connections;
+using Bayou.Unit.Gateway.Routing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

@@ -7,8 +7,8 @@ using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
-using Bayou.Unit.Gateway.Connections;
-using Bayou.Unit.Gateway.Routes;
+using Bayou.Unit.Gateway.Peers.Routes;
+using Bayou.Unit.Gateway.Routing;
 using Bayou.Unit.Records;
 using Xunit;
 

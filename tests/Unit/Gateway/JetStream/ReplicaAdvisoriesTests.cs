@@ -3,7 +3,7 @@ using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Streams;
-using Bayou.Unit.Gateway.Connections;
+using Bayou.Unit.Gateway.Routing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

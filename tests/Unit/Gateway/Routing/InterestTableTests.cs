@@ -1,6 +1,6 @@
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
-using Bayou.Unit.Gateway.Routes;
+using Bayou.Unit.Gateway.Peers.Routes;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Routing;

@@ -1,8 +1,7 @@
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
-using Bayou.Unit.Gateway.Connections;
-using Bayou.Unit.Gateway.Routes;
+using Bayou.Unit.Gateway.Peers.Routes;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Routing;

@@ -2,7 +2,6 @@ using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
-using Bayou.Unit.Gateway.Connections;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Routing;

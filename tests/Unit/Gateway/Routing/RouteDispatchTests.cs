@@ -2,8 +2,7 @@ using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
-using Bayou.Unit.Gateway.Connections;
-using Bayou.Unit.Gateway.Routes;
+using Bayou.Unit.Gateway.Peers.Routes;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Routing;

@@ -2,7 +2,6 @@ using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Records;
-using Bayou.Unit.Gateway.Connections;
 using CsCheck;
 using Xunit;
 

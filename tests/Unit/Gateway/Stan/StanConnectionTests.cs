@@ -2,7 +2,7 @@ using Bayou.Gateway.Channels;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Unit.Gateway.Connections;
+using Bayou.Unit.Gateway.Routing;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Stan;

@@ -10,7 +10,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Links;
 using Bayou.Records;
-using Bayou.Unit.Gateway.Connections;
+using Bayou.Unit.Gateway.Routing;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 

@@ -1,0 +1,91 @@
+using System.Net;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Logins;
+using Bayou.Gateway.Permissions;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Bayou.Unit.Gateway.Logins;
+
+/// <summary>Logins of a connection that is no NATS client: it has neither a socket nor a session.</summary>
+public sealed class ConnectionLoginTests : IDisposable
+{
+    private static readonly GatewayUser Sensor = new()
+    {
+        Name = "sensor", Password = "secret", Account = "PLANT", Permissions = new() { Publish = new() { Allow = ["readings"] } },
+    };
+
+    private readonly ReloadableSettings _settings = new(new GatewayOptions { Users = [Sensor] });
+    private readonly PasswordChecks _passwords = new();
+    private readonly Device _device = new();
+    private readonly ConnectionLogin _login;
+
+    public ConnectionLoginTests() => _login = new ConnectionLogin(_device, new LoginServices(
+        _settings, new AccountTable(new SubjectRouter()), _passwords, Callouts: null!, new RefusalCounts(), TimeProvider.System, NullLogger.Instance));
+
+    public void Dispose()
+    {
+        _login.Dispose();
+        _passwords.Dispose();
+    }
+
+    [Fact]
+    public void RightPassword_GivesAccountAndPermissions()
+    {
+        Assert.Equal(new LoginVerdict(ProtocolError.None), _login.Judge(new ConnectOptions { User = "sensor", Password = "secret" }));
+        Assert.Equal("PLANT", _device.AccountName);
+        Assert.True(_device.Permissions!.AllowPublish("readings"u8));
+        Assert.False(_device.Permissions.AllowPublish("commands"u8));
+    }
+
+    [Fact]
+    public void WrongPassword_GivesNothing()
+    {
+        Assert.Equal(new LoginVerdict(ProtocolError.AuthorizationViolation), _login.Judge(new ConnectOptions { User = "sensor", Password = "guess" }));
+        Assert.Equal(AccountNames.Global, _device.AccountName);
+    }
+
+    [Fact]
+    public void ReloadThatChangesThePassword_DismissesTheConnection()
+    {
+        _login.Judge(new ConnectOptions { User = "sensor", Password = "secret" });
+        _settings.Replace(_settings.Now.Next(new GatewayOptions { Users = [Sensor with { Password = "other" }] }));
+        _login.JudgeAgain();
+        Assert.Equal(ProtocolError.AuthorizationViolation, _device.Notice);
+    }
+
+    private sealed class Device : ILoginConnection
+    {
+        public ConnectionId Id => new(1);
+
+        public IPEndPoint? RemoteEndPoint => null;
+
+        public bool IsClosed => Notice is not null;
+
+        public TransportCredentials Transport { get; } = new();
+
+        public ConnectOptions Options { get; set; } = new();
+
+        public string AccountName { get; private set; } = AccountNames.Global;
+
+        public ConnectionPermissions? Permissions { get; private set; }
+
+        public ProtocolError? Notice { get; private set; }
+
+        public bool TryJoin(Account account)
+        {
+            AccountName = account.Name;
+            return true;
+        }
+
+        public void Limit(AccountLimits? limits) => Assert.Null(limits);
+
+        public void Restrict(ConnectionPermissions? permissions) => Permissions = permissions;
+
+        public void Dismiss(ProtocolError notice) => Notice = notice;
+    }
+}

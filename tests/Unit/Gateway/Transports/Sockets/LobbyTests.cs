@@ -1,0 +1,29 @@
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Sockets;
+using Xunit;
+
+namespace Bayou.Unit.Gateway.Transports.Sockets;
+
+public sealed class LobbyTests
+{
+    [Theory]
+    [InlineData(16, 0, 8)]
+    [InlineData(512, 0, 32)]
+    [InlineData(int.MaxValue, 0, 1024)]
+    [InlineData(512, 3, 3)]
+    [InlineData(int.MaxValue, 5000, 5000)]
+    public void FullLobby_ClosesTheOldestCallerThatStillWaits(int maxSockets, int configured, int places)
+    {
+        var lobby = new Lobby(new GatewayOptions { MaxSockets = maxSockets, MaxSilentCallers = configured });
+        var closed = new List<int>();
+        var first = lobby.Enter(() => closed.Add(0));
+        first.Leave();
+        first.Leave();
+        foreach (var number in Enumerable.Range(1, places + 2))
+        {
+            lobby.Enter(() => closed.Add(number));
+        }
+
+        Assert.Equal([1, 2], closed);
+    }
+}
