@@ -133,9 +133,9 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         var created = await CreateAsync(settings);
 
         // Inspect before delivering: clients read from the answer how many messages were pending before the first delivery.
-        var figures = await created.InspectAsync();
+        var stats = await created.InspectAsync();
         created.Resume();
-        return new ConsumerChange(ConsumerOutcome.Done, figures);
+        return new ConsumerChange(ConsumerOutcome.Done, stats);
     }
 
     /// <summary>Deletes a consumer; false if there is no such consumer.</summary>
@@ -196,16 +196,16 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     /// <summary>Describes all consumers, or only the named one.</summary>
     public async Task<ConsumerStats[]> InspectAsync(string? name)
     {
-        var figures = new List<ConsumerStats>();
+        var stats = new List<ConsumerStats>();
         foreach (var one in name is null ? (await ListAsync()).Select(static settings => settings.Name) : [name])
         {
             if (await FindAsync(one) is { } delivery)
             {
-                figures.Add(await delivery.InspectAsync());
+                stats.Add(await delivery.InspectAsync());
             }
         }
 
-        return [.. figures];
+        return [.. stats];
     }
 
     /// <inheritdoc cref="ConsumerDelivery.CloseAsync"/>
@@ -219,13 +219,13 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     public async Task<(int Count, ConsumerStats[] Page)> InspectAsync(int offset, int limit)
     {
         var names = await ListNamesAsync();
-        var figures = new List<ConsumerStats>();
+        var stats = new List<ConsumerStats>();
         foreach (var name in names.Skip(offset).Take(limit))
         {
-            figures.AddRange(await InspectAsync(name));
+            stats.AddRange(await InspectAsync(name));
         }
 
-        return (names.Length, [.. figures]);
+        return (names.Length, [.. stats]);
     }
 
     /// <summary>Ends the consumers here; the new leader of the channel resumes them from the log.</summary>
@@ -342,8 +342,8 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     {
         // Under interest or work-queue retention, messages are kept for their consumers, so the next leader must know every consumer: none is volatile.
         settings = settings with { IsVolatile = settings.IsVolatile && channel.Stream?.Retention is null or StreamRetention.Limits };
-        var origin = await FindStartAsync(settings);
-        origin = origin with { PassedTo = origin.After };
+        var start = await FindStartAsync(settings);
+        start = start with { PassedTo = start.After };
         ulong? number = null;
         if (!settings.IsVolatile)
         {
@@ -352,14 +352,14 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
             {
                 Number = number.Value,
                 DurableName = settings.Name,
-                LastSent = origin.After,
-                ReservedTo = origin.After,
+                LastSent = start.After,
+                ReservedTo = start.After,
                 Deliveries = settings.StartDeliveries,
-                Consumer = ConsumerCodec.ToRecord(settings, origin.Newest?.Until ?? 0, origin.PassedTo),
+                Consumer = ConsumerCodec.ToRecord(settings, start.Newest?.Until ?? 0, start.PassedTo),
             });
         }
 
-        var delivery = await BeginAsync(settings, origin, number);
+        var delivery = await BeginAsync(settings, start, number);
         Table.Set(settings.Name, delivery);
         ForgetNames();
         if (settings is { IsVolatile: true, Address.Length: > 0 } && channel.Stream is not null)
@@ -473,8 +473,8 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         var settings = ConsumerCodec.ToSettings(record!, name);
         if (settings.IsVolatile)
         {
-            var origin = await FindStartAsync(settings with { Start = ConsumerStart.Last });
-            return await BeginAsync(settings, origin with { State = state with { LastSent = origin.After } }, number: null);
+            var start = await FindStartAsync(settings with { Start = ConsumerStart.Last });
+            return await BeginAsync(settings, start with { State = state with { LastSent = start.After } }, number: null);
         }
 
         var newest = record!.NewestUntil > state.LastSent ? await NewestAsync(settings, record.NewestUntil) : null;
@@ -482,12 +482,12 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         return await BeginAsync(settings, new ConsumerStartState(state.LastSent, state, newest, matches) { PassedTo = record.PassedTo }, number);
     }
 
-    private async Task<ConsumerDelivery> BeginAsync(ConsumerSettings settings, ConsumerStartState origin, ulong? number)
+    private async Task<ConsumerDelivery> BeginAsync(ConsumerSettings settings, ConsumerStartState start, ulong? number)
     {
-        var turns = new SerialExecutor(services.Scheduler, OnFailed);
-        var delivery = await turns.RunAsync(() => Task.FromResult(new ConsumerDelivery(
-            channel, settings, origin, number, (consumer, inbox) => port.Open(channel.Name, consumer, inbox),
-            () => services.Random.GetHexString(PinIdLength), turns, services.Time, OnFailed)
+        var executor = new SerialExecutor(services.Scheduler, OnFailed);
+        var delivery = await executor.RunAsync(() => Task.FromResult(new ConsumerDelivery(
+            channel, settings, start, number, (consumer, inbox) => port.Open(channel.Name, consumer, inbox),
+            () => services.Random.GetHexString(PinIdLength), executor, services.Time, OnFailed)
         {
             Abandoned = () => services.Scheduler.RunLong(() => EndAbandonedAsync(settings)),
             GivenUp = (sequence, deliveries) =>

@@ -140,10 +140,10 @@ internal sealed partial class ChannelDeliveries(
 
         state = state with { ReservedTo = Math.Min(state.ReservedTo, await _inherited) };
         var id = new SubscriptionId(channel.Group, number);
-        var turns = new SerialExecutor(services.Scheduler, exception => Fail(exception, id));
+        var executor = new SerialExecutor(services.Scheduler, exception => Fail(exception, id));
         var letters = channel.Policy.MaxDeliveries > 0 ? new DeadLetters(id, state, channel, channels, services, logger) : null;
-        return await turns.RunAsync(() => Task.FromResult(new SubscriptionDelivery(
-            id, channel, state, ways, letters, turns, services.Time, exception => Fail(exception, id))));
+        return await executor.RunAsync(() => Task.FromResult(new SubscriptionDelivery(
+            id, channel, state, ways, letters, executor, services.Time, exception => Fail(exception, id))));
     }
 
     /// <summary>Ends the deliveries although no other silo takes over; completes when all accepted acks are in the log. Any thread.</summary>

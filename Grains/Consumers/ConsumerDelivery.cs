@@ -79,13 +79,13 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <param name="number">The consumer's number in the log; null for a volatile consumer, which reports no progress.</param>
     /// <param name="open">Opens a writer to a receiver.</param>
     /// <param name="createPinId">Makes the id of a pin, which no earlier leader may have used.</param>
-    /// <param name="turns">Runs the delivery's work, one turn at a time.</param>
+    /// <param name="executor">Runs the delivery's work, one turn at a time.</param>
     /// <param name="time">The clock.</param>
     /// <param name="onFailed">Called with failures that no caller waits for.</param>
     public ConsumerDelivery(
         IChannelView channel, ConsumerSettings settings, ConsumerStartState start, ulong? number, Func<ConsumerSettings, string, IReceiverWriter> open,
-        Func<string> createPinId, ISerialExecutor turns, TimeProvider time, Action<Exception> onFailed)
-        : base(channel, turns, time, onFailed)
+        Func<string> createPinId, ISerialExecutor executor, TimeProvider time, Action<Exception> onFailed)
+        : base(channel, executor, time, onFailed)
     {
         _matches = start.Matches;
         Settings = settings;
@@ -152,7 +152,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     private bool HasIndex => _matches is not null && Channel.Stream is not null;
 
     /// <summary>Starts delivering, or continues with new settings.</summary>
-    public void Resume(ConsumerSettings? settings = null) => Turns.Post(() =>
+    public void Resume(ConsumerSettings? settings = null) => Executor.Post(() =>
     {
         if (settings is not null)
         {
@@ -173,7 +173,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// Prepares a change of the filter: stops until <see cref="Select"/>, brings the position into the log, and raises <see cref="PassedTo"/> to it. After a
     /// failure the delivery must be stopped.
     /// </summary>
-    public Task HoldAsync() => Turns.RunAsync(async () =>
+    public Task HoldAsync() => Executor.RunAsync(async () =>
     {
         RequireRunning();
         _isHeld = true;
@@ -185,7 +185,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>
     /// Changes the filter: the consumer gets <paramref name="newest"/> first, then the matching messages, or all messages if there is no filter.
     /// </summary>
-    public void Select(MatchCount? matches, NewestMessages? newest) => Turns.Post(() =>
+    public void Select(MatchCount? matches, NewestMessages? newest) => Executor.Post(() =>
     {
         if (IsStopped)
         {
@@ -205,7 +205,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 
     /// <summary>Adds a client's pull request. Messages and status replies go to the request's inbox.</summary>
     /// <exception cref="ReplicaUnavailableException">The consumer has moved to another silo, or was deleted.</exception>
-    public Task<bool> PullAsync(PullOrder order) => Turns.RunAsync(() =>
+    public Task<bool> PullAsync(PullOrder order) => Executor.RunAsync(() =>
     {
         RequireRunning();
         KeepInUse();
@@ -220,7 +220,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     });
 
     /// <summary>Applies acks; if <paramref name="isConfirmed"/>, completes only when they are in the log. False if the consumer takes no acks.</summary>
-    public Task<bool> AcknowledgeAsync(IReadOnlyList<ConsumerAck> acks, bool isConfirmed) => Turns.RunAsync(async () =>
+    public Task<bool> AcknowledgeAsync(IReadOnlyList<ConsumerAck> acks, bool isConfirmed) => Executor.RunAsync(async () =>
     {
         RequireRunning();
         KeepInUse();
@@ -250,10 +250,10 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     });
 
     /// <summary>The consumer's position and counts.</summary>
-    public Task<ConsumerStats> InspectAsync() => Turns.RunAsync(() => Task.FromResult(Inspect()));
+    public Task<ConsumerStats> InspectAsync() => Executor.RunAsync(() => Task.FromResult(Inspect()));
 
     /// <summary>Moves the position over purged messages: up to a sequence, but not over a message that the consumer has yet to get.</summary>
-    public Task<bool> PassPurgedAsync(ulong last) => Turns.RunAsync(() =>
+    public Task<bool> PassPurgedAsync(ulong last) => Executor.RunAsync(() =>
     {
         if (IsStopped || _isHeld)
         {
@@ -268,7 +268,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     });
 
     /// <summary>Takes the pin away from the pinned client, so that the next request without a pin gets one.</summary>
-    public Task<bool> UnpinAsync() => Turns.RunAsync(() =>
+    public Task<bool> UnpinAsync() => Executor.RunAsync(() =>
     {
         RequireRunning();
         _group.Unpin(ConsumerEvent.Unpinned);
@@ -280,7 +280,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     /// Forgets all deliveries and goes on at a sequence or, with 0, after the ack floor. Waiting requests stay. Returns the figures before the next delivery.
     /// One call at a time; after a failure the delivery must be stopped.
     /// </summary>
-    public Task<ConsumerStats> ResetAsync(ulong sequence) => Turns.RunAsync(async () =>
+    public Task<ConsumerStats> ResetAsync(ulong sequence) => Executor.RunAsync(async () =>
     {
         RequireRunning();
 
@@ -307,13 +307,13 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         _gone.Dispose();
         Begin(new ConsumerPlan(Settings with { StartDeliveries = 0 }, state: null, after, Now));
         (_isHeld, _searchedTo, _lastDeliveryTime, _lastAckTime, _pace) = (false, 0, 0, 0, PaceOf(Settings));
-        var figures = Inspect();
-        Turns.Post(Pump);
-        return figures;
+        var stats = Inspect();
+        Executor.Post(Pump);
+        return stats;
     });
 
     /// <summary>Tells current and later pull requests that the server is stopping. Acks are still accepted until the delivery ends.</summary>
-    public Task CloseAsync() => Turns.RunAsync(() =>
+    public Task CloseAsync() => Executor.RunAsync(() =>
     {
         _isClosed = true;
         _receivers.Clear(ReceiverNotice.ServerShutdown);
@@ -321,7 +321,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     });
 
     /// <summary>Delivers nothing more; waiting receivers are told why.</summary>
-    public void Stop(ReceiverNotice reason) => Turns.Post(() =>
+    public void Stop(ReceiverNotice reason) => Executor.Post(() =>
     {
         if (!IsStopped)
         {
@@ -331,7 +331,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     });
 
     /// <summary>Ends the delivery for a change of leader, and tells waiting receivers. Completes when all accepted acks are in the log.</summary>
-    public Task LeaveAsync() => Turns.RunAsync(() =>
+    public Task LeaveAsync() => Executor.RunAsync(() =>
     {
         _receivers.Clear(ReceiverNotice.LeadershipChange);
         return EndInOrderAsync();
@@ -422,7 +422,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         return Channel.Listen(OnNews);
     }
 
-    private void OnSubscribed() => Turns.Post(() =>
+    private void OnSubscribed() => Executor.Post(() =>
     {
         _receivers.LookAtAddress(Now);
         Pump();
@@ -554,7 +554,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 
         if (bytes >= TargetBytes)
         {
-            Turns.Post(Pump);
+            Executor.Post(Pump);
         }
     }
 

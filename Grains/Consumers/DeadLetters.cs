@@ -31,7 +31,7 @@ internal sealed partial class DeadLetters(
     private readonly string _name = NameOf(subscription);
     private TimeSpan _pause = FirstPause;
     private Copies? _copies;
-    private ulong _origin;
+    private ulong _producerId;
     private ulong _lastNumber;
     private int _unreported;
     private long _nextReport;
@@ -133,7 +133,7 @@ internal sealed partial class DeadLetters(
             }
         }
 
-        return new Copies(sequences, builder.Count == 0 ? default : builder.Build(Origin(), ++_lastNumber));
+        return new Copies(sequences, builder.Count == 0 ? default : builder.Build(ProducerId(), ++_lastNumber));
     }
 
     private void Copy(in RecordBatch batch, ulong sequence, uint deliveries, RecordBatchBuilder builder)
@@ -153,7 +153,7 @@ internal sealed partial class DeadLetters(
     /// <summary>
     /// Random id of this publisher, by which the dead-letter channel recognises repeated batches. Drawn on first use: most subscriptions need none.
     /// </summary>
-    private ulong Origin() => _origin = _origin != 0 ? _origin : (ulong)services.Random.NextInt64(1, long.MaxValue);
+    private ulong ProducerId() => _producerId = _producerId != 0 ? _producerId : (ulong)services.Random.NextInt64(1, long.MaxValue);
 
     private IReadOnlyCollection<ulong> Report(IReadOnlyCollection<ulong> ended)
     {

@@ -21,24 +21,24 @@ internal abstract class DeliveryPump
     private const long LongestPause = TimeSpan.TicksPerDay;
 
     private readonly ITimer _timer;
-    private readonly long _origin;
+    private readonly long _started;
     private int _wakeQueued;
     private bool _isAskingForLease;
     private bool _isLeaseDenied;
 
-    protected DeliveryPump(IChannelView channel, ISerialExecutor turns, TimeProvider time, Action<Exception> onFailed)
+    protected DeliveryPump(IChannelView channel, ISerialExecutor executor, TimeProvider time, Action<Exception> onFailed)
     {
-        (Channel, Turns, Time, OnFailed) = (channel, turns, time, onFailed);
-        _origin = time.GetTimestamp();
-        _timer = time.CreateTimer(_ => turns.Post(Pump), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        (Channel, Executor, Time, OnFailed) = (channel, executor, time, onFailed);
+        _started = time.GetTimestamp();
+        _timer = time.CreateTimer(_ => executor.Post(Pump), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>For how long the delivery has run on this leader.</summary>
-    public TimeSpan Age => Time.GetElapsedTime(_origin);
+    public TimeSpan Age => Time.GetElapsedTime(_started);
 
     protected IChannelView Channel { get; }
 
-    protected ISerialExecutor Turns { get; }
+    protected ISerialExecutor Executor { get; }
 
     protected TimeProvider Time { get; }
 
@@ -64,14 +64,14 @@ internal abstract class DeliveryPump
 
     /// <summary>Starts reporting a plan's progress to the log, under the number of its subscription.</summary>
     protected ProgressReporter Report(ulong number, IDeliveryProgress plan, ulong lastSent) =>
-        Progress = new ProgressReporter(number, Channel, plan, lastSent, Turns, Time, Pump, OnFailed);
+        Progress = new ProgressReporter(number, Channel, plan, lastSent, Executor, Time, Pump, OnFailed);
 
     /// <summary>Queues one turn of the pump, however often it is called before that runs. Any thread.</summary>
     protected void Wake()
     {
         if (Interlocked.Exchange(ref _wakeQueued, 1) == 0)
         {
-            Turns.Post(OnWake);
+            Executor.Post(OnWake);
         }
     }
 

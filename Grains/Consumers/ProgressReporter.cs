@@ -47,7 +47,7 @@ internal sealed class ProgressReporter
     /// unexpected failure.
     /// </summary>
     public ProgressReporter(
-        ulong subscription, IChannelView channel, IDeliveryProgress plan, ulong lastSent, ISerialExecutor turns, TimeProvider time, Action onReserved,
+        ulong subscription, IChannelView channel, IDeliveryProgress plan, ulong lastSent, ISerialExecutor executor, TimeProvider time, Action onReserved,
         Action<Exception> onFailed)
     {
         _subscription = subscription;
@@ -57,7 +57,7 @@ internal sealed class ProgressReporter
         _onFailed = onFailed;
         _reportedLastSent = lastSent;
         Reserved = lastSent;
-        _timer = time.CreateTimer(_ => turns.Post(OnDue), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = time.CreateTimer(_ => executor.Post(OnDue), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>The sequence up to which the log allows the subscription to send.</summary>

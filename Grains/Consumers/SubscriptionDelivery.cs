@@ -50,9 +50,9 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     /// is given up.
     /// </summary>
     public SubscriptionDelivery(
-        SubscriptionId id, IChannelView channel, SubscriptionSnapshot state, DeliveryWays ways, DeadLetters? deadLetters, ISerialExecutor turns,
+        SubscriptionId id, IChannelView channel, SubscriptionSnapshot state, DeliveryWays ways, DeadLetters? deadLetters, ISerialExecutor executor,
         TimeProvider time, Action<Exception> onFailed)
-        : base(channel, turns, time, onFailed)
+        : base(channel, executor, time, onFailed)
     {
         (_id, _ways, _deadLetters) = (id, ways, deadLetters);
         _plan = new SubscriptionPlan(state.IsQueueGroup, channel.Policy, state.Failed);
@@ -71,7 +71,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     protected override long NextDue => Math.Min(_plan.NextDeadline ?? Never, _nextDue ?? Never);
 
     /// <summary>Applies a change of members; <c>state</c> is null when the subscription is gone.</summary>
-    public Task RefreshAsync(SubscriptionSnapshot? state) => Turns.RunAsync(() =>
+    public Task RefreshAsync(SubscriptionSnapshot? state) => Executor.RunAsync(() =>
     {
         if (state is null)
         {
@@ -92,7 +92,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     });
 
     /// <summary>Starts a member, whose client has been told of its subscription.</summary>
-    public void Start(MemberId member) => Turns.Post(() =>
+    public void Start(MemberId member) => Executor.Post(() =>
     {
         if (_pushes.TryGetValue(member, out var push))
         {
@@ -102,7 +102,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     });
 
     /// <summary>Starts all members after a change of leader or a move: their clients were told of their subscriptions long ago.</summary>
-    public void Resume() => Turns.Post(() =>
+    public void Resume() => Executor.Post(() =>
     {
         foreach (var member in _plan.Members)
         {
@@ -124,12 +124,12 @@ internal sealed class SubscriptionDelivery : DeliveryPump
                 throw ProposalQueue.NotLeader(leader: null);
             }
 
-            Turns.Post(() => AcknowledgeNow(acks, from));
+            Executor.Post(() => AcknowledgeNow(acks, from));
         }
     }
 
     /// <inheritdoc cref="Interfaces.IChannelPorts.TryFollow"/>
-    public void Follow(ulong sequence, Action next) => Turns.Post(() =>
+    public void Follow(ulong sequence, Action next) => Executor.Post(() =>
     {
         _followers.Enqueue((sequence, next));
         if (IsStopped)
@@ -141,7 +141,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     });
 
     /// <summary>Completed when everything acknowledged so far is in the log.</summary>
-    public Task FlushAsync() => Turns.RunAsync(async () =>
+    public Task FlushAsync() => Executor.RunAsync(async () =>
     {
         if (!IsStopped)
         {
@@ -152,20 +152,20 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     });
 
     /// <summary>Records whether a client answers its heartbeats.</summary>
-    public void SetClientHealth(ClientId client, bool answers) => Turns.Post(() =>
+    public void SetClientHealth(ClientId client, bool answers) => Executor.Post(() =>
     {
         _plan.SetHealth(client, answers);
         Pump();
     });
 
     /// <summary>The subscription's position and counts.</summary>
-    public Task<SubscriptionStats> InspectAsync() => Turns.RunAsync(() => Task.FromResult(new SubscriptionStats(
+    public Task<SubscriptionStats> InspectAsync() => Executor.RunAsync(() => Task.FromResult(new SubscriptionStats(
         _plan.LastSent,
         _plan.PendingCount,
         [.. _plan.Members.Select(member => new MemberStats(member.Id, member.LastSent, member.PendingCount, member.IsStalled))])));
 
     /// <summary>The same as <see cref="Stop"/>; once it is completed nothing more of this delivery is proposed to the log.</summary>
-    public Task StopAsync() => Turns.RunAsync(() =>
+    public Task StopAsync() => Executor.RunAsync(() =>
     {
         EndNow();
         return Task.FromResult(true);
@@ -177,7 +177,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         lock (_acks)
         {
             _isOver = true;
-            Turns.Post(EndNow);
+            Executor.Post(EndNow);
         }
     }
 
@@ -187,7 +187,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         lock (_acks)
         {
             _isOver = true;
-            return Turns.RunAsync(EndInOrderAsync);
+            return Executor.RunAsync(EndInOrderAsync);
         }
     }
 
