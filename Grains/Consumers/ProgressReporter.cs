@@ -36,6 +36,7 @@ internal sealed class ProgressReporter
     private TimeSpan? _dueIn;
     private bool _isStopped;
     private ulong _reportedLastSent;
+    private ulong _reportedDeliveries;
 
     /// <summary>Messages reserved ahead so that sending need not wait for the log, as it would at every step for members with a small MaxInFlight.</summary>
     private ulong _stride;
@@ -55,7 +56,7 @@ internal sealed class ProgressReporter
         _plan = plan;
         _onReserved = onReserved;
         _onFailed = onFailed;
-        _reportedLastSent = lastSent;
+        (_reportedLastSent, _reportedDeliveries) = (lastSent, plan.Deliveries);
         Reserved = lastSent;
         _timer = time.CreateTimer(_ => executor.Post(OnDue), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
@@ -69,6 +70,9 @@ internal sealed class ProgressReporter
     /// <summary>How many messages beyond the last sent one the next reservation covers.</summary>
     private ulong Reach => !_plan.HasReceivers ? 0 : Math.Max(_plan.Reach, _stride);
 
+    /// <summary>A redelivery counts too: a new leader would give its number out again.</summary>
+    private bool HasSent => _plan.LastSent != _reportedLastSent || _plan.Deliveries != _reportedDeliveries || _plan.Failed.News.Count > 0;
+
     public void Acknowledge(SequenceRange range)
     {
         _acknowledged.Add(range);
@@ -78,7 +82,7 @@ internal sealed class ProgressReporter
     /// <summary>Schedules a report if messages were sent, or deliveries failed, since the last one.</summary>
     public void NoteSent()
     {
-        if (_plan.LastSent > _reportedLastSent || _plan.Failed.News.Count > 0)
+        if (HasSent)
         {
             Schedule(Delay);
         }
@@ -180,7 +184,7 @@ internal sealed class ProgressReporter
     {
         // The reservation keeps covering the messages that an earlier leader may have sent, until they are sent again.
         var reserved = Math.Max(_plan.Ahead(reach), _plan.MaybeSent);
-        var hasNews = mustReserve || !_acknowledged.IsEmpty || _plan.Failed.News.Count > 0 || _plan.LastSent != _reportedLastSent || Reserved != reserved;
+        var hasNews = mustReserve || !_acknowledged.IsEmpty || HasSent || Reserved != reserved;
         if (_isStopped || !hasNews)
         {
             return !_isStopped;
@@ -202,7 +206,7 @@ internal sealed class ProgressReporter
 
         _acknowledged.Clear();
         _plan.Failed.ClearNews();
-        _reportedLastSent = _plan.LastSent;
+        (_reportedLastSent, _reportedDeliveries) = (_plan.LastSent, _plan.Deliveries);
         try
         {
             await _channel.ProposeAsync(new ChannelCommand { Progress = progress });
@@ -211,7 +215,7 @@ internal sealed class ProgressReporter
         }
         catch (ReplicaUnavailableException)
         {
-            _reportedLastSent = Math.Min(_reportedLastSent, reported);
+            (_reportedLastSent, _reportedDeliveries) = (Math.Min(_reportedLastSent, reported), 0);
             foreach (var range in progress.Acknowledged)
             {
                 _acknowledged.Add(new SequenceRange(range.First, range.Last));

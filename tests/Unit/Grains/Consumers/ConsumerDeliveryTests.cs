@@ -214,6 +214,22 @@ public sealed class ConsumerDeliveryTests
         Assert.Equal((0, 1005UL, 6UL), (figures.AckPendingCount, figures.LastDelivered, figures.FirstGivenUp));
     }
 
+    [Fact]
+    public async Task Redelivery_KeepsItsNumber_AfterAHandOver()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var consumer = await fixture.CreateAsync(Puller);
+        await fixture.PublishAsync("s.1");
+        await consumer.PullAsync(Order("inbox", batch: 1));
+        await fixture.Inboxes["inbox"].ReceiveAsync(1);
+        await consumer.AcknowledgeAsync([new ConsumerAck(1, AckMeaning.Again)], isConfirmed: true);
+        await consumer.PullAsync(Order("inbox", batch: 1));
+        await fixture.Inboxes["inbox"].ReceiveAsync(2);
+        await fixture.Consumers.LeaveAsync();
+        fixture.Lead();
+        Assert.Equal(2UL, (await (await fixture.Consumers.FindAsync(Puller.Name))!.InspectAsync()).DeliveryCount);
+    }
+
     /// <summary>A backup has this number, and the restored consumer counts on from it.</summary>
     [Fact]
     public async Task FloorOfAcks_KeepsItsNumber_AfterALeaderChange()
