@@ -286,10 +286,10 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 
         _gone.EndAll();
 
-        // Messages that were given up come again only where acks remove messages: there the reset must not count as their ack.
+        // Where acks remove messages, the floor lies before those that were given up: the reset must not count as their ack.
         var after = sequence > 0 ? Math.Min(sequence - 1, ConsumerPlan.MaxPosition)
-            : _plan.Failed.GivenUp.Count > 0 && !Channel.RemovesAcknowledged ? _plan.AckFloor.Sequence
-            : Math.Min(_plan.ShownFloor.Sequence, (_plan.FirstUnacknowledged ?? ulong.MaxValue) - 1);
+            : Channel.RemovesAcknowledged && _plan.FirstUnacknowledged is { } first ? first - 1
+            : _plan.AckFloor.Sequence;
         if (_number is { } number)
         {
             _isHeld = true;

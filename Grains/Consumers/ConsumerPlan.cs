@@ -124,7 +124,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     }
 
     /// <summary>
-    /// Applies new settings. Given-up messages stay so, whatever the new delivery limit is. A changed ack wait or backoff also applies to pending
+    /// Applies new settings. Given-up messages stay so, and a lower limit gives up more. A changed ack wait or backoff also applies to pending
     /// messages, counted from the start of their wait. At a new address they are due at once, unless their last delivery is made.
     /// </summary>
     public void Change(ConsumerSettings settings)
@@ -158,6 +158,16 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         }
 
         Failed.Change(_policy);
+        foreach (var sequence in _pending.Sequences.Where(sequence => _pending[sequence] is { IsCounted: true } or { DueAt: DeliveryPump.Never }).ToList())
+        {
+            if (Failed.GiveUpIfTooOften(sequence))
+            {
+                WaitNoMore(sequence);
+                ref var sent = ref _pending[sequence];
+                sent.IsGivenUp = true;
+                _pending.Schedule(sequence, ref sent, 0);
+            }
+        }
     }
 
     /// <summary>When the last ack wait of a pending message ends, or has ended; 0 if there is none.</summary>

@@ -81,8 +81,11 @@ public sealed class FailedDeliveries
         var count = CountOf(sequence) + 1;
         _counts[sequence] = count;
         _news.Add(sequence);
-        return IsTooOften(count) && _givenUp.Add(sequence);
+        return GiveUpIfTooOften(sequence);
     }
+
+    /// <summary>True if a message has failed as often as it may, and was not given up before.</summary>
+    internal bool GiveUpIfTooOften(ulong sequence) => IsTooOften(CountOf(sequence)) && _givenUp.Add(sequence);
 
     /// <summary>Forgets a message that is no longer pending.</summary>
     internal void Forget(ulong sequence)

@@ -36,7 +36,8 @@ internal static class ConsumerRules
         out ConsumerConfig stored)
     {
         // Earlier versions stored values that are now normalised, and that must not count as a change.
-        var current = request.Config.GivenName is { } name && consumers.TryGetValue(name, out var found) ? Normalise(found) : null;
+        var found = request.Config.GivenName is { } name ? consumers.GetValueOrDefault(name) : null;
+        var current = found is null ? null : Normalise(found);
         var config = WithDefaults(Normalise(request.Config), stream, limits, request.Pedantic);
         config = current is null ? config : config with
         {
@@ -47,7 +48,13 @@ internal static class ConsumerRules
         // A consumer that was made to last does not begin to expire because an update leaves out its durable name.
         var isEphemeral = config.DurableName is null && current is null or { DurableName: null, InactiveThreshold.Ticks: > 0 };
         stored = isEphemeral && config.InactiveThreshold <= TimeSpan.Zero ? config with { InactiveThreshold = DefaultInactiveThreshold } : config;
-        if (((request.Pedantic ? CheckPedantic(request.Config, stream, limits) : null) ?? Check(config, stream, limits)) is { } error)
+
+        // The leader recognises a repeated request by its bytes.
+        stored = current is not null && request.Action == ConsumerAction.Create && Normalise(stored).IsSameAs(current) ? found! : stored;
+
+        // Earlier versions took flow control with a negative heartbeat, and an update can change neither.
+        var judged = current is { FlowControl: true, IdleHeartbeat.Ticks: 0 } ? config with { FlowControl = false } : config;
+        if (((request.Pedantic ? CheckPedantic(request.Config, stream, limits) : null) ?? Check(judged, stream, limits)) is { } error)
         {
             return error;
         }

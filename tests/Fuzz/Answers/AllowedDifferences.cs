@@ -68,7 +68,8 @@ internal static class AllowedDifferences
             && ((found.IsAt(".num_ack_pending") && !found.IsLower) || (found.IsAt(".reset_seq") && found.IsLower) || found.KeepsMore)
             && (found.HasRemovals || found.Follows("+TERM")), EndsScript: true),
         new("`ack_policy: all` after a redelivery", static found => found.Follows("\"ack_policy\":\"all\"") && found.Follows("$JS.ACK")
-            && found.HasRedelivered && (found.IsPosition || found.IsDelivery || found.IsAtAny(".num_ack_pending", ".ack_floor.consumer_seq")),
+            && found.HasRedelivered && (found.IsPosition || found is { IsDelivery: true, Ours: not null }
+                || found.IsAtAny(".num_ack_pending", ".ack_floor.consumer_seq")),
             EndsScript: true),
         new("position after a purge", static found => found.Follows("STREAM.PURGE") && !found.IsLower && found.IsAt(".ack_floor.consumer_seq")
             && found.IsSame(".num_ack_pending"), EndsScript: true),
@@ -76,8 +77,8 @@ internal static class AllowedDifferences
             && (found.Follows("expires") || found.Follows("Subscribe")) && found.IsSame(".delivered.consumer_seq"), EndsScript: true),
         new("reset to the ack floor of a work queue or interest stream", static found => found.IsAt(".reset_seq") && found.IsLower && found.HasRefusedLast
             && found.Follows("\"retention\""), EndsScript: true),
-        new("reset to the ack floor of a consumer with a filter", static found => found.IsAt(".reset_seq") && found.IsLower
-            && found.Request.Body.Length == 0 && found.Follows("filter_subject") && found.IsSame(".num_pending"), EndsScript: true),
+        new("reset to the ack floor across messages that the consumer does not get", static found => found.IsAt(".reset_seq")
+            && found.Request.Body.Length == 0 && (found.Follows("filter_subject") || found.HasRemovals) && found.IsSame(".num_pending"), EndsScript: true),
         new("another filter for `last_per_subject`", static found => found.IsDelivery && found.Follows("last_per_subject") && found.HasChangedFilter,
             EndsScript: true),
         new("purge of one of a consumer's subjects", static found => (found.IsPosition || found.IsPendingCount || found.IsDelivery)
@@ -102,7 +103,8 @@ internal static class AllowedDifferences
         new("`deliver_policy: last` when the last message is gone", static found => found.IsPosition && found.IsLower
             && found.HasSent("\"deliver_policy\":\"last\""), EndsScript: true),
         new("reset to a message that is gone", static found => found.TheySay("below start time") && found.OurError.Length == 0, EndsScript: true),
-        new("position after a change of leader", static found => found.HasNewLeader && (found.IsPosition || found.IsAt(".ack_floor.consumer_seq"))),
+        new("position after a change of leader", static found => found.HasNewLeader
+            && ((found.IsPosition && !found.IsLower) || found.IsAt(".ack_floor.consumer_seq"))),
     ];
 
     /// <summary>The entry that covers a difference. A request that both servers refuse has changed neither, so its script goes on.</summary>

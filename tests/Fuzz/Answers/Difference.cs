@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Bayou.Fuzz.Runs;
 
@@ -33,9 +34,12 @@ internal sealed record Difference(IReadOnlyList<Step> Steps, JsonArray Answers, 
     public bool IsLower => ulong.TryParse(Theirs, out var theirs) && ulong.TryParse(Ours ?? "0", out var ours) && ours < theirs;
 
     /// <summary>Whether Bayou shows messages in the stream that nats-server has removed.</summary>
-    public bool KeepsMore => (IsAtAny(".state.messages", ".purged") && !IsLower) || (IsPendingCount && !IsLower) || (IsDelivery && Ours is not null)
+    public bool KeepsMore => (IsAtAny(".state.messages", ".purged") && !IsLower) || (IsPendingCount && !IsLower) || BringsOlder
         || (IsPosition && IsLower && Request.Operation == "CONSUMER.CREATE")
         || Theirs == "404 Message Not Found" || TheySay("not found") || TheySay("no message found") || WeSay("maximum");
+
+    /// <summary>Whether Bayou delivers a message where nats-server delivers a later one, or none.</summary>
+    private bool BringsOlder => IsDelivery && Ours is not null && (Theirs is null || SequenceOf(Ours) < SequenceOf(Theirs));
 
     /// <summary>Whether a client has sent <c>-NAK</c> to a consumer with a limit of deliveries.</summary>
     public bool HasRefusedLast => Steps.Any(step => step.Request.Body == "-NAK" && SettingsOf(step.Request.Subject.Split('.')[3]).Any(static config =>
@@ -89,6 +93,8 @@ internal sealed record Difference(IReadOnlyList<Step> Steps, JsonArray Answers, 
     private IEnumerable<JsonNode> SettingsOf(string consumer) => Steps
         .Where(step => step.Request.Subject == $"{Request.Api}CONSUMER.CREATE.S.{consumer}")
         .SelectMany(static step => step.Answers.Select(static answer => (answer!["body"] as JsonObject)?["config"])).OfType<JsonNode>();
+
+    private static ulong SequenceOf(string ackSubject) => ulong.Parse(ackSubject.Split('.')[5], CultureInfo.InvariantCulture);
 
     private static string ErrorOf(JsonArray answers) =>
         string.Concat(answers.Select(static answer => (string?)(answer!["body"] as JsonObject)?["error"]?["description"]));

@@ -134,8 +134,8 @@ await check({
     await compare(nc, [
       [`STREAM.CREATE.${name}`, "no JSON", error],
       [`STREAM.INFO.${name}`, undefined, [...error, ...page]],
-      ["STREAM.NAMES", "no JSON", [...error, ...page, "streams"]],
-      ["STREAM.LIST", "no JSON", [...error, ...page, "streams"]],
+      ["STREAM.NAMES", "{no JSON}", [...error, ...page, "streams"]],
+      ["STREAM.LIST", "{no JSON}", [...error, ...page, "streams"]],
       [`STREAM.PURGE.${name}`, undefined, [...error, "purged"]],
       [`STREAM.MSG.GET.${name}`, { seq: 1 }, error],
       [`STREAM.RESTORE.${name}`, "no JSON", [...error, "deliver_subject"]],

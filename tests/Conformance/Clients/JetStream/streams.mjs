@@ -275,9 +275,9 @@ await check({
     const transformed = (src, dest) => ({ name, subject_transforms: [{ src, dest }] });
     await refused(add({ mirror: { name, filter_subject: "a..b" } }), 10049, "subject filter 'a..b' for the mirror invalid subject");
     await refused(add({ sources: [{ name, filter_subject: "a..b" }] }), 10049, "subject filter 'a..b' for the source: invalid subject");
-    await refused(add({ mirror: transformed("a.>", "b") }), 10049, "subject transform from 'a.>' to 'b' for the mirror: invalid subject");
-    await refused(add({ sources: [transformed("a.>", "b")] }), 10049, "subject transform from 'a.>' to 'b' for the source: invalid subject");
-    await refused(add({ sources: [transformed("a", "b..c")] }), 10146, "source transform destination is invalid");
+    await refused(add({ mirror: transformed("a.>", "b") }), 10154, "mirror transform: invalid subject");
+    await refused(add({ sources: [transformed("a.>", "b")] }), 10146, "source transform: invalid subject");
+    await refused(add({ sources: [transformed("a", "b..c")] }), 10146, "source transform: invalid mapping destination: invalid transform");
   },
 
   async answers_of_the_server_are_stored({ nc, js, jsm }) {

@@ -181,8 +181,17 @@ public sealed class ConsumerRulesTests
             ["D"] = stored with { Name = null, MaxDeliveries = -5, IdleHeartbeat = TimeSpan.FromTicks(-1), StartTime = new(stored.StartTime!.Value.Time) },
         };
 
-        Assert.Null(Settle(Orders, consumers, Fields, out _, ConsumerAction.Create));
+        Assert.Null(Settle(Orders, consumers, Fields, out var repeated, ConsumerAction.Create));
+        Assert.Same(consumers["D"], repeated);
         Assert.Null(Settle(Orders, consumers, Fields + ",\"max_ack_pending\":3", out _, ConsumerAction.Update));
+    }
+
+    [Fact]
+    public void FlowControlWithANegativeHeartbeat_CanStillBeUpdated()
+    {
+        Assert.Null(Settle(Orders, NoConsumers, Push, out var stored));
+        var consumers = new Dictionary<string, ConsumerConfig> { ["D"] = stored with { FlowControl = true, IdleHeartbeat = TimeSpan.FromTicks(-1) } };
+        Assert.Null(Settle(Orders, consumers, Push + ",\"flow_control\":true,\"idle_heartbeat\":-100,\"max_ack_pending\":3", out _, ConsumerAction.Update));
     }
 
     [Fact]

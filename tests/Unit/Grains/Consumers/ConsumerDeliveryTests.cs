@@ -230,6 +230,19 @@ public sealed class ConsumerDeliveryTests
         Assert.Equal(2UL, (await (await fixture.Consumers.FindAsync(Puller.Name))!.InspectAsync()).DeliveryCount);
     }
 
+    [Fact]
+    public async Task ResetToTheFloor_BringsNothingAcknowledged_AfterAGivenUpMessageIsDeleted()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var consumer = await fixture.CreateAsync(Puller with { MaxDeliveries = 1 });
+        await fixture.PublishAsync("s.1", "s.2");
+        await consumer.PullAsync(Order("inbox", batch: 2));
+        await fixture.Inboxes["inbox"].ReceiveAsync(2);
+        await consumer.AcknowledgeAsync([new ConsumerAck(2), new ConsumerAck(1, AckMeaning.Again)], isConfirmed: true);
+        await fixture.RemoveAsync(1, "deleted");
+        Assert.Equal(0UL, (await consumer.ResetAsync(sequence: 0)).PendingCount);
+    }
+
     /// <summary>A backup has this number, and the restored consumer counts on from it.</summary>
     [Fact]
     public async Task FloorOfAcks_KeepsItsNumber_AfterALeaderChange()

@@ -112,6 +112,16 @@ public sealed class ConsumerPlanTests
     }
 
     [Fact]
+    public void AMessageThatIsDue_IsGivenUpUnderALowerLimit()
+    {
+        var plan = PlanWith(Settings, sent: 1);
+        Assert.Empty(plan.Expire(5 * Second));
+        plan.Change(Settings with { MaxDeliveries = 1 });
+        Assert.Equal([1], plan.Expire(5 * Second));
+        Assert.Equal(0, plan.DueCount);
+    }
+
+    [Fact]
     public void WithOneDelivery_NothingCountsAsRedelivered_AndTheShownFloorStays()
     {
         var plan = PlanWith(Settings with { MaxDeliveries = 1 }, sent: 1);
