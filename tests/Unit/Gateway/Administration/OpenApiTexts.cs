@@ -65,7 +65,8 @@ internal static class OpenApiTexts
             new("until", "The last ones that were stored before this time.", Type: typeof(DateTimeOffset)),
             new("subject", "Only those of a subject or pattern."),
             new("text", "Only those whose payload or headers contain this, in any case."),
-            FewLimit) { Remark = "Without from, before and since the newest ones." },
+            FewLimit)
+        { Remark = "Without from, before and since the newest ones." },
         ["/bayou/messages/payload"] = new(
             "The whole content of a message",
             new("channel"),
@@ -77,11 +78,13 @@ internal static class OpenApiTexts
             new("bucket", IsRequired: true),
             new("key", "A key, or a pattern with * and >; all keys if missing."),
             new("after", "Only keys behind this one: next of the page before."),
-            FewLimit) { Remark = "In the order of the keys." },
+            FewLimit)
+        { Remark = "In the order of the keys." },
         ["/bayou/buckets/revisions"] = new(
             "All revisions that a bucket has of a key",
             new("bucket", IsRequired: true),
-            new("key", IsRequired: true)) { Remark = "The oldest first." },
+            new("key", IsRequired: true))
+        { Remark = "The oldest first." },
         ["/bayou/buckets/put"] = new("Create a key, or change its value"),
         ["/bayou/buckets/delete_key"] = new("Delete a key"),
         ["/bayou/object_stores"] = new("The object stores", Offset, Limit),
@@ -93,7 +96,8 @@ internal static class OpenApiTexts
         ["/bayou/object_stores/content"] = new(
             "The content of an object",
             new("store", IsRequired: true),
-            new("name", IsRequired: true)) { Remark = "The answer is cut off if the content is not as it was stored." },
+            new("name", IsRequired: true))
+        { Remark = "The answer is cut off if the content is not as it was stored." },
         ["/bayou/summary"] = new("Totals of all streams and channels"),
         ["/bayou/streams"] = new(
             "The streams",
@@ -123,7 +127,8 @@ internal static class OpenApiTexts
         ["/bayou/consumer"] = new(
             "A consumer, why it is late, and its clients",
             new("stream", "ACCOUNT/NAME in an account.", IsRequired: true),
-            new("consumer", IsRequired: true)) { MayRefuse = true },
+            new("consumer", IsRequired: true))
+        { MayRefuse = true },
         ["/bayou/consumers/create"] = new("Create a durable consumer"),
         ["/bayou/consumers/update"] = new("Change settings of a consumer"),
         ["/bayou/consumers/pause"] = new("Pause a consumer, or end its pause"),

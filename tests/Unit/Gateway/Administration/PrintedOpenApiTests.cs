@@ -82,10 +82,10 @@ public sealed class PrintedOpenApiTests
 
     private JsonObject Parameter(QueryParameter parameter)
     {
-        JsonObject schema = parameter switch
+        var schema = parameter switch
         {
-            { Values: { } values } => new() { ["type"] = "string", ["enum"] = JsonSerializer.SerializeToNode(values.Split(' ')) },
-            { Maximum: { } maximum } => new() { ["type"] = "integer", ["minimum"] = 1, ["maximum"] = maximum },
+            { Values: { } values } => new JsonObject { ["type"] = "string", ["enum"] = JsonSerializer.SerializeToNode(values.Split(' ')) },
+            { Maximum: { } maximum } => new JsonObject { ["type"] = "integer", ["minimum"] = 1, ["maximum"] = maximum },
             _ => _schemas.Of(parameter.Type ?? typeof(string)),
         };
         var described = new JsonObject { ["name"] = parameter.Name, ["in"] = "query" };
