@@ -31,14 +31,15 @@ public sealed class RecordEncryption(PayloadCipher? cipher, Func<HiddenPart, boo
         }
 
         var hidesCounters = EncryptedHeaders.HaveCounter(headers) && mayHide(HiddenPart.Counters);
-        if (!EncryptedHeaders.HaveSecrets(headers, hidesCounters) || !mayHide(HiddenPart.Headers))
+        var whole = EncryptedHeaders.Complete(headers);
+        if (!EncryptedHeaders.HaveSecrets(whole, hidesCounters) || !mayHide(HiddenPart.Headers))
         {
             return headers;
         }
 
         var target = _sealed ??= new ArrayBufferWriter<byte>();
         target.ResetWrittenCount();
-        EncryptedHeaders.Encrypt(headers, hidesCounters, cipher, target);
+        EncryptedHeaders.Encrypt(whole, hidesCounters, cipher, target);
         return target.WrittenSpan;
     }
 

@@ -109,6 +109,9 @@ public sealed record StreamSettings
         using var config = JsonDocument.Parse(Config);
         return config.RootElement.TryGetProperty("storage"u8, out var storage) && storage.ValueEquals("memory"u8);
     }
+
+    /// <summary>Whether a backup is being restored into the stream, which gets its subjects and sources only at the end.</summary>
+    public bool IsBeingRestored => this is { Subjects: [], Mirror: null, Sources: [], IsPromoted: false };
 }
 
 /// <summary>How long messages stay in a stream, beside its limits.</summary>

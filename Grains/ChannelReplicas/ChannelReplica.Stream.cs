@@ -40,8 +40,8 @@ public sealed partial class ChannelReplica
     /// <summary>Settings of JetStream clients for the channel; null for a channel of NATS Streaming. Any thread.</summary>
     internal StreamSettings? Stream => _stream;
 
-    /// <summary>Whether a backup is being restored into the stream, which gets its subjects and origins only at the end. Any thread.</summary>
-    internal bool IsBeingRestored => _stream is { Subjects: [], Mirror: null, Sources: [], IsPromoted: false };
+    /// <inheritdoc cref="StreamSettings.IsBeingRestored"/>
+    internal bool IsBeingRestored => _stream is { IsBeingRestored: true };
 
     /// <summary>On the channel's worker: the streams that mirror or source this one.</summary>
     internal StreamCopier[] Copiers

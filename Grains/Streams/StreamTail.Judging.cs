@@ -10,6 +10,9 @@ namespace Bayou.Grains.Streams;
 /// <summary>The reasons for which a stream refuses a message. Nothing here changes the stream.</summary>
 internal sealed partial class StreamTail
 {
+    /// <summary>An earlier version let a stream begin at any sequence. This leaves room for the leader's own messages before the numbers wrap.</summary>
+    private const ulong MaxSequence = ulong.MaxValue - (1UL << 40);
+
     /// <summary>Whether a batch is stored whole or not at all. A gateway sends the messages of a client's atomic batch together, and without others.</summary>
     private static bool IsAtomic(in RecordBatch batch)
     {
@@ -83,6 +86,11 @@ internal sealed partial class StreamTail
             return new(place, PublishRefusal.Sealed);
         }
 
+        if (last >= MaxSequence)
+        {
+            return new(place, PublishRefusal.TooManyMessages);
+        }
+
         if (SourceHeader.TryRead(record.Headers, out var source, out var sequence))
         {
             // A source that was removed may have had messages under way.
@@ -110,6 +118,11 @@ internal sealed partial class StreamTail
         if (Settings.IsSealed)
         {
             return new(place, PublishRefusal.Sealed);
+        }
+
+        if (last >= MaxSequence)
+        {
+            return new(place, PublishRefusal.TooManyMessages);
         }
 
         if (!record.MessageId.IsEmpty && _ids.TryFind(record.MessageId, out var original))

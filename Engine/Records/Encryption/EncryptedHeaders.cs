@@ -13,6 +13,8 @@ public static class EncryptedHeaders
 
     private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
 
+    private static ReadOnlySpan<byte> BlockEnd => "\r\n\r\n"u8;
+
     private static ReadOnlySpan<byte> Increment => "\r\nNats-Incr:"u8;
 
     private static ReadOnlySpan<byte> CounterSources => "\r\nNats-Counter-Sources:"u8;
@@ -22,6 +24,22 @@ public static class EncryptedHeaders
 
     /// <summary>Whether a block has lines with the numbers of a counter. They instruct the server, but are a user's data too.</summary>
     internal static bool HaveCounter(ReadOnlySpan<byte> headers) => headers.IndexOf(Increment) >= 0 || headers.IndexOf(CounterSources) >= 0;
+
+    /// <summary>
+    /// Gives a block the blank line at its end that a client has left out. An unfinished line is no header, and so goes behind the first blank line.
+    /// </summary>
+    internal static ReadOnlySpan<byte> Complete(ReadOnlySpan<byte> headers)
+    {
+        if (headers.EndsWith(BlockEnd) || headers.LastIndexOf(LineEnd) is not (>= 0 and var end))
+        {
+            return headers;
+        }
+
+        byte[] completed = headers.IndexOf(BlockEnd) >= 0 ? [.. headers, .. BlockEnd]
+            : headers.EndsWith(LineEnd) ? [.. headers, .. LineEnd]
+            : [.. headers[..end], .. LineEnd, .. headers[end..], .. BlockEnd];
+        return completed;
+    }
 
     /// <summary>Whether a block has lines that <see cref="Encrypt"/> would hide.</summary>
     internal static bool HaveSecrets(ReadOnlySpan<byte> headers, bool hidesCounters)
@@ -43,9 +61,12 @@ public static class EncryptedHeaders
         var scratch = ArrayPool<byte>.Shared.Rent((2 * headers.Length) + PayloadCipher.OverheadBytes);
         var secretBytes = 0;
         target.Write(headers[..headers.IndexOf(LineEnd)]);
+        var isBehindEnd = false;
         for (var rest = LinesOf(headers); TryTakeLine(ref rest, out var line);)
         {
-            if (StaysReadable(line, hidesCounters))
+            // No check has read what follows a blank line, so none of it may move before that line.
+            isBehindEnd |= line.SequenceEqual(LineEnd);
+            if (!isBehindEnd && StaysReadable(line, hidesCounters))
             {
                 target.Write(line);
             }
@@ -61,7 +82,7 @@ public static class EncryptedHeaders
         target.Write(Name);
         Base64.EncodeToUtf8(encrypted, target.GetSpan(2 * encrypted.Length), out _, out var written);
         target.Advance(written);
-        target.Write("\r\n\r\n"u8);
+        target.Write(BlockEnd);
         ArrayPool<byte>.Shared.Return(scratch);
     }
 
@@ -98,7 +119,7 @@ public static class EncryptedHeaders
 
     /// <summary>The lines between the version and the blank line, each with the line end before it.</summary>
     private static ReadOnlySpan<byte> LinesOf(ReadOnlySpan<byte> headers) =>
-        headers.EndsWith("\r\n\r\n"u8) ? headers[headers.IndexOf(LineEnd)..^4] : default;
+        headers.EndsWith(BlockEnd) ? headers[headers.IndexOf(LineEnd)..^4] : default;
 
     private static bool TryTakeLine(ref ReadOnlySpan<byte> rest, out ReadOnlySpan<byte> line)
     {

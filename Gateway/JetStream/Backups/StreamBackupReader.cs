@@ -18,10 +18,14 @@ internal sealed class StreamBackupReader
     /// <summary>Beside its messages a backup has descriptions, and nats-server's has deleted messages: up to as many as are left, and this much more.</summary>
     private const long OverheadBytes = 16 * 1024 * 1024;
 
+    /// <summary>The descriptions of all consumers stay in memory until the restore ends.</summary>
+    private const long MaxConsumerBytes = 256 * 1024 * 1024;
+
     private readonly Stream _backup;
     private readonly long _maxBytes;
     private readonly HashSet<ulong> _erased = [];
     private readonly bool _isArchive;
+    private long _consumerBytes;
 
     /// <param name="backup">The backup as it was sent, which must stay open.</param>
     /// <param name="room">Bytes that its messages may take.</param>
@@ -153,6 +157,7 @@ internal sealed class StreamBackupReader
             }
             else if (entry.Name.Split('/') is ["consumers", var name])
             {
+                CountConsumer(name, entry.Payload);
                 var consumer = ReadDescription<ArchiveConsumer>(entry.Payload, out _);
                 Consumers[name] = new ArchivedConsumer(consumer.Config, UnixTime.FromNanoseconds(entry.Timestamp), consumer.State.ToPosition());
             }
@@ -164,6 +169,7 @@ internal sealed class StreamBackupReader
     private void AddConsumer(string[] path, byte[] content)
     {
         var name = path.Length == 3 ? path[1] : throw new InvalidDataException("there is a file that does not belong there");
+        CountConsumer(name, content);
         var consumer = Consumers.GetValueOrDefault(name) ?? new ArchivedConsumer(new(), default, default);
         Consumers[name] = path[2] switch
         {
@@ -171,6 +177,15 @@ internal sealed class StreamBackupReader
             "o.dat" => consumer with { Position = ConsumerPosition.Read(content) },
             _ => consumer,
         };
+    }
+
+    private void CountConsumer(string name, byte[] content)
+    {
+        const int EntryBytes = 256;
+        if ((_consumerBytes += EntryBytes + name.Length + content.Length) > MaxConsumerBytes)
+        {
+            throw new InvalidDataException($"the consumers take more than {MaxConsumerBytes} bytes");
+        }
     }
 
     private UnpackedBackup Unpack() => new(_backup, _maxBytes);

@@ -29,6 +29,9 @@ internal sealed partial class StreamRestores(
     /// <summary>Bytes of messages to restore in one call.</summary>
     private const int TargetBytes = 512 * 1024;
 
+    /// <summary>Most sequences between a backup's first and last one. Gaps are written too, and no limit of bytes counts them.</summary>
+    private const ulong MaxSpan = 1UL << 44;
+
     /// <summary>An upload is abandoned after this long without a chunk.</summary>
     private static readonly TimeSpan TimeLimit = TimeSpan.FromSeconds(30);
 
@@ -182,9 +185,13 @@ internal sealed partial class StreamRestores(
         var former = settled with { Subjects = [.. settled.Subjects.Where(static subject => !StreamSubjectRules.CapturesApi(subject))] };
         var (config, error) = await streams.SettleAsync(name, settled, former);
         config = config with { Sealed = request.Config.Sealed };
-        error ??= await streams.FindAsync(name) is not null ? ApiErrors.StreamNameExistRestoreFailed
-            : _restores.Count >= MaxUnderWay ? ApiErrors.InsufficientResources
-            : null;
+        error ??= await streams.FindAsync(name) switch
+        {
+            { IsBeingRestored: true, IsCapturing: true } =>
+                ApiErrors.StreamRestore("an earlier restore of this stream is not finished; if it was cut off, delete the stream"),
+            not null => ApiErrors.StreamNameExistRestoreFailed,
+            _ => _restores.Count >= MaxUnderWay ? ApiErrors.InsufficientResources : null,
+        };
         return (request, config, error);
     }
 
@@ -291,6 +298,10 @@ internal sealed partial class StreamRestores(
     {
         var grain = () => grains.GetStream(stream.Channel);
         var (last, lastTime) = (Math.Max(restore.State.LastSequence, backup.LastSequence), UnixTime.ToNanoseconds(restore.State.LastTime));
+        if (last > StreamRules.MaxStartSequence)
+        {
+            throw new InvalidDataException($"the last sequence is above {StreamRules.MaxStartSequence}");
+        }
 
         // A mirror goes on after its last sequence, whether or not that message is still there.
         var gone = !stream.IsCapturing ? [] : backup.ReadGoneIds().Where(id => id.Sequence <= last);
@@ -299,6 +310,11 @@ internal sealed partial class StreamRestores(
         var standIns = new StandIns();
         foreach (var messages in Split(standIns.Mix(backup.ReadMessages(restore.State.FirstSequence), gone)))
         {
+            if (last - messages[0].Sequence > MaxSpan)
+            {
+                throw new InvalidDataException($"the first and the last sequence are more than {MaxSpan} apart");
+            }
+
             StoredMessage[] part = [.. messages.Select(stored.Seal)];
             NextFiring[] schedules = [.. messages.SelectMany(message => firings[message.Sequence])];
             await LeaderCalls.RetryAsync(time, () => grain().RestoreAsync(part, schedules));

@@ -52,7 +52,13 @@ internal sealed class FastBatches(StreamPublisher publisher, BatchQuota room)
     {
         lock (_gate)
         {
-            if (FastReply.TryParse(replyTo, out var reply) && Find(reply.Id) is { PendingCount: > 0 } batch)
+            var batch = FastReply.TryParse(replyTo, out var reply) ? Find(reply.Id) : null;
+            if (batch is { PendingCount: > 0 } && verdict is { IsInDoubt: true })
+            {
+                // An error would tell the client that the message is not stored. The batch times out instead, as a single publish does.
+                Close(batch);
+            }
+            else if (batch is { PendingCount: > 0 })
             {
                 batch.PendingCount--;
                 batch.Awaited = batch.Awaited == reply.Number ? 0 : batch.Awaited;

@@ -12,6 +12,9 @@ namespace Bayou.Gateway.JetStream.Rules;
 /// </summary>
 internal static class StreamRules
 {
+    /// <summary>The highest sequence at which a stream may begin, or a backup end. No stream gets from there to the end of 64 bits.</summary>
+    public const ulong MaxStartSequence = 1UL << 62;
+
     private const int MaxReplicas = 5;
     private const int MaxDescriptionBytes = 4096;
     private const int MaxMetadataBytes = 128 * 1024;
@@ -32,7 +35,7 @@ internal static class StreamRules
             _ when SubjectNames.HasPathSeparator(name) => StreamNameContainsPathSeparators,
             { Sealed: true } => StreamInvalidConfig("stream configuration for create can not be sealed"),
             { MirrorDirect: true, Mirror: null } => StreamInvalidConfig("stream has no mirror but does have mirror direct"),
-            _ => error ?? CheckPlacement(stored, limits) ?? CheckFilters(stored, find?.Invoke(name)),
+            _ => error ?? CheckPlacement(stored, limits) ?? CheckFilters(stored, find?.Invoke(name)) ?? CheckStart(stored, find?.Invoke(name)),
         };
     }
 
@@ -137,6 +140,9 @@ internal static class StreamRules
     private static ApiError? CheckFilters(StreamConfig config, StreamConfig? existing) => SourceRules.FindWrongFilter(config) is not { } problem ? null
         : existing is not null && SourceRules.FindWrongFilter(existing) is null ? StreamNameExist
         : StreamCreate(problem);
+
+    private static ApiError? CheckStart(StreamConfig config, StreamConfig? existing) =>
+        config.FirstSequence > MaxStartSequence && existing is null ? StreamInvalidConfig($"first sequence must not be above {MaxStartSequence}") : null;
 
     private static bool HasShortWindow(JetStreamLimits limits) => limits.DuplicateWindow > TimeSpan.Zero && limits.DuplicateWindow < DefaultDuplicateWindow;
 

@@ -22,7 +22,7 @@ public static partial class LoggedText
     private static partial Regex UrlLogin();
 
     /// <summary>The values of the keys that hold secrets, and of each key with an escape in it, which may be another spelling of those.</summary>
-    [GeneratedRegex("""(?<key>"(pass|password|token|auth_token|jwt|nkey|sig|proxy_sig|\w*\\u[\w\\]*)"\s*:\s*)("([^"\\]|\\.)*"?|[^\s,}"]*)""",
+    [GeneratedRegex("""(?<key>"(pass|password|token|auth_token|jwt|nkey|sig|proxy_sig|\w*\\u[\w\\]*)"\s*:\s*)("([^"\\]|\\.)*"?|[\[{].*|[^\s,}"]*)""",
         Options | RegexOptions.IgnoreCase)]
     private static partial Regex Credentials();
 

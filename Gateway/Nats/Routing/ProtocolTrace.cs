@@ -54,7 +54,7 @@ internal sealed partial class ProtocolTrace(ILogger logger, Connection connectio
 
         var isCut = maxPayloadBytes > 0 && bytes.Length > maxPayloadBytes;
         var quoted = GoQuote.Quote(isCut ? bytes.AsSpan(0, maxPayloadBytes) : bytes);
-        LogPayload(logger, connection, isCut ? $"{quoted[..(maxPayloadBytes + 1)]}...\"" : quoted);
+        LogPayload(logger, connection, isCut ? $"{quoted[..Math.Min(maxPayloadBytes + 1, quoted.Length - 1)]}...\"" : quoted);
     }
 
     /// <summary>Logs a sent control line, except INFO and the no-responders status. Secrets are redacted.</summary>

@@ -41,6 +41,17 @@ async function deleteAndRestore({ nc, jsm }, name) {
 }
 
 await check({
+  async sequences_that_no_stream_reaches_are_refused({ nc, js, jsm }) {
+    const name = await stream({ js, jsm }, 1);
+    const { answer, chunks } = await backup(nc, name);
+    await jsm.streams.delete(name);
+    for (const [last_seq, reason] of [[2 ** 63, /is above/], [2 ** 60, /apart/]]) {
+      const { error } = await restore(nc, name, { answer: { ...answer, state: { ...answer.state, last_seq } }, chunks });
+      assert.match(error.description, reason);
+    }
+    assert.equal((await restore(nc, name, { answer, chunks })).state.messages, 1);
+  },
+
   async ids_come_back_also_of_messages_that_are_gone({ nc, js, jsm }) {
     const name = await stream({ js, jsm }, 0, { max_msgs_per_subject: 1 });
     const publishAll = () => Promise.all([..."abbcd"].map((key, i) => js.publish(`${name}.${key}`, key, { msgID: `id${i}` })));

@@ -18,6 +18,10 @@ public sealed class StoredMessagesTests
     [InlineData("NATS/1.0 200 OK\r\nNats-Rollup: sub\r\nA: secret\r\nA: \r\n\r\n", null)]
     [InlineData("NATS/1.0\r\nBayou-Encrypted: secret\r\n\r\n", null)]
     [InlineData("NATS/1.0\r\nA: secret\r\nKV-Operation: DEL\r\nB: secret\r\n\r\n", "NATS/1.0\r\nKV-Operation: DEL\r\nA: secret\r\nB: secret\r\n\r\n")]
+    [InlineData("NATS/1.0\r\nA: b\r\n\r\nNats-Stream-Source: secret\r\n\r\n", null)]
+    [InlineData("NATS/1.0\r\nA: secret\r\n", "NATS/1.0\r\nA: secret\r\n\r\n")]
+    [InlineData("NATS/1.0\r\nA: b\r\nNats-Rollup: secret", "NATS/1.0\r\nA: b\r\n\r\nNats-Rollup: secret\r\n\r\n")]
+    [InlineData("NATS/1.0\r\n\r\nsecret", "NATS/1.0\r\n\r\nsecret\r\n\r\n")]
     public void LinesOfApplications_AreHidden_AndComeBackBehindThoseForTheServer(string headers, string? expected)
     {
         var stored = Seal(_encryption, headers);

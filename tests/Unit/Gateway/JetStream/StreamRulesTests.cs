@@ -45,6 +45,7 @@ public sealed class StreamRulesTests
     [InlineData("\"num_replicas\":2", "500/10074 replicas > 1 not supported in non-clustered mode")]
     [InlineData("\"num_replicas\":6", "500/10052 maximum replicas is 5")]
     [InlineData("\"num_replicas\":-1", "400/10133 replicas count cannot be negative")]
+    [InlineData("\"first_seq\":18446744073709551614", "500/10052 first sequence must not be above 4611686018427387904")]
     [InlineData("\"first_seq\":100,\"storage\":\"memory\"", """{"storage":"memory","first_seq":100}""")]
     [InlineData("\"subject_transform\":{\"src\":\"S\",\"dest\":\"T\"}", """{"subject_transform":{"src":"S","dest":"T"}}""")]
     [InlineData("\"subject_transform\":{\"src\":\"S\",\"dest\":\"$1\"}",

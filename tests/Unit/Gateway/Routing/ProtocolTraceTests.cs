@@ -19,6 +19,7 @@ public sealed class ProtocolTraceTests : IDisposable
     [InlineData("""{"p\u0061ss":"s3cret"}""")]
     [InlineData("""{"pass":s3cret,"token":"s3cret","proxy_sig":"s3cret"}""")]
     [InlineData("""{"user":"eyJ0.eyJs3cret.c2ln"}""")]
+    [InlineData("""{"pass":["s3cret"]}""")]
     public void SecretsOfConnect_AreLeftOut(string json)
     {
         NewTrace().OnReceived("connect"u8, Encoding.UTF8.GetBytes(json));
@@ -54,6 +55,14 @@ public sealed class ProtocolTraceTests : IDisposable
         NewTrace(limit).OnPayload(default, "0123456789"u8);
 
         Assert.EndsWith($" - cid:7 - <<- MSG_PAYLOAD: [{expected}]", Assert.Single(_log.Lines), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void PayloadWithFewerCharactersThanBytes_IsCutToo()
+    {
+        NewTrace(6).OnPayload(default, "ääääää"u8);
+
+        Assert.EndsWith("[\"äää...\"]", Assert.Single(_log.Lines), StringComparison.Ordinal);
     }
 
     [Theory]

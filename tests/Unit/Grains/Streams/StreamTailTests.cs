@@ -171,6 +171,25 @@ public sealed class StreamTailTests : IDisposable
     }
 
     [Fact]
+    public void StreamThatBeganNearTheLastNumber_RefusesMessages()
+    {
+        _stream.Apply(new() { StartAt = new() { FirstSequence = ulong.MaxValue - 1 } });
+        _stream.Lead(Settings);
+        Assert.Equal([new PublishVerdict(0, PublishRefusal.TooManyMessages)], _stream.Publish(["orders.a"]));
+    }
+
+    [Fact]
+    public void FullSubject_TakesARollup_ButNoLargerMessageBeyondTheBytes()
+    {
+        _stream.Lead(Settings with { MaxMessagesPerSubject = 1, DiscardsNew = true, DiscardsNewPerSubject = true, AllowsRollup = true, MaxBytes = 200 });
+        _stream.Publish(["orders.a"]);
+        Assert.Empty(_stream.Publish(["orders.a"], "NATS/1.0\r\nNats-Rollup: sub\r\n\r\n"));
+        Assert.Equal(
+            [new PublishVerdict(0, PublishRefusal.TooManyBytes)],
+            _stream.Publish(["orders.a"], $"NATS/1.0\r\nNats-Rollup: sub\r\nA: {new string('x', 80)}\r\n\r\n"));
+    }
+
+    [Fact]
     public void RefusedMessages_TakeNoPlace()
     {
         _stream.Lead(Settings with { MaxMessagesPerSubject = 1, DiscardsNew = true, DiscardsNewPerSubject = true });
