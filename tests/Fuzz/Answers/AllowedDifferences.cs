@@ -34,7 +34,7 @@ internal static class AllowedDifferences
         new("`external`", static found => found.HasSent("\"external\":{") && found.WeSay("\"external\""), EndsScript: true),
         new("state of a new mirror or source", static found => found.Request.Operation is "STREAM.CREATE" or "STREAM.UPDATE"
             && (found.Path.Split('.') is [_, "body", _, "error", _] || found is { Path: "[0].body.mirror.filter_subject", Theirs: null }
-                || (found is { Theirs: null, Ours: "" } && found.Path.StartsWith("[0].body.sources", StringComparison.Ordinal)))),
+                || (found is { Theirs: null, Ours: "" } or { Theirs: "", Ours: null } && found.Path.StartsWith("[0].body.sources", StringComparison.Ordinal)))),
         new("info of a consumer with several priority groups", static found => found is { Path: "[0].body.priority_groups[1].group", Theirs: null }),
         new("two sources that differ only in `consumer`, with the same transforms", static found => found.WeSay("duplicate source")
             && found.HasSent("\"deliver_subject\":\"d\"},\"subject_transforms\""), EndsScript: true),
@@ -83,8 +83,10 @@ internal static class AllowedDifferences
         new("another filter for `last_per_subject`", static found => found.IsDelivery && found.Follows("last_per_subject") && found.HasChangedFilter,
             EndsScript: true),
         new("purge of one of a consumer's subjects", static found => (found.IsPosition || found.IsPendingCount || found.IsDelivery)
-            && (found.Follows("filter_subjects") || found.Follows("last_per_subject"))
-            && (found.Follows("PURGE.S {\"filter\"") || found.Follows("Nats-Rollup")), EndsScript: true),
+            && found.Follows("filter_subjects") && (found.Follows("PURGE.S {\"filter\"") || found.Follows("Nats-Rollup")), EndsScript: true),
+        new("purge of messages that `last_per_subject` has chosen", static found => (found.IsPosition || found.IsPendingCount || found.IsDelivery)
+            && found.Follows("last_per_subject") && (found.Follows("STREAM.PURGE") || found.Follows("Nats-Rollup")), EndsScript: true),
+        new("rollup in a full stream", static found => found.KeepsMore && found.Follows("Nats-Rollup") && found.HasRemovals, EndsScript: true),
         new("purge of messages that wait for an ack", static found =>
             found is { Request.Operation: "STREAM.PURGE", Theirs: null, IsDelivery: true }, EndsScript: true),
         new("removal of a pending message after a change of the filter", static found => found.IsAt(".num_ack_pending") && found.IsLower
