@@ -28,6 +28,12 @@ public sealed partial class ChannelReplica
             // Its entry follows the trims.
             await RunTimersAsync();
         }
+
+        // The leader sees nothing too old once it has proposed the trim, which it may have done by itself. Readers see that only when it is applied.
+        if (_stream?.MaxAge > TimeSpan.Zero)
+        {
+            await RunTimersAsync();
+        }
     }
 
     /// <summary>Removes the messages whose TTL has run out since the leader's last tick, so that figures do not count them. Any thread.</summary>
