@@ -141,8 +141,14 @@ public sealed partial class ChannelGrain : IStreamGrain
             ? await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.PutAsync(consumer, intent), channel)
             : new ConsumerChange(ConsumerOutcome.Unavailable, Reason: obstacle));
 
-    public Task<bool?> DeleteConsumerAsync(string name) => AskStreamAsync(
-        async channel => (bool?)await deliveries.ConsumersOf(channel.Group)!.DeleteAsync(name));
+    public Task<bool?> DeleteConsumerAsync(string name) => AskStreamAsync(async channel =>
+    {
+        var isDeleted = await deliveries.ConsumersOf(channel.Group)!.DeleteAsync(name);
+
+        // A consumer that is made next must not get what only this one wanted.
+        await channel.WhenRemovedAsync();
+        return (bool?)isDeleted;
+    });
 
     public Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence) =>
         AskStreamAsync(async channel => await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.ResetAsync(name, sequence), channel));

@@ -88,10 +88,13 @@ internal static class AllowedDifferences
             && found.Follows("last_per_subject") && (found.Follows("STREAM.PURGE") || found.Follows("Nats-Rollup")), EndsScript: true),
         new("rollup in a full stream", static found => found.KeepsMore && found.Follows("Nats-Rollup") && found.HasRemovals, EndsScript: true),
         new("purge of messages that wait for an ack", static found =>
-            found is { Request.Operation: "STREAM.PURGE", Theirs: null, IsDelivery: true }, EndsScript: true),
+            found is { IsDelivery: true, Ours: not null } && found.Follows("\"max_ack_pending\":2")
+            && found.Steps.TakeLast(2).Any(static step => step.Request.Operation == "STREAM.PURGE"), EndsScript: true),
+        new("change of a consumer's filter", static found => found is { HasChangedFilter: true, BringsOlder: true }, EndsScript: true),
         new("removal of a pending message after a change of the filter", static found => found.IsAt(".num_ack_pending") && found.IsLower
             && found is { HasChangedFilter: true, HasRemovals: true }, EndsScript: true),
-        new("answer to an update that lets messages flow", static found => found.Request.Operation == "CONSUMER.CREATE" && found.Answers.Count > 1
+        new("answer to an update or reset that lets messages flow", static found =>
+            found is { Request.Operation: "CONSUMER.CREATE" or "CONSUMER.RESET", Answers.Count: > 1 }
             && (found.Path.Contains(".body.delivered.", StringComparison.Ordinal) || found.Path.Contains(".body.num_", StringComparison.Ordinal)
                 || found.Path.Contains(".body.ack_floor.", StringComparison.Ordinal))),
         new("`-NAK` of the last delivery", static found => found.IsAtAny(".num_ack_pending", ".num_redelivered") && found.HasRefusedLast, EndsScript: true),

@@ -32,7 +32,8 @@ internal sealed class ClientState
         switch (request.Subject.Split('.'))
         {
             case [_, _, "CONSUMER", "MSG", "NEXT", ..]:
-                _pulls[inbox] = (int)JsonNode.Parse(request.Body)!["batch"]!;
+                // With a limit of bytes a status follows even a full batch.
+                _pulls[inbox] = request.Body.Contains("max_bytes", StringComparison.Ordinal) ? int.MaxValue : (int)JsonNode.Parse(request.Body)!["batch"]!;
                 break;
             case [_, _, "CONSUMER", "CREATE", _, var consumer] when request.Body.Contains("deliver_subject", StringComparison.Ordinal):
                 _due.UnionWith(MessagesOf(consumer));

@@ -36,10 +36,11 @@ internal sealed record Difference(IReadOnlyList<Step> Steps, JsonArray Answers, 
     /// <summary>Whether Bayou shows messages in the stream that nats-server has removed.</summary>
     public bool KeepsMore => (IsAtAny(".state.messages", ".purged") && !IsLower) || (IsPendingCount && !IsLower) || BringsOlder
         || (IsPosition && IsLower && Request.Operation == "CONSUMER.CREATE")
-        || Theirs == "404 Message Not Found" || TheySay("not found") || TheySay("no message found") || WeSay("maximum");
+        || Theirs == "404 Message Not Found" || TheySay("not found") || TheySay("no message found")
+        || WeSay("maximum") || WeSay("wrong last sequence");
 
     /// <summary>Whether Bayou delivers a message where nats-server delivers a later one, or none.</summary>
-    private bool BringsOlder => IsDelivery && Ours is not null && (Theirs is null || SequenceOf(Ours) < SequenceOf(Theirs));
+    public bool BringsOlder => IsDelivery && Ours is not null && (Theirs is null || SequenceOf(Ours) < SequenceOf(Theirs));
 
     /// <summary>Whether a client has sent <c>-NAK</c> to a consumer with a limit of deliveries.</summary>
     public bool HasRefusedLast => Steps.Any(step => step.Request.Body == "-NAK" && SettingsOf(step.Request.Subject.Split('.')[3]).Any(static config =>

@@ -107,7 +107,7 @@ internal sealed class SequenceScript(Recorder server, Dice dice)
         return server.AskAsync($"CONSUMER.DELETE.S.{name}");
     }
 
-    private Task<JsonArray> PullOrListenAsync()
+    private Task PullOrListenAsync()
     {
         var name = Consumer;
         if ((string?)_consumers.GetValueOrDefault(name)?["deliver_subject"] is { } address && !(_subscribed.Contains(address) && dice.OneIn(2)))
@@ -122,8 +122,15 @@ internal sealed class SequenceScript(Recorder server, Dice dice)
         return PullAsync(name, kind);
     }
 
-    private Task<JsonArray> PullAsync(string consumer, string kind) => server.SendAsync(
-        new($"{Request.Api}CONSUMER.MSG.NEXT.S.{consumer}", $$"""{"batch":{{dice.Between(1, 4)}},{{kind}}}""", Kind: RequestKind.Open));
+    private async Task PullAsync(string consumer, string kind)
+    {
+        var body = $$"""{"batch":{{dice.Between(1, 4)}},{{kind}}}""";
+        if ((await server.SendAsync(new($"{Request.Api}CONSUMER.MSG.NEXT.S.{consumer}", body, Kind: RequestKind.Open))).Count == 0)
+        {
+            // Nothing else shows that the pull has arrived, and the next request could overtake it.
+            await server.AskAsync($"CONSUMER.INFO.S.{consumer}", kind: RequestKind.Read);
+        }
+    }
 
     private async Task AcknowledgeAsync()
     {
