@@ -74,9 +74,13 @@ internal sealed partial class QuotaTrackers(
 
             _isFailing = false;
         }
+        catch (ObjectDisposedException)
+        {
+            // The server stops, or its silo is being replaced: the next look asks the new one.
+        }
         catch (Exception exception)
         {
-            // The rooms keep their last values until the usage can be read again; only the first failure in a row is logged.
+            // The trackers keep their last values until the usage can be read again; only the first failure in a row is logged.
             if (!_isFailing)
             {
                 LogNotRead(exception);

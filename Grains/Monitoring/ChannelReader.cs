@@ -26,7 +26,8 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
             channels.Sum(channel => channel.MessageCount),
             channels.Sum(channel => channel.Bytes))
         {
-            Stored = channels.Sum(channel => channel.Stored),
+            // Streams can begin at any sequence. Only differences of this sum are shown, so it may wrap.
+            Stored = channels.Aggregate(0L, static (sum, channel) => unchecked(sum + channel.Stored)),
             Consumers = channels.Sum(channel => channel.Consumers),
         };
     }

@@ -102,7 +102,9 @@ public sealed class MonitoringGrain(ReplicaHost host, SessionDirectory sessions,
             Consumers = sums.Sum(static sum => sum.Consumers),
             Role = host.IsAlone ? null : host.Metadata.IsLeading ? "Leader" : "Follower",
             NodeId = host.IsAlone ? null : silos.Own,
-            Stored = unanswered.Count > 0 || sums.Any(static sum => sum.Stored is null) ? null : sums.Sum(static sum => sum.Stored),
+            Stored = unanswered.Count > 0 || sums.Any(static sum => sum.Stored is null)
+                ? null
+                : sums.Aggregate(0L, static (total, sum) => unchecked(total + sum.Stored!.Value)),
         };
     }
 

@@ -30,12 +30,14 @@ public static class EncryptedHeaders
     /// </summary>
     internal static ReadOnlySpan<byte> Complete(ReadOnlySpan<byte> headers)
     {
-        if (headers.EndsWith(BlockEnd) || headers.LastIndexOf(LineEnd) is not (>= 0 and var end))
+        if (headers.EndsWith(BlockEnd))
         {
             return headers;
         }
 
-        byte[] completed = headers.IndexOf(BlockEnd) >= 0 ? [.. headers, .. BlockEnd]
+        var end = headers.LastIndexOf(LineEnd);
+        byte[] completed = end < 0 ? [.. "NATS/1.0"u8, .. BlockEnd, .. headers, .. BlockEnd]
+            : headers.IndexOf(BlockEnd) >= 0 ? [.. headers, .. BlockEnd]
             : headers.EndsWith(LineEnd) ? [.. headers, .. LineEnd]
             : [.. headers[..end], .. LineEnd, .. headers[end..], .. BlockEnd];
         return completed;

@@ -22,6 +22,7 @@ public sealed class StoredMessagesTests
     [InlineData("NATS/1.0\r\nA: secret\r\n", "NATS/1.0\r\nA: secret\r\n\r\n")]
     [InlineData("NATS/1.0\r\nA: b\r\nNats-Rollup: secret", "NATS/1.0\r\nA: b\r\n\r\nNats-Rollup: secret\r\n\r\n")]
     [InlineData("NATS/1.0\r\n\r\nsecret", "NATS/1.0\r\n\r\nsecret\r\n\r\n")]
+    [InlineData("NATS/1.0\nA: secret\n\n", "NATS/1.0\r\n\r\nNATS/1.0\nA: secret\n\n\r\n\r\n")]
     public void LinesOfApplications_AreHidden_AndComeBackBehindThoseForTheServer(string headers, string? expected)
     {
         var stored = Seal(_encryption, headers);
@@ -33,7 +34,6 @@ public sealed class StoredMessagesTests
     [InlineData("")]
     [InlineData("NATS/1.0\r\n\r\n")]
     [InlineData("NATS/1.0\r\nNats-Msg-Id: 1\r\nKV-Operation: PURGE\r\n\r\n")]
-    [InlineData("no header block")]
     public void BlockWithoutSuchLines_IsStoredAsItIs(string headers) => Assert.Equal((headers, headers), (Seal(_encryption, headers), Open(headers)));
 
     [Theory]
