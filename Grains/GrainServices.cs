@@ -51,7 +51,9 @@ public static class GrainServices
             provider.GetService<IStorageQuotas>,
             provider.GetRequiredService<LimitCounts>(),
             provider.GetRequiredService<TimeProvider>(),
-            provider.GetRequiredService<ILogger<QuotaTrackers>>()));
+
+            // Operators filter by the category that earlier versions had.
+            provider.GetRequiredService<ILoggerFactory>().CreateLogger("Bayou.Grains.Channels.StorageRooms")));
         services.AddSingleton(provider => new ReplicaHost(
             provider.GetRequiredService<ISiloStore>(),
             options,

@@ -19,7 +19,7 @@ internal static class GatewayLoggers
         Add<ClientConnection>(services, "Bayou.Gateway.Connections.ClientConnection");
         Add<RevocationWatch>(services, "Bayou.Gateway.Tls.RevocationWatch");
         Add<RouteMesh>(services, "Bayou.Gateway.Routes.RouteMesh");
-        Add<ThrottledListener>(services, "Bayou.Gateway.ThrottledListener");
+        Add<ThrottledListener>(services, "Bayou.Gateway.PatientListener");
         Add<WebSocketUpgrade>(services, "Bayou.Gateway.WebSockets.WebSocketUpgrade");
     }
 

@@ -375,7 +375,9 @@ internal sealed class ChannelRegistry(
         channel.Unused = notices.Unused;
         channel.Ended = reports.Delete;
         _byGroup[placement.Group] = channel;
-        _byName[name] = channel;
+
+        // At a start the log of the metadata opens a deleted channel again, on another worker than its successor and perhaps later.
+        _byName.AddOrUpdate(name, channel, (_, other) => other.Group.Value > group.Value ? other : channel);
         worker.Add(channel.Replica);
         SignalChange();
     }

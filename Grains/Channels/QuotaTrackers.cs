@@ -15,7 +15,7 @@ namespace Bayou.Grains.Channels;
 /// <param name="time">Provides the timer for reading the usage.</param>
 /// <param name="logger">Gets a warning when the accounts' usage cannot be read.</param>
 internal sealed partial class QuotaTrackers(
-    Func<IGrainFactory> grains, Func<IStorageQuotas?> quotas, LimitCounts counts, TimeProvider time, ILogger<QuotaTrackers> logger) : IDisposable
+    Func<IGrainFactory> grains, Func<IStorageQuotas?> quotas, LimitCounts counts, TimeProvider time, ILogger logger) : IDisposable
 {
     private static readonly StorageQuota NoLimits = new();
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);

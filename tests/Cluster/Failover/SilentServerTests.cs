@@ -24,18 +24,21 @@ public sealed class SilentServerTests(ThreeNodes nodes)
         var cluster = await nodes.GetAsync();
         await using (var creator = await ServerCluster.ConnectAsync(cluster.Nodes))
         {
-            await StreamApi.CreateAsync(creator, _stream, replicas: 3);
+            using var created = await StreamApi.AskAsync(
+                creator, "STREAM.CREATE." + _stream, new { name = _stream, num_replicas = 3, allow_batched = true });
             await creator.RequestAsync(_stream, "before"u8);
         }
 
         var leader = cluster.LeaderOf($"*{_stream}");
         await using var client = await ServerCluster.ConnectAsync(leader);
         var answers = client.Subscribe(UniqueName.Inbox());
+        var batchAnswers = client.Subscribe($"{UniqueName.Inbox()}.batch.10.fail.1.2.$FI");
         var followers = cluster.Except(leader).ToList();
         try
         {
             followers.ForEach(static node => node.Process.Freeze());
             client.Publish(_stream, "under way"u8, answers.Subject);
+            client.Publish(_stream, "in a fast batch"u8, batchAnswers.Subject);
             await leader.Process.WaitForPageAsync("/bayou/summary", static page => page.GetProperty("unavailable").GetInt32() > 0);
             Assert.Equal(Unavailable, ErrorIn(await client.RequestAsync(_stream, "refused"u8)));
         }
@@ -45,12 +48,13 @@ public sealed class SilentServerTests(ThreeNodes nodes)
             await Task.WhenAll(followers.Select(static node => node.KillAsync()));
         }
 
-        var first = answers.TakeOrNull();
+        var (first, ofBatch) = (answers.TakeOrNull(), batchAnswers.TakeOrNull());
         await nodes.GetAsync();
         var stored = new List<string>();
         await StreamApi.ReplayAsync(leader.Endpoint, _stream, (_, payload) => stored.Add(Encoding.UTF8.GetString(payload.Span)));
         Assert.DoesNotContain("refused", stored);
         Assert.False(first is not null && stored.Contains("under way"), first?.Text);
+        Assert.False(ofBatch is not null && stored.Contains("in a fast batch"), ofBatch?.Text);
         using var _ = await StreamApi.AskAsync(client, "STREAM.DELETE." + _stream, request: null);
     }
 

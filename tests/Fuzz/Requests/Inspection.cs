@@ -13,6 +13,17 @@ internal sealed class Inspection(Session session, TimeSpan timeout)
     public async Task RunAsync()
     {
         var list = await AskAsync("STREAM.LIST");
+        if (list?.TryGetProperty("missing", out var missing) == true)
+        {
+            // The list waits only for a moment, so a stream that elects its leader may be among them.
+            foreach (var name in missing.EnumerateArray().Select(static name => name.GetString()!).Where(static name => name.Length <= MaxNameBytes))
+            {
+                await AskAsync("STREAM.INFO." + Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(name)));
+            }
+
+            list = await AskAsync("STREAM.LIST");
+        }
+
         foreach (var config in list?.GetProperty("streams").EnumerateArray().Select(static stream => stream.GetProperty("config")) ?? [])
         {
             var name = Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(config.GetProperty("name").GetString()!));
