@@ -54,8 +54,7 @@ internal static class AllowedDifferences
             && found.Answers.Any(static answer => (answer!["body"] as JsonObject)?["duplicate"] is not null)),
         new("deleted messages of a stream that never had one", static found => found is { Theirs: "0", Ours: null, Path: "[0].body.state.deleted[0]" }
             || (found is { Theirs: "1", Ours: null, Path: "[0].body.state.num_deleted" } && (ulong)found.Answers[0]!["body"]!["state"]!["last_seq"]! == 0)),
-        new("`no_wait` at `max_ack_pending`", static found => found is { Theirs: null, Ours: "404 No Messages" }
-            && found.Follows("\"max_ack_pending\":2"), EndsScript: true),
+        new("`no_wait` at `max_ack_pending`", static found => found.EndsAnotherPull && found.Follows("\"max_ack_pending\":2"), EndsScript: true),
         new("position after a rollup", static found => (found.IsPosition || found.IsAtAny(".ack_floor.consumer_seq", ".num_ack_pending", ".reset_seq"))
             && found.Follows("Nats-Rollup"), EndsScript: true),
         new("`num_pending`", static found => found.IsPendingCount && (found.Request.Operation == "publish" || found.HasMovedConsumer)),
@@ -68,6 +67,12 @@ internal static class AllowedDifferences
         new("`ack_policy: all` when a message is removed or ended", static found => found.Follows("\"ack_policy\":\"all\"")
             && ((found.IsAt(".num_ack_pending") && !found.IsLower) || (found.IsAt(".reset_seq") && found.IsLower) || found.KeepsMore)
             && (found.HasRemovals || found.Follows("+TERM")), EndsScript: true),
+        new("`ack_policy: all` when a message is removed or ended", static found => found.Follows("\"ack_policy\":\"all\"")
+            && (found.HasRemovals || found.Follows("+TERM"))
+            && (found is { IsDelivery: true, Ours: null } || (found.IsAt(".ack_floor.stream_seq") && found.IsLower)), EndsScript: true),
+        new("ack floor after a pending message was removed", static found => found.IsAt(".ack_floor.stream_seq")
+            && found is { IsLower: true, HasRemovals: true, HasRefusedLast: true }, EndsScript: true),
+        new("`num_pending`", static found => found is { Theirs: "404 No Messages", Ours: "408 Requests Pending", HasChangedFilter: true }),
         new("`ack_policy: all` after a redelivery", static found => found.Follows("\"ack_policy\":\"all\"") && found.Follows("$JS.ACK")
             && found.HasRedelivered && (found.IsPosition || found is { IsDelivery: true, Ours: not null }
                 || found.IsAtAny(".num_ack_pending", ".ack_floor.consumer_seq")),

@@ -42,6 +42,10 @@ internal sealed record Difference(IReadOnlyList<Step> Steps, JsonArray Answers, 
     /// <summary>Whether Bayou delivers a message where nats-server delivers a later one, or none.</summary>
     public bool BringsOlder => IsDelivery && Ours is not null && (Theirs is null || SequenceOf(Ours) < SequenceOf(Theirs));
 
+    /// <summary>Whether Bayou ends a pull with 404 that nats-server does not end in this step. The status may show a step late.</summary>
+    public bool EndsAnotherPull => Answers.Any(ours => (string?)ours!["status"] == "404 No Messages"
+        && !Steps[^1].Answers.Any(theirs => (string?)theirs!["to"] == (string?)ours["to"] && theirs["reply"] is null));
+
     /// <summary>Whether a client has sent <c>-NAK</c> to a consumer with a limit of deliveries.</summary>
     public bool HasRefusedLast => Steps.Any(step => step.Request.Body == "-NAK" && SettingsOf(step.Request.Subject.Split('.')[3]).Any(static config =>
         (int?)config["max_deliver"] > 0));
