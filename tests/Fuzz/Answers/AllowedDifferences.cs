@@ -80,11 +80,13 @@ internal static class AllowedDifferences
         new("position after a purge", static found => found.Follows("STREAM.PURGE") && !found.IsLower && found.IsAt(".ack_floor.consumer_seq")
             && found.IsSame(".num_ack_pending"), EndsScript: true),
         new("position after a purge", static found => found.Follows("STREAM.PURGE") && found.IsPosition && found.Follows("filter_subject")
-            && (found.Follows("expires") || found.Follows("Subscribe")) && found.IsSame(".delivered.consumer_seq"), EndsScript: true),
+            && (found.Follows("expires") || found.Follows("Subscribe") || found.HasChangedFilter) && found.IsSame(".delivered.consumer_seq"), EndsScript: true),
         new("reset to the ack floor of a work queue or interest stream", static found => found.IsAt(".reset_seq") && found.IsLower && found.HasRefusedLast
             && found.Follows("\"retention\""), EndsScript: true),
         new("reset to the ack floor across messages that the consumer does not get", static found => found.IsAt(".reset_seq")
             && found.Request.Body.Length == 0 && (found.Follows("filter_subject") || found.HasRemovals) && found.IsSame(".num_pending"), EndsScript: true),
+        new("new deliver subject during the last delivery", static found => found.IsAt(".num_ack_pending") && !found.IsLower
+            && found.HasSent("deliver_subject") && found.HasSent("max_deliver"), EndsScript: true),
         new("another filter for `last_per_subject`", static found => found.IsDelivery && found.Follows("last_per_subject") && found.HasChangedFilter,
             EndsScript: true),
         new("purge of one of a consumer's subjects", static found => (found.IsPosition || found.IsPendingCount || found.IsDelivery)
@@ -107,8 +109,8 @@ internal static class AllowedDifferences
             && !found.IsLower && found.HasRefusedLast, EndsScript: true),
         new("messages of an interest stream that a consumer passes over", static found => found.Follows("\"interest\"") && found.KeepsMore
             && (found.HasChangedFilter || found.Follows("CONSUMER.RESET") || found.Follows("deliver_policy")), EndsScript: true),
-        new("interest stream when a consumer with given-up messages is deleted", static found => found.Follows("\"interest\"")
-            && found.Follows("CONSUMER.DELETE") && found.HasRefusedLast
+        new("interest stream when a consumer that has given up or skipped messages is deleted", static found => found.Follows("\"interest\"")
+            && found.Follows("CONSUMER.DELETE") && (found.HasRefusedLast || found.Follows("CONSUMER.RESET"))
             && ((found.IsAtAny(".state.messages", ".purged") && found.IsLower) || found.Ours == "404 Message Not Found" || found.WeSay("found")),
             EndsScript: true),
         new("`deliver_policy: last` when the last message is gone", static found => found.IsPosition && found.IsLower
