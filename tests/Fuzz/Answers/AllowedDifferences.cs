@@ -87,6 +87,8 @@ internal static class AllowedDifferences
             && found.Request.Body.Length == 0 && (found.Follows("filter_subject") || found.HasRemovals) && found.IsSame(".num_pending"), EndsScript: true),
         new("new deliver subject during the last delivery", static found => found.IsAt(".num_ack_pending") && !found.IsLower
             && found.HasSent("deliver_subject") && found.HasSent("max_deliver"), EndsScript: true),
+        new("reset of a `last_per_subject` consumer to its floor", static found => (found.IsDelivery || found.IsPendingCount)
+            && found.Follows("last_per_subject") && found.Follows("CONSUMER.RESET"), EndsScript: true),
         new("another filter for `last_per_subject`", static found => found.IsDelivery && found.Follows("last_per_subject") && found.HasChangedFilter,
             EndsScript: true),
         new("purge of one of a consumer's subjects", static found => (found.IsPosition || found.IsPendingCount || found.IsDelivery)

@@ -37,6 +37,7 @@ internal sealed record Difference(IReadOnlyList<Step> Steps, JsonArray Answers, 
     public bool KeepsMore => (IsAtAny(".state.messages", ".purged") && !IsLower) || (IsPendingCount && !IsLower) || BringsOlder
         || (IsPosition && IsLower && Request.Operation == "CONSUMER.CREATE")
         || Theirs == "404 Message Not Found" || TheySay("not found") || TheySay("no message found")
+        || (IsAtAny(".Nats-Sequence", ".message.seq") && IsLower)
         || WeSay("maximum") || WeSay("wrong last sequence");
 
     /// <summary>Whether Bayou delivers a message where nats-server delivers a later one, or none.</summary>
