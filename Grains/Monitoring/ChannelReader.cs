@@ -26,7 +26,7 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
             channels.Sum(channel => channel.MessageCount),
             channels.Sum(channel => channel.Bytes))
         {
-            // Streams can begin at any sequence. Only differences of this sum are shown, so it may wrap.
+            // Streams can begin at sequences whose sum overflows. A rate is the difference of two sums, which stays right if they wrap.
             Stored = channels.Aggregate(0L, static (sum, channel) => unchecked(sum + channel.Stored)),
             Consumers = channels.Sum(channel => channel.Consumers),
         };
