@@ -162,6 +162,18 @@ public readonly struct RecordBatch
         return true;
     }
 
+    /// <summary>The offset, as <see cref="TryReadAt"/> takes it, that lies some records further on; the end if fewer follow.</summary>
+    public int Skip(int offset, ulong count)
+    {
+        var records = Bytes.Span[HeaderBytes..^VerdictSectionBytes];
+        for (; count > 0 && offset < records.Length; count--)
+        {
+            offset += (int)BinaryPrimitives.ReadUInt32LittleEndian(records[offset..]);
+        }
+
+        return offset;
+    }
+
     /// <summary>
     /// Copies the batch without the records at the given positions, and appends <paramref name="verdicts"/>. The copy still has to be stamped. If no record
     /// is left, its header still identifies the batch that arrived.

@@ -28,15 +28,8 @@ internal sealed class RecordReader(IBatchReader reader) : IDisposable
             (_offset, _next) = (0, batch.BaseSequence);
         }
 
-        while (batch.TryReadAt(ref _offset, _next, out record))
-        {
-            if (_next++ == sequence)
-            {
-                return !record.IsSkipped;
-            }
-        }
-
-        return false;
+        (_offset, _next) = (batch.Skip(_offset, sequence - _next), sequence + 1);
+        return batch.TryReadAt(ref _offset, sequence, out record) && !record.IsSkipped;
     }
 
     public void Dispose() => reader.Dispose();

@@ -14,10 +14,13 @@ internal static class PositionHeaders
     /// <summary>Appends the stream, subject, sequence and time headers to a message's own, followed by the lines in <c>others</c>.</summary>
     public static byte[] Add(ReadOnlySpan<byte> headers, string stream, string subject, ulong sequence, long timestamp, string others = "")
     {
-        var time = UnixTime.FromNanoseconds(timestamp).ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);
+        // The round-trip format is many times faster than a custom one. As in Go, the fraction has no zeros at its end.
+        Span<char> text = stackalloc char[32];
+        _ = UnixTime.FromNanoseconds(timestamp).UtcDateTime.TryFormat(text, out var length, "O", CultureInfo.InvariantCulture);
+        ReadOnlySpan<char> time = text[..length].TrimEnd('Z').TrimEnd('0').TrimEnd('.');
         var place = string.Create(
             CultureInfo.InvariantCulture,
-            $"Nats-Stream: {stream}\r\nNats-Subject: {subject}\r\nNats-Sequence: {sequence}\r\nNats-Time-Stamp: {time}\r\n{others}");
+            $"Nats-Stream: {stream}\r\nNats-Subject: {subject}\r\nNats-Sequence: {sequence}\r\nNats-Time-Stamp: {time}Z\r\n{others}");
         return HeaderBlock.Rewrite(headers.StartsWith("NATS/1.0\r\n"u8) ? headers : HeaderBlock.WithoutStatus(headers), place, Names);
     }
 }
