@@ -1,4 +1,6 @@
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.JetStream.Consumers;
 
@@ -8,11 +10,11 @@ namespace Bayou.Gateway.JetStream.Consumers;
 /// </summary>
 internal sealed class PullQueues(TimeProvider time)
 {
-    /// <summary>A pull waits no longer for its turn. Where the stream does not answer, the pulls then fail side by side, not one after the other.</summary>
+    /// <summary>A pull that has waited this long for one that fails, fails too. Otherwise the pulls for an absent stream would take turns to fail.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<(StreamingConnection Client, string Subject), Task> _newest = [];
+    private readonly Dictionary<(StreamingConnection Client, string Subject), Task<ApiReply?>> _newest = [];
 
     /// <summary>Queues that have a pull under way.</summary>
     public int Count
@@ -27,24 +29,22 @@ internal sealed class PullQueues(TimeProvider time)
     }
 
     /// <summary>Calls <paramref name="pull"/> once the client's earlier pulls on this subject have ended.</summary>
-    public async Task<T> RunAsync<T>(StreamingConnection client, string subject, Func<Task<T>> pull)
+    public async Task<ApiReply?> RunAsync(StreamingConnection client, string subject, Func<Task<ApiReply?>> pull)
     {
-        var (key, ended) = ((client, subject), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
-        Task? previous;
+        var (key, ended) = ((client, subject), new TaskCompletionSource<ApiReply?>(TaskCreationOptions.RunContinuationsAsynchronously));
+        Task<ApiReply?>? previous;
         lock (_gate)
         {
             previous = _newest.GetValueOrDefault(key);
             _newest[key] = ended.Task;
         }
 
+        ApiReply? reply = null;
         try
         {
-            if (previous is not null)
-            {
-                await previous.WaitAsync(Timeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-
-            return await pull();
+            var since = time.GetTimestamp();
+            var before = previous is null ? null : await previous;
+            return reply = IsFailure(before) && time.GetElapsedTime(since) >= Timeout ? before : await pull();
         }
         finally
         {
@@ -56,7 +56,11 @@ internal sealed class PullQueues(TimeProvider time)
                 }
             }
 
-            ended.SetResult();
+            ended.SetResult(reply);
         }
     }
+
+    /// <summary>Whether a pull has reached no consumer. One that is refused for what it asks gets another status.</summary>
+    private static bool IsFailure(ApiReply? reply) =>
+        reply is { } given && (given.Body.Length > 0 || given.Headers.Span.SequenceEqual(ServerWriter.NoResponders));
 }
