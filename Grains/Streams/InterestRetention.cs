@@ -108,7 +108,12 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         {
             var need = _consumers[number] = NeedOf(consumer);
             needs.Add(need.Filter, need);
-            LookAt(need.Filter, consumer.LastSent);
+
+            // As with nats-server, a position beyond the end lets go of nothing: it may be a mistake.
+            if (consumer.LastSent <= machine.LastSequence)
+            {
+                LookAt(need.Filter, consumer.LastSent);
+            }
         }
     }
 

@@ -90,6 +90,20 @@ public sealed class InterestRetentionTests : IDisposable
         Assert.Equal(left, _stream.Messages);
     }
 
+    [Theory]
+    [InlineData(1ul, 0)]
+    [InlineData(9ul, 1)]
+    public void AReset_LetsGoOfWhatOthersHaveAcknowledged_UnlessItLeadsBeyondTheEnd(ulong lastSent, int left)
+    {
+        Lead(StreamRetention.Interest);
+        AddConsumer(1, "jobs.a");
+        AddConsumer(2, "jobs.a");
+        _stream.Publish(["jobs.a"]);
+        Acknowledge(2, lastSent: 1, first: 1, last: 1);
+        Change(1, new ChannelCommand { ResetConsumer = new ResetConsumer { Subscription = 1, LastSent = lastSent } });
+        Assert.Equal(left, _stream.Messages.Count());
+    }
+
     /// <summary>As with nats-server: the filter may have been a mistake.</summary>
     [Fact]
     public void AConsumerThatWantsOtherMessages_LeavesTheFormerOnes()
