@@ -151,6 +151,10 @@ internal sealed partial class StreamCatalog(
         foreach (var stream in news.Changed.Where(stream => Find(stream.Name)?.Version != stream.Version))
         {
             Follow(stream);
+            if (stream is { IsBeingRestored: true, IsCapturing: true } && !_known.Task.IsCompleted)
+            {
+                LogRestoreNotFinished(stream.Name);
+            }
         }
 
         if (concernsMirrors)
@@ -201,6 +205,10 @@ internal sealed partial class StreamCatalog(
 
     [LoggerMessage(3201, LogLevel.Warning, "Reading the JetStream streams of the cluster failed, retrying")]
     private partial void LogNotFollowed(Exception exception);
+
+    [LoggerMessage(3242, LogLevel.Warning,
+        "The restore of stream {Stream} is not finished: it lacks messages and takes no new ones. If the restore was cut off, delete the stream and repeat it")]
+    private partial void LogRestoreNotFinished(string stream);
 
     private sealed record Entry(StreamSettings Stream, SubjectRouter Router, StreamPublisher Publisher, InternalSubscription[] Subscriptions);
 }
