@@ -42,6 +42,7 @@ if (WindowsServiceHelpers.IsWindowsService())
     Environment.CurrentDirectory = AppContext.BaseDirectory;
 }
 
+SignalDisposition.HeedInterrupts();
 Warmup.Begin();
 var loaded = ServerConfiguration.Load(args, environment);
 Console.Out.Write(loaded.Output);

@@ -14,6 +14,16 @@ internal static partial class SignalDisposition
     /// <summary>Enough fields for the <c>sigaction</c> structure of any system; the first is the handler.</summary>
     private const int ActionFieldCount = 64;
 
+    /// <summary>Call before anything is written to the console. .NET looks at these two signals then, and does not take one that is ignored.</summary>
+    public static void HeedInterrupts()
+    {
+        if (!OperatingSystem.IsWindows())
+        {
+            Heed(ServerSignal.NumberOf(PosixSignal.SIGINT));
+            Heed(ServerSignal.NumberOf(PosixSignal.SIGQUIT));
+        }
+    }
+
     /// <summary>Resets an ignored signal to its default. Call before registering a .NET handler for it.</summary>
     public static void Heed(int signal)
     {
