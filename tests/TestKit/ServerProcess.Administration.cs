@@ -28,6 +28,24 @@ public sealed partial class ServerProcess
             : throw new HttpRequestException($"{page} answers {(int)answer.StatusCode}: {text}", inner: null, answer.StatusCode);
     }
 
+    /// <summary>Waits until <c>/healthz</c> no longer answers 503.</summary>
+    public async Task WaitUntilHealthyAsync()
+    {
+        using var timeout = new CancellationTokenSource(Timeouts.Long);
+        while (true)
+        {
+            try
+            {
+                await GetPageAsync("/healthz");
+                return;
+            }
+            catch (HttpRequestException failure) when (failure.StatusCode == HttpStatusCode.ServiceUnavailable && !timeout.IsCancellationRequested)
+            {
+                await Task.Delay(Pause);
+            }
+        }
+    }
+
     /// <summary>Waits for a page with the expected content, by reading it again and again.</summary>
     public async Task<JsonElement> WaitForPageAsync(string page, Predicate<JsonElement> isRight)
     {

@@ -40,7 +40,7 @@ public sealed class RepairTests
         Directory.Delete(b.DataDirectory, recursive: true);
         await b.BeginAgainAsync();
         await b.ReadyAsync();
-        await b.Process.WaitForPageAsync("/healthz", static page => page.GetProperty("status").ValueEquals("ok"));
+        await b.Process.WaitUntilHealthyAsync();
         await c.KillAsync();
         Assert.Contains("No copy of stream ON_B is left", b.Log, StringComparison.Ordinal);
         Assert.Equal((BigMessages, 1, 0), (await CountAsync(connection, "BIG"), await CountAsync(connection, "TWO"), await CountAsync(connection, "ON_B")));
