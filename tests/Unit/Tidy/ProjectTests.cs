@@ -1,3 +1,4 @@
+using System.IO.Enumeration;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Xunit;
@@ -86,6 +87,22 @@ public sealed partial class ProjectTests
 
         Assert.NotEmpty(lists);
         Assert.All(lists, static list => Assert.True(SourceTree.Exists(list), list));
+    }
+
+    /// <summary>Rules for a path that is gone hold for nothing, and the build does not say so.</summary>
+    [Fact]
+    public void EveryPathInEditorConfig_NamesAFile()
+    {
+        var paths = (
+            from line in SourceTree.Read(".editorconfig").Split('\n')
+            where line.StartsWith('[') && line.Contains('/', StringComparison.Ordinal)
+            let parts = line.Trim('[', ']').Split('{', '}')
+            from path in parts is [var folder, var choices, ""] ? choices.Split(',').Select(choice => folder + choice) : parts
+            select path).ToList();
+
+        Assert.NotEmpty(paths);
+        Assert.All(paths, static path =>
+            Assert.Contains(SourceTree.Files(".cs"), file => FileSystemName.MatchesSimpleExpression(path, file, ignoreCase: false)));
     }
 
     private static IEnumerable<string> Items(string project, string kind, bool shippedOnly = false) =>
