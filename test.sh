@@ -368,7 +368,7 @@ one_suite() {
   check "Build" build "tests/$name" || finish
   if has_servers "$name"; then publish_server; fi
   if (($# == 0)); then
-    set -- -trait- Stage=long
+    [[ "$name" == Packages ]] || set -- -trait- Stage=long # That suite has long tests alone.
   elif [[ $1 != [-:]* ]]; then
     set -- -class "*.$1" "${@:2}"
   fi

@@ -6,6 +6,7 @@ namespace Bayou.PackageTests;
 
 /// <summary>The packages as users have them, away from the sources.</summary>
 [Collection(PackageFolder.Sources)]
+[Trait("Stage", "long")]
 public sealed class PackageTests(PackageFolder packages) : IClassFixture<PackageFolder>
 {
     [Fact]

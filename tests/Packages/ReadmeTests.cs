@@ -5,6 +5,7 @@ namespace Bayou.PackageTests;
 
 /// <summary>Commands of the README, in a new clone.</summary>
 [Collection(PackageFolder.Sources)]
+[Trait("Stage", "long")]
 public sealed class ReadmeTests
 {
     private const string Prompt = "$ ";

@@ -18,6 +18,7 @@ public sealed class CompressionTests
     [InlineData(true, "a channel", 2, false)]
     [InlineData(false, "nothing", 2, false)]
     [InlineData(false, "an s2 stream", 3, false)]
+    [Trait("Stage", "long")]
     public async Task Large_messages_are_compressed_where_setting_and_level_allow_it(bool isOn, string before, int level, bool isCompressed)
     {
         using var directory = new TemporaryDirectory();

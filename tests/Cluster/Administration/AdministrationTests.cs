@@ -23,6 +23,7 @@ public sealed class AdministrationTests(ThreeNodes nodes)
 
     [Fact]
     [Trait("Features", "H9")]
+    [Trait("Stage", "long")]
     public async Task Leaders_are_spread_transferred_drained_and_come_back()
     {
         var cluster = await nodes.GetAsync();

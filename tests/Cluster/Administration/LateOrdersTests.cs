@@ -19,6 +19,7 @@ public sealed class LateOrdersTests
         """;
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Commands_find_why_orders_are_late_and_send_the_message_again()
     {
         using var directory = new TemporaryDirectory();

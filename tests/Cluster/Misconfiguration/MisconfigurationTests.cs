@@ -18,6 +18,7 @@ public sealed class MisconfigurationTests : IDisposable
     private readonly TemporaryDirectory _directory = new();
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Server_whose_peer_does_not_come_says_for_whom_it_waits_and_stops_at_once_when_told()
     {
         await using var cluster = ServerCluster.Prepare(_directory.Path, [Node("a"), Node("b"), Node("c")]);

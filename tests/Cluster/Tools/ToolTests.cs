@@ -36,6 +36,7 @@ public sealed class ToolTests
     ];
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Cluster_answers_as_nats_server_and_is_steered_by_its_requests()
     {
         await NodePackages.EnsureAsync();

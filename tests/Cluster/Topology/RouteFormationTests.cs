@@ -31,6 +31,7 @@ public sealed class RouteFormationTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Single_server_grows_to_three_under_a_new_name_and_the_last_one_left_is_recovered()
     {
         var alone = await StartAloneAsync(0, "OLD");
@@ -53,7 +54,7 @@ public sealed class RouteFormationTests : IAsyncDisposable
         await Task.WhenAll(a.ReadyAsync(), b.ReadyAsync());
         var c = Begin(2);
         await c.ReadyAsync();
-        await c.Process.WaitForPageAsync("/healthz", static page => page.GetProperty("status").ValueEquals("ok"));
+        await c.Process.WaitUntilHealthyAsync();
         await using (var connection = await ServerCluster.ConnectAsync(c))
         {
             await StreamApi.CreateAsync(connection, "NEW", replicas: 3);

@@ -8,7 +8,7 @@ public sealed class RetentionTests(ITestOutputHelper output)
 {
     [Theory]
     [InlineData(1, 1, 2)]
-    [InlineData(3, 2, 1)]
+    [InlineData(3, 2, 1, Traits = ["Stage", "long"])]
     public async Task RandomHistories_LoseNoMessageAndLeaveNoConsumerWaiting(int servers, int seed, int rounds)
     {
         var run = new Run(new RetentionModel(), new RunPlan(seed, servers, TimeSpan.FromSeconds(15)) { Rounds = rounds }, output.WriteLine);

@@ -44,6 +44,7 @@ public sealed class MutantTests(ITestOutputHelper output)
         Assert.Equal(Mutation.All.Select(static mutant => (mutant.Name, mutant.Title)).Order(), Table.Select(static row => (row.Mutant, row.Title)).Order());
 
     [Fact]
+    [Trait("Stage", "long")]
     public void WithoutAMutant_TheProgramIsTheOriginal()
     {
         Assert.Equal(0, Mutation.Active);

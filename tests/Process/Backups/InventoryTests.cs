@@ -65,6 +65,7 @@ public sealed class InventoryTests
     }
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Streams_come_back_to_another_server_as_they_were()
     {
         using var directory = new TemporaryDirectory();

@@ -61,6 +61,7 @@ public sealed class EncryptedStoreTests
     }
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task S6_Server_without_the_right_key_does_not_start()
     {
         using var directory = new TemporaryDirectory();

@@ -93,6 +93,7 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Server_waits_for_a_database_that_refuses_it_or_only_reads_and_says_why()
     {
         await using var database = await StartDatabaseAsync();
@@ -181,6 +182,7 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Second_server_and_databases_that_forget_it_or_messages_or_need_a_newer_one_are_refused()
     {
         await using var database = await StartDatabaseAsync();

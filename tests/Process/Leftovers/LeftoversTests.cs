@@ -45,6 +45,7 @@ public sealed class LeftoversTests(ITestOutputHelper output) : IDisposable
 
     /// <summary>So few rounds show a leak of any type but the limited ones, which takes the long form.</summary>
     [Fact]
+    [Trait("Stage", "long")]
     public Task Nothing_is_kept_by_accident() => CheckAsync(Things.All, rounds: 200);
 
     [Fact]

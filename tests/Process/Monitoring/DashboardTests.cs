@@ -48,6 +48,7 @@ public sealed class DashboardTests : IDisposable
     }
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Keyboard_alone_finds_why_orders_are_late_among_5000_streams_and_sends_the_message_again()
     {
         var browser = await FindBrowserAsync();

@@ -239,10 +239,12 @@ public sealed class EarlyFrameTests : IDisposable
         _replica.AssertWhole();
     }
 
-    [Fact]
-    public void PowerCutAtAnyMoment_LosesNothingDurable()
+    [Theory]
+    [InlineData(0, 30)]
+    [InlineData(30, 150, Traits = ["Stage", "long"])]
+    public void PowerCutAtAnyMoment_LosesNothingDurable(int firstSeed, int endSeed)
     {
-        for (var seed = 0; seed < 150; seed++)
+        for (var seed = firstSeed; seed < endSeed; seed++)
         {
             var random = new Random(seed);
             using var disk = new MemoryDisk(tracksCrash: true);

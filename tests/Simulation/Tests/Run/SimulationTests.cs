@@ -12,7 +12,9 @@ public sealed class SimulationTests(ITestOutputHelper output)
 {
     private const int Seeds = 25;
 
+    /// <summary>The other stages run these seeds among their 200.</summary>
     [Fact]
+    [Trait("Stage", "long")]
     public void FirstSeeds_AreClean()
     {
         var report = new SimulationBatch(CommonOptions.DefaultEvents).Execute(firstSeed: 1, Seeds, Environment.ProcessorCount);

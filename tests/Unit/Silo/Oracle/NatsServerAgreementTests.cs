@@ -15,7 +15,7 @@ public sealed partial class NatsServerAgreementTests : IDisposable
 
     [Theory]
     [InlineData(1)]
-    [InlineData(2)]
+    [InlineData(2, Traits = ["Stage", "long"])]
     public void GeneratedFiles_AreJudgedAlike(int seed)
     {
         OracleServer.Require();
