@@ -22,6 +22,7 @@ COPY Gateway/Nats/Gateway.csproj Gateway/Nats/
 COPY Gateway/Channels/Gateway.Channels.csproj Gateway/Channels/
 COPY Gateway/Stan/Gateway.Stan.csproj Gateway/Stan/
 COPY Gateway/JetStream/Gateway.JetStream.csproj Gateway/JetStream/
+COPY Gateway/Mqtt/Gateway.Mqtt.csproj Gateway/Mqtt/
 COPY Gateway/Pages/Gateway.Pages.csproj Gateway/Pages/
 COPY Libraries/Hosting/Hosting.csproj Libraries/Hosting/
 COPY Libraries/Dashboard/Dashboard.csproj Libraries/Dashboard/

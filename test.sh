@@ -117,7 +117,8 @@ install() {
 # What some suites compare with or look through.
 install_programs() {
   local program missing=()
-  for program in nats-server strace gcc chromium npm faketime pgbouncer; do has "$program" || missing+=("$program"); done
+  for program in nats-server strace gcc chromium npm faketime pgbouncer mosquitto; do has "$program" || missing+=("$program"); done
+  has mosquitto_pub || missing+=(mosquitto-clients)
   has ip || missing+=(iproute2)
   [[ -e /usr/include/nats/nats.h ]] || missing+=(libnats-dev)
   [[ -e /usr/include/fuse3/fuse.h ]] || missing+=(fuse3 libfuse3-dev)

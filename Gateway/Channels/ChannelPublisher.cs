@@ -426,11 +426,20 @@ public sealed partial class ChannelPublisher(
             if (verdict is { IsStored: false, Reason: var reason })
             {
                 Count(reason, isTold: !ackInbox.IsEmpty);
+                if (reason != PublishRefusal.Duplicate)
+                {
+                    sender.NoteRefusal();
+                }
             }
             else
             {
                 sequence++;
             }
+        }
+
+        if (error is not null)
+        {
+            sender.NoteRefusal();
         }
 
         if (unheardCount > 0)

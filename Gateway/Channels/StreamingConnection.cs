@@ -20,6 +20,7 @@ public sealed class StreamingConnection : IOpenRequests
     private volatile IProtocolState? _protocol;
     private long _issued;
     private long _completed;
+    private long _refusalCount;
 
     /// <summary>Number of open requests that may be answered in any order, plus acks in transit.</summary>
     private int _requestCount;
@@ -44,6 +45,9 @@ public sealed class StreamingConnection : IOpenRequests
 
     /// <summary>Whether every publish is answered.</summary>
     public bool IsIdle => Interlocked.Read(ref _completed) >= Interlocked.Read(ref _issued);
+
+    /// <summary>Grows whenever a publish is not stored, before it counts as answered. For a protocol that has no inbox for each ack.</summary>
+    public long RefusalCount => Interlocked.Read(ref _refusalCount);
 
     /// <summary>Publishes that are not stored yet; null for a shared connection, which cannot be held back.</summary>
     internal OpenPublishes? OpenPublishes { get; }
@@ -95,9 +99,13 @@ public sealed class StreamingConnection : IOpenRequests
         }
     }
 
+    /// <summary>Notes that some publish is not stored, or may not be. Any thread.</summary>
+    public void NoteRefusal() => Interlocked.Increment(ref _refusalCount);
+
     /// <summary>Completes a publish that was refused before it was sent to the channel.</summary>
     public void OnPublishRefused(int cost)
     {
+        NoteRefusal();
         OpenPublishes?.Remove(cost, areRefused: true);
         OnPublishesCompleted(1);
     }

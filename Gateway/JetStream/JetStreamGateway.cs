@@ -49,7 +49,7 @@ public sealed class JetStreamGateway : IDisposable
         StreamingService service, PublishBacklog backlog, ClientGate gate, TimeProvider time, ILogger<JetStreamGateway> logger, PayloadCipher? cipher,
         CurrentSettings settings, IServerReplicas? replicas)
     {
-        var encryption = new RecordEncryption(cipher, part => _catalog!.WantLevel(FormatLevels.Of(part)));
+        var encryption = Encryption = new RecordEncryption(cipher, part => _catalog!.WantLevel(FormatLevels.Of(part)));
         var stored = new StoredMessages(encryption);
         var (counts, batches) = (new ApiCounts(), new BatchQuota(options.JetStream.Limits.Batch, time));
         (_accounts, _service, _time, _roomBytes) = (accounts, service, time, streaming.StartBufferBytes);
@@ -90,6 +90,9 @@ public sealed class JetStreamGateway : IDisposable
     public Task Ready => _catalog.Known;
 
     internal JetStreamPage Page { get; }
+
+    /// <summary>The parts of messages that the store hides.</summary>
+    internal RecordEncryption Encryption { get; }
 
     internal IStreamAdministration Administration { get; }
 
@@ -143,5 +146,6 @@ public sealed class JetStreamGateway : IDisposable
         await _following;
     }
 
-    private JetStreamApi Find(string account) => _apis.GetOrAdd(account == ChannelKey.Global ? _accounts.Global : _accounts.GetOrAdd(account), _open);
+    /// <summary>The API of an account, also for MQTT, which keeps its state in streams.</summary>
+    internal JetStreamApi Find(string account) => _apis.GetOrAdd(account == ChannelKey.Global ? _accounts.Global : _accounts.GetOrAdd(account), _open);
 }

@@ -250,6 +250,20 @@ public static class GatewayServices
             });
         }
 
+        if (endpoints.Mqtt is { } mqtt)
+        {
+            kestrel.Listen(mqtt, client =>
+            {
+                client.Use(room.Hold).Use(MqttConnectionMark.Before);
+                if (options.Mqtt.Tls is not null)
+                {
+                    client.UseTlsOfMqtt();
+                }
+
+                client.UseConnectionHandler<ClientConnectionHandler>();
+            });
+        }
+
         if (endpoints.Monitoring is { } monitoring)
         {
             kestrel.Listen(monitoring, page =>

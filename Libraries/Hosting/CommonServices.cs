@@ -1,6 +1,7 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream;
+using Bayou.Gateway.Mqtt;
 using Bayou.Gateway.Pages.Streaming;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
@@ -65,10 +66,11 @@ internal static class CommonServices
         return options.Streaming.CreateCipher() is { } cipher ? services.AddSingleton(cipher) : services;
     }
 
-    /// <summary>Adds the services for JetStream clients, if enabled. New clients wait up to <paramref name="timeout"/> for the streams to be known.</summary>
+    /// <summary>Adds the services of JetStream and MQTT, if enabled. New clients wait up to <paramref name="timeout"/> for the streams to be known.</summary>
     public static IServiceCollection AddJetStream(this IServiceCollection services, ServerOptions options, TimeSpan timeout) =>
         options.Gateway.JetStream.IsEnabled
             ? services.AddSingleton(provider => new ClientGate(timeout, provider.GetRequiredService<TimeProvider>())).AddJetStreamGateway()
+                .AddMqtt(options.Gateway)
             : services;
 
     /// <summary>Adds health probes, metrics, and the log lines that announce readiness.</summary>

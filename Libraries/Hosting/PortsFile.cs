@@ -27,6 +27,7 @@ internal static class PortsFile
             ("monitoring", options.IsMonitoringEncrypted ? "https" : "http", endpoints.Monitoring),
             ("cluster", options.Cluster?.Tls is null ? "nats" : "tls", endpoints.Cluster),
             ("websocket", options.WebSocket.Tls is null ? "ws" : "wss", endpoints.WebSocket),
+            ("mqtt", options.Mqtt.Tls is null ? "mqtt" : "mqtts", endpoints.Mqtt),
         ];
         return JsonSerializer.Serialize(listeners.Where(static one => one.Endpoint is not null)
             .ToDictionary(static one => one.Name, static one => AddressesOf(one.Endpoint!).Select(address => $"{one.Scheme}://{address}").ToArray()));

@@ -108,6 +108,11 @@ internal sealed class ReadinessAnnouncer(
             ServerLog.ListeningForWebSockets(_server, options.Gateway.WebSocket.Tls is null ? "ws" : "wss", webSocket);
         }
 
+        if (endpoints.Mqtt is { } mqtt)
+        {
+            ServerLog.ListeningForMqtt(_server, options.Gateway.Mqtt.Tls is null ? "mqtt" : "tls", mqtt);
+        }
+
         if (endpoints.Monitoring is { } monitoring)
         {
             ServerLog.ListeningForMonitoring(_server, options.Gateway.IsMonitoringEncrypted ? "https" : "http", monitoring);

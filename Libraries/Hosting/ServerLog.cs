@@ -23,6 +23,9 @@ internal static partial class ServerLog
     [LoggerMessage(5040, LogLevel.Information, "Listening for websocket clients on {Scheme}://{Address}")]
     public static partial void ListeningForWebSockets(ILogger logger, string scheme, System.Net.IPEndPoint address);
 
+    [LoggerMessage(5083, LogLevel.Information, "Listening for MQTT clients on {Scheme}://{Address}")]
+    public static partial void ListeningForMqtt(ILogger logger, string scheme, System.Net.IPEndPoint address);
+
     [LoggerMessage(5029, LogLevel.Information, "The dashboard is on http://{Address}/, and Orleans' on http://{Address}/dashboard/")]
     public static partial void ListeningForDashboard(ILogger logger, System.Net.IPEndPoint address);
 

@@ -150,6 +150,7 @@ internal sealed class StreamPublisher(
     /// <summary>Answers a publish with an error. A refusal that the publisher does not hear is counted and announced.</summary>
     public void Refuse(in PublishedMessage message, ApiError error)
     {
+        (message.Publisher is { } sender ? StreamingConnection.Of(sender) : null)?.NoteRefusal();
         if (_rules.Config.NoAck || message.ReplyTo.IsEmpty)
         {
             backlog.CountRefused(_channel, 1, error.Description);

@@ -28,6 +28,7 @@ public sealed record RequestInfo
     public string? Stop { get; init; }
     public string? Kind { get; init; }
     public string? ClientType { get; init; }
+    public string? ClientId { get; init; }
 
     /// <summary>Describes a client in full.</summary>
     public static RequestInfo Of(ClientDetails client, AccountTable accounts) => Of(client, accounts.ServerName, accounts.ClusterName);
@@ -47,7 +48,8 @@ public sealed record RequestInfo
         Server = server,
         Cluster = cluster,
         Kind = "Client",
-        ClientType = "nats",
+        ClientType = client.Options.MqttClient is null ? "nats" : "mqtt",
+        ClientId = NullIfEmpty(client.Options.MqttClient),
     };
 
     /// <summary>Describes a client to another account: in full if the import is shared, otherwise only its account and round-trip time.</summary>

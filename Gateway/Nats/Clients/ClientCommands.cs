@@ -29,7 +29,12 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
         options = (Connection.Cookies is { } cookies ? options.Or(cookies) : options) with { Headers = options.Headers && session.TakesHeaders };
         Connection.Options = options;
         session.Reader.NoteChange();
-        var refusal = session.Authenticate(options);
+        var refusal = session.Authenticate(options, out var pending);
+        if (pending is not null)
+        {
+            session.Reader.Suspend(pending);
+        }
+
         if (refusal != ProtocolError.None)
         {
             return refusal;
@@ -150,7 +155,9 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
 
         trace?.OnArrived(Connection, message.Subject, error: null);
         var span = MessageTracing.Start(message.Subject, message.Headers);
-        var outcome = trace is null ? Connection.Dispatcher.Dispatch(message) : Connection.Dispatcher.DispatchTraced(message, trace, default(LocalSource));
+        var outcome = trace is null
+            ? session.Dialects?.TryDispatch(Connection, message) ?? Connection.Dispatcher.Dispatch(message)
+            : Connection.Dispatcher.DispatchTraced(message, trace, default(LocalSource));
         MessageTracing.End(span, outcome.ReceiverCount);
         if (trace is not null)
         {

@@ -52,6 +52,15 @@ public sealed class ClientConnection : SubscriberConnection, ILoginConnection
     /// <summary>Session that serves the connection; null if there is none.</summary>
     internal ClientSession? Session { get; set; }
 
+    /// <summary>The protocol that the client speaks in place of NATS; null for NATS.</summary>
+    internal IClientDialect? Dialect
+    {
+        get;
+        set => Receiver = field = value;
+    }
+
+    private protected override bool SpeaksNats => Dialect is null;
+
     /// <inheritdoc/>
     public override IReadControl? ReadControl => Session?.Reader;
 
@@ -171,7 +180,15 @@ public sealed class ClientConnection : SubscriberConnection, ILoginConnection
             if (!permissions!.AllowSubscribe(subscription.Subject, subscription.QueueGroup))
             {
                 End(subscription);
-                Send(ProtocolErrors.SubscriptionEndedLine(subscription.Subject, subscription.Sid));
+                if (SpeaksNats)
+                {
+                    Send(ProtocolErrors.SubscriptionEndedLine(subscription.Subject, subscription.Sid));
+                }
+                else
+                {
+                    // MQTT cannot say that one subscription has ended.
+                    Fail(ProtocolError.AuthorizationViolation);
+                }
             }
         }
 

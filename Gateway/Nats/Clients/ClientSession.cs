@@ -20,12 +20,14 @@ internal sealed partial class ClientSession : IDisposable
     private readonly ConnectionLogin _login;
     private readonly IClientOperationParser _parser;
 
-    public ClientSession(ClientConnection connection, IConnectionTransport transport, ClientServices services)
+    public ClientSession(ClientConnection connection, IConnectionTransport transport, ClientServices services, IClientDialects? dialects = null)
     {
         Connection = connection;
         _services = services;
-        _parser = CreateParser();
-        Reader = new ConnectionReader(connection, transport, _parser, services);
+        Dialects = dialects;
+        var dialect = connection.Dialect = connection.Options.MqttClient is null ? null : dialects?.Open(this);
+        _parser = dialect ?? CreateParser();
+        Reader = new ConnectionReader(connection, transport, _parser, services) { Sequel = dialect };
         _liveness = new LivenessTimer(connection, () => LivenessLimits.OfClients(services.Options, connection.IsWebSocket), services.Time);
         _login = new ConnectionLogin(connection, services.Logins);
         connection.Session = this;
@@ -36,6 +38,9 @@ internal sealed partial class ClientSession : IDisposable
     public ConnectionReader Reader { get; }
 
     public ClientServices Services => _services;
+
+    /// <summary>The other protocol that this server speaks; null for none.</summary>
+    public IClientDialects? Dialects { get; }
 
     public bool IsAuthenticated => _login.IsAccepted;
 
@@ -68,7 +73,15 @@ internal sealed partial class ClientSession : IDisposable
         LogConnected(_services.Logger, Connection);
         if (isAdmitted)
         {
-            _liveness.Start(awaitConnect: !IsAuthenticated);
+            if (Connection.Dialect is { } dialect)
+            {
+                dialect.Begin();
+            }
+            else
+            {
+                _liveness.Start(awaitConnect: !IsAuthenticated);
+            }
+
             await Reader.RunAsync();
             _services.Registry.GiveRoom(Connection);
         }
@@ -87,7 +100,7 @@ internal sealed partial class ClientSession : IDisposable
     /// <param name="hasOthers">Whether the client can go to another server.</param>
     public async Task DismissAsync(bool hasOthers)
     {
-        if (hasOthers)
+        if (hasOthers && Connection.Dialect is null)
         {
             await SendElsewhereAsync();
         }
@@ -105,6 +118,7 @@ internal sealed partial class ClientSession : IDisposable
     {
         _liveness.Dispose();
         _login.Dispose();
+        Connection.Dialect?.Dispose();
         _ended.TrySetResult();
     }
 
@@ -115,19 +129,16 @@ internal sealed partial class ClientSession : IDisposable
         LimitParser();
     }
 
-    public ProtocolError Authenticate(ConnectOptions options)
+    /// <summary>Logs the client in. While a check is <paramref name="pending"/> there is no verdict, and the same options are offered again after it.</summary>
+    public ProtocolError Authenticate(ConnectOptions options, out Task? pending)
     {
-        var (error, pending, isAsking) = _login.Judge(options);
+        (var error, pending, var isAsking) = _login.Judge(options);
         if (isAsking)
         {
             _liveness.OnAsked();
         }
 
-        if (pending is not null)
-        {
-            Reader.Suspend(pending);
-        }
-        else if (error == ProtocolError.None)
+        if (error == ProtocolError.None)
         {
             LimitParser();
             _liveness.OnConnected();
@@ -180,7 +191,15 @@ internal sealed partial class ClientSession : IDisposable
     /// <summary>Sends the client a permissions violation for publishing to the subject, and logs it.</summary>
     public void RefusePublish(ReadOnlySpan<byte> subject)
     {
-        Connection.Dispatcher.Append(Connection, ProtocolErrors.PublishViolationLine(subject));
+        if (Connection.Dialect is { } dialect)
+        {
+            dialect.RefusePublish();
+        }
+        else
+        {
+            Connection.Dispatcher.Append(Connection, ProtocolErrors.PublishViolationLine(subject));
+        }
+
         LogPublishViolation(_services.Logger, Connection, UserName, "Subject", GoQuote.Quote(subject));
     }
 
@@ -254,6 +273,7 @@ internal sealed partial class ClientSession : IDisposable
         }
 
         string[] subjects = [.. Connection.Subscriptions.Snapshot().Select(static one => Encoding.UTF8.GetString(one.Subject))];
+        await (Connection.Dialect?.EndAsync(reason) ?? Task.CompletedTask);
         await Connection.EndAsync(writing, _services.Options.WriteDeadline, _services.Time);
         _services.Registry.Remove(Connection, new ClosedConnection(
             Connection.Id, Connection.Account.Name, Connection.RemoteEndPoint, Connection.Transport.Encryption, Connection.Options, Connection.Statistics,

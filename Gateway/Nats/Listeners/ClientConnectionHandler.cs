@@ -9,15 +9,24 @@ using Bayou.Gateway.Transports.WebSockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Bayou.Gateway.Listeners;
 
 /// <summary>Receives the client connections that Kestrel accepts, after the TLS handshake if there is one.</summary>
-internal sealed class ClientConnectionHandler(ClientServices services) : ConnectionHandler
+internal sealed class ClientConnectionHandler(ClientServices services, IServiceProvider provider) : ConnectionHandler
 {
     /// <inheritdoc/>
     public override async Task OnConnectedAsync(ConnectionContext connection)
     {
+        var dialects = provider.GetService<IClientDialects>();
+        var isMqtt = connection.Features.Get<MqttConnectionMark>() is not null;
+        if (isMqtt && dialects is null)
+        {
+            // A standby has no streams, in which sessions are kept.
+            return;
+        }
+
         var webSocket = connection.Features.Get<WebSocketTransport>();
         var transport = (IConnectionTransport?)webSocket ?? new KestrelTransport(connection);
         var receiving = webSocket?.ReceiveAsync() ?? Task.CompletedTask;
@@ -39,14 +48,14 @@ internal sealed class ClientConnectionHandler(ClientServices services) : Connect
                 PeerCertificate = certificate,
                 IsInProcess = connection.Features.Get<InProcessClients>() is not null,
             },
-            Options = new ConnectOptions { IsWebSocket = webSocket is not null },
+            Options = new ConnectOptions { IsWebSocket = webSocket is not null, MqttClient = isMqtt ? "" : null },
             Cookies = webSocket?.Cookies,
             ForwardedFor = webSocket?.ForwardedFor,
         };
-        client.Trace = services.CreateTrace(client);
+        client.Trace = isMqtt ? null : services.CreateTrace(client);
         using var shutdown = RegisterShutdown(connection, client);
-        using var session = new ClientSession(client, transport, services);
-        await session.RunAsync(greeted is null ? greeting.Line : []);
+        using var session = new ClientSession(client, transport, services, dialects);
+        await session.RunAsync(greeted is null && !isMqtt ? greeting.Line : []);
         if (webSocket is not null)
         {
             await webSocket.EndAsync(receiving);

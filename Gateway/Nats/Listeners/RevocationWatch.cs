@@ -48,7 +48,8 @@ internal sealed partial class RevocationWatch(
     private Task<X509Certificate2?> AskAsync() => Task.Run(() =>
     {
         var now = settings.Now;
-        foreach (var (certificate, others) in new[] { now.Tls, now.WebSocketTls, now.RouteTls }.SelectMany(static tls => tls?.Stapled ?? []))
+        TlsHandshake?[] handshakes = [now.Tls, now.WebSocketTls, now.MqttTls, now.RouteTls];
+        foreach (var (certificate, others) in handshakes.SelectMany(static tls => tls?.Stapled ?? []))
         {
             switch (Revocation.IsRevoked(certificate, others, Timeout))
             {

@@ -23,6 +23,9 @@ internal static class TlsListener
     public static void UseTlsOfWebSockets(this ListenOptions listener) =>
         listener.UseTls("websocket ", static settings => settings.WebSocketTls);
 
+    /// <summary>TLS for MQTT clients: the handshake comes first.</summary>
+    public static void UseTlsOfMqtt(this ListenOptions listener) => listener.UseTls("mqtt ", static settings => settings.MqttTls);
+
     /// <summary>TLS for routes: the handshake comes first, as other servers expect.</summary>
     public static void UseTlsOfRoutes(this ListenOptions listener) =>
         listener.UseTls("route ", static settings => settings.RouteTls);

@@ -14,8 +14,8 @@ namespace Bayou.Gateway.Logins;
 /// <summary>Decides which clients may log in, and as which user.</summary>
 /// <param name="options">The configured users and credentials.</param>
 /// <param name="accounts">Accounts of an operator; null for none.</param>
-/// <param name="areMappedElsewhere">Whether the other kind of connection (TCP or WebSocket) maps certificates to users.</param>
-internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? accounts = null, bool areMappedElsewhere = false)
+/// <param name="usersWithCertificates">The users that may use some kind of connection that maps certificates to users; null for none.</param>
+internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? accounts = null, IReadOnlySet<string>? usersWithCertificates = null)
 {
     private readonly FrozenDictionary<string, Login> _users = options.Users.ToFrozenDictionary(
         static user => user.Name, user => Login.Of(user, RulesFor(user.Account, user.Permissions, options)), StringComparer.Ordinal);
@@ -36,11 +36,21 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
         .. options.Users.Where(static user => !user.MayUseWebSocket).Select(static user => (user.Name, true)),
     ];
 
+    /// <summary>The same for the two kinds of connections of MQTT.</summary>
+    private readonly HashSet<(string User, bool IsWebSocket)> _barredFromMqtt =
+    [
+        .. options.Users.Where(static user => !user.MayUseMqtt).Select(static user => (user.Name, false)),
+        .. options.Users.Where(static user => !user.MayUseMqttOverWebSocket).Select(static user => (user.Name, true)),
+    ];
+
     private readonly UserKey[] _proxies =
         [.. options.TrustedProxies.Select(static key => UserKey.TryParse(key) ?? throw new ArgumentException($"\"{key}\" is no public key of a proxy."))];
 
     /// <summary>Whether clients must give credentials.</summary>
     public bool IsRequired => options.IsLoginRequired;
+
+    /// <summary>Whether clients may log in with a token.</summary>
+    public bool TakesToken => options.AuthToken is not null;
 
     /// <summary>Whether a client must send CONNECT before anything else: for its credentials, or for its proxy's signature.</summary>
     public bool NeedsConnect => IsRequired || options.IsProxyRequired;
@@ -100,7 +110,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
             return LoginAttempt.OfAnybody;
         }
 
-        if (_barred.Contains((connect.Login ?? "", connect.IsWebSocket)))
+        if (IsBarred(connect))
         {
             return null;
         }
@@ -122,7 +132,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     /// <summary>Says for the log why <see cref="Find(ConnectOptions, string?)"/> has found nothing to check.</summary>
     public string Explain(ConnectOptions connect) =>
         connect.NewAccount || !string.IsNullOrEmpty(connect.Account) ? "A client may not choose its account"
-        : _barred.Contains((connect.Login ?? "", connect.IsWebSocket)) ? "The user may not use this type of connection"
+        : IsBarred(connect) ? "The user may not use this type of connection"
         : _subjects is not null ? "The certificate names no user"
         : SaysNothing(connect) ? "No credentials"
         : !_users.TryGetValue(connect.Login ?? "", out var user) ? "No such user"
@@ -208,8 +218,11 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
             : null;
 
     /// <summary>Whether the user's only proof of identity is a certificate, which this kind of connection does not map to users.</summary>
-    private bool NeedsCertificate(Login user, ConnectOptions connect) => areMappedElsewhere && _subjects is null && user.Password.Length == 0
-        && !_barred.Contains((connect.User!, !connect.IsWebSocket));
+    private bool NeedsCertificate(Login user, ConnectOptions connect) =>
+        _subjects is null && user.Password.Length == 0 && usersWithCertificates?.Contains(connect.User!) == true;
+
+    private bool IsBarred(ConnectOptions connect) =>
+        (connect.MqttClient is null ? _barred : _barredFromMqtt).Contains((connect.Login ?? "", connect.IsWebSocket));
 
     /// <summary>Whether the client names the <c>no_auth_user</c> without a password. That grants no more than giving no credentials at all.</summary>
     private bool IsGuest(ConnectOptions connect) =>
@@ -236,15 +249,34 @@ internal sealed record JwtAttempt(string Jwt, string Issuer, string User, bool I
         && (IsBearer || (Nonce is not null && Signature is not null && key.HasSigned(Encoding.ASCII.GetBytes(Nonce), Signature)));
 }
 
-/// <summary>The authenticators for TCP clients and for WebSocket clients, which may have different rules.</summary>
-internal sealed class ClientAuthenticators(GatewayOptions options, OperatorAccounts? accounts = null)
+/// <summary>The authenticators for TCP clients, WebSocket clients and MQTT clients, which may have different rules.</summary>
+internal sealed class ClientAuthenticators
 {
-    private readonly Authenticator _others = new(options, accounts, areMappedElsewhere: options.WebSocket.MapsUsers);
+    private readonly Authenticator _others;
+    private readonly Authenticator? _webSockets;
+    private readonly Authenticator? _mqtt;
+    private readonly Authenticator? _mqttOverWebSockets;
 
-    private readonly Authenticator? _webSockets = options.WebSocket.Port is null
-        ? null
-        : new Authenticator(options.WebSocket.OverLoginOf(options), accounts, areMappedElsewhere: options.Tls is { MapUsers: true });
+    public ClientAuthenticators(GatewayOptions options, OperatorAccounts? accounts = null)
+    {
+        var (hasWebSockets, hasMqtt) = (options.WebSocket.Port is not null, options.Mqtt.Port is not null);
+        var mapped = options.Users.Where(HasCertificate).Select(static user => user.Name).ToHashSet(StringComparer.Ordinal);
+        _others = new(options, accounts, mapped);
+        _webSockets = hasWebSockets ? new(options.WebSocket.OverLoginOf(options), accounts, mapped) : null;
+        _mqtt = hasMqtt ? new(options.Mqtt.OverLoginOf(options, isWebSocket: false), accounts, mapped) : null;
+        _mqttOverWebSockets = hasMqtt && hasWebSockets
+            ? new(options.Mqtt.OverLoginOf(options.WebSocket.OverLoginOf(options), isWebSocket: true), accounts, mapped)
+            : null;
 
-    /// <summary>Authenticator of one kind of clients.</summary>
+        bool HasCertificate(GatewayUser user) => (options.Tls is { MapUsers: true } && user.MayConnectPlainly)
+            || (options.WebSocket.MapsUsers && (user.MayUseWebSocket || (hasMqtt && user.MayUseMqttOverWebSocket)))
+            || (options.Mqtt.MapsUsers && user.MayUseMqtt);
+    }
+
+    /// <summary>Authenticator of one kind of NATS clients.</summary>
     public Authenticator For(bool isWebSocket) => isWebSocket && _webSockets is not null ? _webSockets : _others;
+
+    /// <summary>Authenticator of a client of any protocol.</summary>
+    public Authenticator For(ConnectOptions client) =>
+        (client.MqttClient is null ? null : client.IsWebSocket ? _mqttOverWebSockets : _mqtt) ?? For(client.IsWebSocket);
 }

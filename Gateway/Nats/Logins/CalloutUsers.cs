@@ -46,7 +46,7 @@ internal sealed class CalloutUsers(GatewayOptions options, CalloutOptions callou
             return new RefusedAttempt("User JWT has invalid permissions");
         }
 
-        if (new LoginContext(answer.Question.Client.IsWebSocket, address, now).Check(user, rights, accountEnd: 0, out var end) is { } refusal)
+        if (new LoginContext(answer.Question.Client, address, now).Check(user, rights, accountEnd: 0, out var end) is { } refusal)
         {
             return refusal with { Account = user.Audience };
         }

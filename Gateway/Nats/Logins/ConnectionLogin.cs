@@ -28,7 +28,7 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
     public bool IsRefused { get; private set; }
 
     /// <summary>Authenticator of the current users.</summary>
-    private Authenticator Users => services.Settings.Now.Authenticators.For(connection.Options.IsWebSocket);
+    private Authenticator Users => services.Settings.Now.Authenticators.For(connection.Options);
 
     /// <summary>Held while the client's permissions change, and by callers that check a permission and act on the result.</summary>
     public Lock Gate { get; } = new();

@@ -14,6 +14,7 @@ public sealed record GatewaySettings
         Authenticators = authenticators;
         Tls = options.Tls is { } tls ? new TlsHandshake(tls, cluster: null, options.Ocsp) : null;
         WebSocketTls = options.WebSocket.Tls is { } webSockets ? new TlsHandshake(webSockets, cluster: null, options.Ocsp) : null;
+        MqttTls = options.Mqtt.Tls is { } mqtt ? new TlsHandshake(mqtt, cluster: null, options.Ocsp) : null;
         MonitoringTls = options.IsMonitoringEncrypted ? Tls?.ForAnybody() : null;
         RouteTls = options.Cluster is { Tls: { } routes } cluster ? new TlsHandshake(routes with { VerifyClients = true }, cluster, options.Ocsp) : null;
     }
@@ -35,6 +36,9 @@ public sealed record GatewaySettings
 
     /// <summary>TLS for WebSocket connections; null for no encryption.</summary>
     internal TlsHandshake? WebSocketTls { get; }
+
+    /// <summary>TLS for the MQTT port; null for no encryption.</summary>
+    internal TlsHandshake? MqttTls { get; }
 
     /// <summary>TLS for the monitoring pages; null for no encryption.</summary>
     internal TlsHandshake? MonitoringTls { get; }
@@ -82,6 +86,7 @@ public sealed record GatewaySettings
     private static bool HaveSameUsers(GatewayOptions one, GatewayOptions other) =>
         ReferenceEquals(one.Users, other.Users) && one.User == other.User && one.Password == other.Password && one.AuthToken == other.AuthToken
         && one.NoAuthUser == other.NoAuthUser && one.IsOpen == other.IsOpen && one.Tls is { MapUsers: true } == other.Tls is { MapUsers: true }
+        && one.Mqtt.MapsUsers == other.Mqtt.MapsUsers
         && one.WebSocket.MapsUsers == other.WebSocket.MapsUsers && ReferenceEquals(one.Callout, other.Callout)
         && one.TrustedProxies.SequenceEqual(other.TrustedProxies, StringComparer.Ordinal)
         && (one.Callout is null || NamesOf(one.Accounts).SetEquals(NamesOf(other.Accounts)));

@@ -6,11 +6,13 @@ using Bayou.Gateway.Protocol;
 namespace Bayou.Gateway.Logins;
 
 /// <summary>How, from where and when a client logs in, to be checked against the user's restrictions.</summary>
-/// <param name="IsWebSocket">Whether the client connects over a WebSocket.</param>
+/// <param name="Client">The client, of which only the type of connection counts.</param>
 /// <param name="Address">Address of the client; null if it is unknown.</param>
 /// <param name="Now">The time in seconds since 1970.</param>
-internal readonly record struct LoginContext(bool IsWebSocket, IPAddress? Address, long Now)
+internal readonly record struct LoginContext(ConnectOptions Client, IPAddress? Address, long Now)
 {
+    private string ConnectionType => Client.MqttClient is null ? (Client.IsWebSocket ? "WEBSOCKET" : "STANDARD") : (Client.IsWebSocket ? "MQTT_WS" : "MQTT");
+
     /// <summary>Checks the user's connection types, networks and times; returns the refusal, or null if the login is allowed.</summary>
     /// <param name="user">The user.</param>
     /// <param name="rights">Rights of the user.</param>
@@ -20,7 +22,7 @@ internal readonly record struct LoginContext(bool IsWebSocket, IPAddress? Addres
     {
         end = null;
         var types = rights.AllowedConnectionTypes;
-        if (types.Count > 0 && !types.Contains(IsWebSocket ? "WEBSOCKET" : "STANDARD", StringComparer.OrdinalIgnoreCase))
+        if (types.Count > 0 && !types.Contains(ConnectionType, StringComparer.OrdinalIgnoreCase))
         {
             return new RefusedAttempt("Connection type not allowed");
         }

@@ -45,7 +45,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
             ? refusal with { Account = account!.Name }
             : Admit(
                 new JwtAttempt(text, user.Issuer, user.Subject, rights!.BearerToken, nonce, connect.Signature, Rules: null),
-                user, account!, rights, new LoginContext(connect.IsWebSocket, address, now));
+                user, account!, rights, new LoginContext(connect, address, now));
     }
 
     /// <summary>The question for the auth callout service of a client's account; null if there is no service, or the client is one of its auth users.</summary>
@@ -86,7 +86,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
         return FindRights(user, account!, out var rights) is { } refusal
             ? refusal with { Account = name }
             : Admit(
-                new AnsweredAttempt(user.Name), user, account!, rights!.WithOpenLimits(), new LoginContext(answer.Question.Client.IsWebSocket, address, now));
+                new AnsweredAttempt(user.Name), user, account!, rights!.WithOpenLimits(), new LoginContext(answer.Question.Client, address, now));
     }
 
     /// <summary>Whether clients of an account have the same rights as before.</summary>

@@ -45,6 +45,12 @@ public sealed record ConnectOptions
     /// <summary>Whether the client came through a WebSocket; not taken from CONNECT.</summary>
     public bool IsWebSocket { get; init; }
 
+    /// <summary>The id of a client that speaks MQTT, empty until it has given one; null for all others. Not taken from the CONNECT of NATS.</summary>
+    public string? MqttClient { get; init; }
+
+    /// <summary>The client's protocol, as monitoring and services name it.</summary>
+    public string ClientType => MqttClient is not null ? "mqtt" : IsWebSocket ? "websocket" : "nats";
+
     public string? Account { get; init; }
 
     public bool NewAccount { get; init; }

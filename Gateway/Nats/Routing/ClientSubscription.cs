@@ -7,7 +7,7 @@ namespace Bayou.Gateway.Routing;
 internal sealed class ClientSubscription : Subscription
 {
     public ClientSubscription(SubscriberConnection connection, byte[] subject, byte[]? queueGroup, byte[] sid)
-        : base(subject, queueGroup) => (Connection, Sid, IsSpecial) = (connection, sid, connection.Trace is not null);
+        : base(subject, queueGroup) => (Connection, Sid, IsSpecial) = (connection, sid, connection.Trace is not null || connection.Receiver is not null);
 
     /// <summary>Creates a shadow of a subscription in another account.</summary>
     /// <param name="original">The client's subscription.</param>
@@ -21,7 +21,7 @@ internal sealed class ClientSubscription : Subscription
     /// <summary>The client's id for the subscription, repeated in every message.</summary>
     public byte[] Sid { get; }
 
-    /// <summary>Whether delivery needs the slow path: for a trace line, or to translate an imported subject.</summary>
+    /// <summary>Whether delivery needs the slow path: for a trace line, for another protocol, or to translate an imported subject.</summary>
     public bool IsSpecial { get; }
 
     /// <summary>Subscription of which this one is the shadow; null for a subscription of the client itself.</summary>
@@ -35,6 +35,9 @@ internal sealed class ClientSubscription : Subscription
 
     /// <summary>False once nothing more may be delivered, even by a publisher that holds an older match.</summary>
     public bool IsActive { get; set; } = true;
+
+    /// <summary>The options of the subscription, for the <see cref="IMessageReceiver"/> of its connection; null for a NATS client.</summary>
+    public object? Options { get; set; }
 
     /// <summary>Messages delivered so far.</summary>
     public long DeliveredCount { get; set; }

@@ -92,6 +92,9 @@ public abstract class Connection : IPublisher
     /// <summary>Whether the other side's login was refused, and the log has the reason.</summary>
     internal virtual bool IsLoginRefused => false;
 
+    /// <summary>Whether the other side understands the lines of NATS.</summary>
+    private protected virtual bool SpeaksNats => true;
+
     /// <summary>Logs what goes in and out; null if tracing is off for this connection.</summary>
     internal ProtocolTrace? Trace { get; set; }
 
@@ -166,7 +169,7 @@ public abstract class Connection : IPublisher
     internal void Fail(ProtocolError error)
     {
         var line = ProtocolErrors.Line(error);
-        if (!line.IsEmpty)
+        if (!line.IsEmpty && SpeaksNats)
         {
             Send(line);
         }

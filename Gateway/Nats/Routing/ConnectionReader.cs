@@ -58,6 +58,9 @@ public sealed partial class ConnectionReader : IReadControl
     /// <inheritdoc/>
     public Task? Departure => Volatile.Read(ref _departure)?.Task;
 
+    /// <summary>Null for a protocol whose operations are done once they are parsed.</summary>
+    internal IReadSequel? Sequel { get; init; }
+
     /// <summary>Begins to send the client away; the caller completes the <see cref="Departure"/>.</summary>
     public TaskCompletionSource BeginDeparture()
     {
@@ -129,7 +132,7 @@ public sealed partial class ConnectionReader : IReadControl
                 }
 
                 var goesOn = !_connection.IsClosed && ProcessRead(ref buffer);
-                while (goesOn && _suspension is { } suspension)
+                while (goesOn && (_suspension ?? (Sequel is { HasWork: true } sequel ? sequel.ContinueAsync() : null)) is { } suspension)
                 {
                     _suspension = null;
                     await suspension;
@@ -255,4 +258,13 @@ public sealed partial class ConnectionReader : IReadControl
         var drained = receiver.WaitUntilDrainedAsync(_stallBytes - (_lastQuarter / 2), over.Token).AsTask();
         await drained.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
+}
+
+/// <summary>The work that the operations of a read leave to do. Nothing is read or parsed until it is done, so it may use the dispatcher.</summary>
+internal interface IReadSequel
+{
+    bool HasWork { get; }
+
+    /// <summary>Does the work. Never fails.</summary>
+    Task ContinueAsync();
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Streams;
@@ -24,6 +25,9 @@ internal sealed partial class MessageDispatcher
 
     /// <summary>The name of the account in which messages are dispatched.</summary>
     public ReadOnlySpan<byte> Account => _account;
+
+    /// <summary>Gets the subject to which a mapping sends a message, for a publisher that must know it; null for all others.</summary>
+    public IBufferWriter<byte>? MappedTo { get; set; }
 
     /// <summary>Switches to the router's account for the next messages.</summary>
     public void Enter(SubjectRouter router)
@@ -83,6 +87,7 @@ internal sealed partial class MessageDispatcher
     public PublishOutcome ForwardMapped(in PublishedMessage message, ReadOnlySpan<byte> subject)
     {
         Trace?.OnMapped(subject);
+        MappedTo?.Write(subject);
         return Next(ref _mapped, _router, isOfClient: false)?.Continue(message.As(subject), Trace) ?? default;
     }
 

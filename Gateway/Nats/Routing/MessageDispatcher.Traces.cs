@@ -45,7 +45,7 @@ internal sealed partial class MessageDispatcher
                 return false;
             }
 
-            shown = message.As(subject);
+            shown = message.As(subject) with { IsImported = true };
         }
 
         var receiver = own.Connection;

@@ -181,7 +181,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
         }
 
         return !message.IsImported && import.TryBring(message.Subject, out var subject)
-            && DeliverShown(original, message.As(subject), plainSizeDigits, ref tally);
+            && DeliverShown(original, message.As(subject) with { IsImported = true }, plainSizeDigits, ref tally);
     }
 
     private bool DeliverShown(ClientSubscription subscription, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
@@ -193,7 +193,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
         }
 
         var encoder = new SubscriptionEncoder(subscription, plainSizeDigits, withHeaders: !message.Headers.IsEmpty && receiver.Options.Headers);
-        var result = receiver.Outbound.Append(message, ref encoder);
+        var result = receiver.Receiver is { } other ? other.Deliver(subscription, message) : receiver.Outbound.Append(message, ref encoder);
         if (result == AppendResult.Refused)
         {
             return false;
@@ -259,7 +259,8 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
         }
     }
 
-    private void RememberTouched(IInternalSubscriber subscriber)
+    /// <summary>Has a subscriber told of the end of this read, as if it had got a message.</summary>
+    public void RememberTouched(IInternalSubscriber subscriber)
     {
         if (!_internalsTouched.Contains(subscriber))
         {

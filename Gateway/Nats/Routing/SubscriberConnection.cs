@@ -25,6 +25,9 @@ public abstract class SubscriberConnection : Connection
 
     internal ClientSubscriptions Subscriptions { get; }
 
+    /// <summary>Encodes the messages of a client that does not speak NATS; null for one that does.</summary>
+    internal IMessageReceiver? Receiver { get; private protected set; }
+
     /// <summary>The name of the account whose subjects the client uses.</summary>
     internal abstract string AccountName { get; }
 

@@ -173,6 +173,9 @@ public sealed record GatewayOptions
     /// <summary>Options for WebSocket clients, such as browsers.</summary>
     public WebSocketOptions WebSocket { get; init; } = new();
 
+    /// <summary>Settings for MQTT clients. Default: off.</summary>
+    public MqttOptions Mqtt { get; init; } = new();
+
     /// <summary>Whether clients can neither send nor receive message headers (<c>no_header_support</c>). Default false.</summary>
     public bool NoHeaderSupport { get; init; }
 

@@ -23,6 +23,12 @@ public sealed record GatewayUser
     /// <summary>Whether the user may connect through a WebSocket. Default true.</summary>
     public bool MayUseWebSocket { get; init; } = true;
 
+    /// <summary>Whether the user may connect to the MQTT port. Default true.</summary>
+    public bool MayUseMqtt { get; init; } = true;
+
+    /// <summary>Whether the user may speak MQTT through a WebSocket. Default true.</summary>
+    public bool MayUseMqttOverWebSocket { get; init; } = true;
+
     /// <summary>Whether the user must come through a trusted proxy (<c>proxy_required</c>). Default false.</summary>
     public bool NeedsProxy { get; init; }
 

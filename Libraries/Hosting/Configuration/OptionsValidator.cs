@@ -84,6 +84,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         }
 
         ValidateWebSocket(gateway);
+        ValidateMqtt(gateway);
         RequirePositive("ping_interval", gateway.PingInterval);
         RequirePositive("write_deadline", gateway.WriteDeadline);
         RequirePositive("authorization.timeout", gateway.AuthTimeout);
@@ -133,42 +134,64 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             Add("websocket", "websocket needs a tls block, or no_tls: true for connections without encryption");
         }
 
-        ValidateLogin(gateway, webSocket);
+        ValidateLogin(gateway, "websocket", webSocket.User, webSocket.Password, webSocket.AuthToken, webSocket.NoAuthUser);
+        if (webSocket.JwtCookie is not null && !gateway.Operator.IsUsed)
+        {
+            Add("websocket.jwt_cookie", "websocket.jwt_cookie needs an operator, whose accounts sign such users");
+        }
+
         RequirePositive("websocket.ping_interval", webSocket.PingInterval ?? gateway.PingInterval);
         RequirePositive("websocket.authorization.timeout", webSocket.AuthTimeout ?? gateway.AuthTimeout);
     }
 
-    private void ValidateLogin(GatewayOptions gateway, WebSocketOptions webSocket)
+    private void ValidateMqtt(GatewayOptions gateway)
     {
-        const string Block = "websocket.authorization";
-        if (webSocket is { AuthToken: "" } or { Password: "" })
+        if (gateway.Mqtt is not { Port: { } port } mqtt)
         {
-            Add(Block, "password or token of websocket.authorization is empty");
+            return;
         }
 
-        if (webSocket is { User: null, Password: not null })
+        if (port != 0 && (port == gateway.Port || port == gateway.MonitoringPort || port == gateway.WebSocket.Port))
         {
-            Add(Block, "websocket.authorization needs a user for its password");
+            Add("mqtt.port", $"mqtt.port {port} is also port, http_port or websocket.port: each needs a port of its own");
         }
 
-        if (webSocket is { User: not null, AuthToken: not null })
+        if (mqtt.Tls is { } tls)
         {
-            Add(Block, "websocket.authorization can have user or token, not both");
+            ValidateTls("mqtt.tls", tls, gateway.Ocsp);
         }
 
-        if (gateway.Users.Count > 0 && (webSocket.User ?? webSocket.AuthToken) is not null)
+        ValidateLogin(gateway, "mqtt", mqtt.User, mqtt.Password, mqtt.AuthToken, mqtt.NoAuthUser);
+        RequirePositive("mqtt.authorization.timeout", mqtt.AuthTimeout ?? gateway.AuthTimeout);
+    }
+
+    /// <summary>Checks the credentials that the clients of one port give in place of those of other clients.</summary>
+    private void ValidateLogin(GatewayOptions gateway, string port, string? user, string? password, string? token, string? guest)
+    {
+        var block = $"{port}.authorization";
+        if (token == "" || password == "")
         {
-            Add(Block, "websocket.authorization cannot have user or token beside the users of authorization or accounts");
+            Add(block, $"password or token of {block} is empty");
         }
 
-        if (webSocket.NoAuthUser is { } guest && !gateway.Users.Any(user => user.Name == guest))
+        if (user is null && password is not null)
         {
-            Add("websocket.no_auth_user", $"websocket.no_auth_user must be a user of authorization or accounts, not \"{guest}\"");
+            Add(block, $"{block} needs a user for its password");
         }
 
-        if (webSocket.JwtCookie is not null && !gateway.Operator.IsUsed)
+        if (user is not null && token is not null)
         {
-            Add("websocket.jwt_cookie", "websocket.jwt_cookie needs an operator, whose accounts sign such users");
+            Add(block, $"{block} can have user or token, not both");
+        }
+
+        if (gateway.Users.Count > 0 && (user ?? token) is not null)
+        {
+            Add(block, $"{block} cannot have user or token beside the users of authorization or accounts");
+        }
+
+        if (guest is not null && !gateway.Users.Any(known => known.Name == guest))
+        {
+            Add($"{port}.no_auth_user", $"{port}.no_auth_user must be a user of authorization or accounts, not \"{guest}\"");
         }
     }
 

@@ -99,6 +99,7 @@ internal static class ServerConfiguration
         }
 
         options = ClusterByRoutes(options, report);
+        options = WithoutUnservedMqtt(options, report);
         RefuseUnprotected(options, report);
         WarnAboutStreamsOfNatsServer(options, report);
         if (report.Errors.Count > 0)
@@ -147,6 +148,18 @@ internal static class ServerConfiguration
         Streaming = options.Streaming with { Directory = FindDirectory(options) },
         Peers = options.Peers is { } peers ? WithoutItself(peers) : null,
     };
+
+    /// <summary>Turns MQTT off where it has no streams for its sessions. Such a file has always started, so it is not refused.</summary>
+    private static ServerOptions WithoutUnservedMqtt(ServerOptions options, ConfigReport report)
+    {
+        if (options.Gateway is not { Mqtt.Port: not null, JetStream.IsEnabled: false })
+        {
+            return options;
+        }
+
+        report.AddWarning(report.LocationOf("mqtt"), "mqtt has no effect without jetstream, in whose streams sessions and messages are kept");
+        return options with { Gateway = options.Gateway with { Mqtt = new() } };
+    }
 
     /// <summary>Lets the routes form one JetStream cluster, unless the streaming side is clustered, partitioned or in a fault tolerance group.</summary>
     private static ServerOptions ClusterByRoutes(ServerOptions options, ConfigReport report)
@@ -207,6 +220,7 @@ internal static class ServerConfiguration
     {
         Tls = null,
         WebSocket = new(),
+        Mqtt = new(),
         User = NonEmpty(gateway.User),
         Password = NonEmpty(gateway.Password),
         AuthToken = NonEmpty(gateway.AuthToken),

@@ -238,18 +238,19 @@ public sealed class OptionKeyTests
         string[] limited =
         [
             "bayou.channels.deduplication_window", "bayou.telemetry.interval", "cluster.tls.ocsp_peer.ca_timeout", "resolver.timeout",
-            "resolver_tls.timeout", "tls.ocsp_peer.ca_timeout", "websocket.tls.ocsp_peer.ca_timeout",
+            "resolver_tls.timeout", "tls.ocsp_peer.ca_timeout", "websocket.tls.ocsp_peer.ca_timeout", "mqtt.tls.ocsp_peer.ca_timeout",
         ];
         string[] waitedForByNobody =
         [
             "accounts.default_permissions.allow_responses.expires", "accounts.exports.threshold", "accounts.users.permissions.allow_responses.expires",
             "authorization.default_permissions.allow_responses.expires", "authorization.users.permissions.allow_responses.expires",
-            "jetstream.limits.duplicate_window", "resolver.interval", "resolver.ttl",
+            "jetstream.limits.duplicate_window", "mqtt.max_session_expiry", "resolver.interval", "resolver.ttl",
         ];
         string[] tried =
         [
             "authorization.timeout", "bayou.channels.delivery_delay", "bayou.majority_timeout", "bayou.request_timeout", "bayou.scrub_interval",
             "cluster.authorization.timeout", "cluster.tls.timeout", "jetstream.limits.batch.timeout", "lame_duck_duration", "lame_duck_grace_period",
+            "mqtt.authorization.timeout", "mqtt.tls.timeout",
             "ping_interval", "streaming.hb_interval", "streaming.hb_timeout", "streaming.store_limits.channels.max_age",
             "streaming.store_limits.channels.max_inactivity", "streaming.store_limits.max_age", "streaming.store_limits.max_inactivity",
             "tls.timeout", "websocket.authorization.timeout", "websocket.handshake_timeout", "websocket.ping_interval", "websocket.tls.timeout",

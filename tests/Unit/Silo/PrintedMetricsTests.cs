@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Clients;
+using Bayou.Gateway.Mqtt;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
@@ -133,6 +134,7 @@ public sealed partial class PrintedMetricsTests : IAsyncDisposable
         _ = new StanMetrics(meters, new StreamingTraffic(), new PublishBacklog(TimeProvider.System, NullLogger.Instance));
         _ = new GrainMetrics(meters, _host, new SessionCount(), new ChannelCensus(_host, deliveries: null!, TimeProvider.System));
         _ = new StorageMetrics(meters, _store);
+        MqttServices.Measure(meters, static () => []);
         return found;
     }
 

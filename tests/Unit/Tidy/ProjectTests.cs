@@ -26,10 +26,12 @@ public sealed partial class ProjectTests
         ["Gateway.Channels"] = ["Gateway"],
         ["Gateway.Stan"] = ["Gateway.Channels"],
         ["Gateway.JetStream"] = ["Gateway.Channels"],
+        ["Gateway.Mqtt"] = ["Gateway.JetStream"],
         ["Gateway.Pages"] = ["Gateway.Stan"],
         ["Hosting"] =
         [
             "Gateway", "Gateway.JetStream", "Gateway.Pages", "Grains", "Grains.Interfaces", "Import", "Links", "Raft", "Records", "Replication", "Storage",
+            "Gateway.Mqtt",
         ],
         ["Testing"] = ["Hosting"],
         ["Dashboard"] = ["Gateway", "Gateway.Pages", "Grains.Interfaces", "Hosting"],
@@ -38,7 +40,7 @@ public sealed partial class ProjectTests
         ["Silo"] =
         [
             "Client", "Dashboard", "Gateway", "Gateway.Channels", "Gateway.JetStream", "Gateway.Pages", "Gateway.Stan", "Grains", "Grains.Interfaces",
-            "Hosting", "Import", "Links", "Postgres", "Raft", "Records", "Replication", "Storage", "Storage.Postgres", "Telemetry",
+            "Hosting", "Import", "Links", "Postgres", "Raft", "Records", "Replication", "Storage", "Storage.Postgres", "Telemetry", "Gateway.Mqtt",
         ],
     };
 

@@ -103,7 +103,8 @@ internal sealed class CalloutMessages(
             Name = connect.Name,
             Tags = user?.Claims.Tags,
             NameTag = user?.Name,
-            Type = client.Options.IsWebSocket ? "websocket" : "nats",
+            Type = client.Options.ClientType,
+            MqttId = client.Options.MqttClient,
             Nonce = string.IsNullOrEmpty(connect.Signature) ? null : client.Transport.Nonce,
         };
     }
@@ -115,7 +116,7 @@ internal sealed class CalloutMessages(
             return null;
         }
 
-        var tls = client.Options.IsWebSocket ? settings.Now.WebSocketTls : settings.Now.Tls;
+        var tls = client.Options.IsWebSocket ? settings.Now.WebSocketTls : client.Options.MqttClient is null ? settings.Now.Tls : settings.Now.MqttTls;
         var chain = client.Transport.PeerCertificate is { } certificate ? tls?.FindChain(certificate) : null;
         return new EncryptionClaims
         {

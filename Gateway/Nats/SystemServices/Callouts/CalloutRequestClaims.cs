@@ -54,6 +54,7 @@ internal sealed record ClientClaims
     public string? NameTag { get; init; }
     public string Kind { get; init; } = "Client";
     public string Type { get; init; } = "nats";
+    public string? MqttId { get; init; }
 
     /// <summary>Text that the client has signed.</summary>
     public string? Nonce { get; init; }

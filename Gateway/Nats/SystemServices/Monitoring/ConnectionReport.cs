@@ -33,13 +33,17 @@ internal sealed record ConnectionReport
     public string? AuthorizedUser { get; init; }
     public string? Account { get; init; }
     public string? NameTag => Account;
+    public string? MqttClient { get; init; }
+    public long? MqttPending { get; init; }
     public IReadOnlyList<string>? SubscriptionsList { get; init; }
     public IReadOnlyList<SubscriptionReport>? SubscriptionsListDetail { get; init; }
 
     public static ConnectionReport Of(ConnectionView view, Moment now, bool withAuth) => new()
     {
         Cid = view.Id.Value,
-        Type = view.Options.IsWebSocket ? "websocket" : "nats",
+        Type = view.Options.ClientType,
+        MqttClient = NullIfEmpty(view.Options.MqttClient),
+        MqttPending = view.DialectPendingCount,
         Ip = view.RemoteEndPoint?.Address.ToString() ?? "",
         Port = view.RemoteEndPoint?.Port ?? 0,
         Start = GoFormat.Time(view.Statistics.Start.Utc),

@@ -24,10 +24,16 @@ internal sealed record ConnectionView(
     Func<IReadOnlyList<ClientSubscription>> OpenSubscriptions,
     IReadOnlyList<string>? ClosedSubjects)
 {
+    /// <inheritdoc cref="IClientDialect.PendingCount"/>
+    public long? DialectPendingCount { get; private init; }
+
     public static ConnectionView Of(ClientConnection connection) => new(
         connection.Id, connection.Account.Name, connection.RemoteEndPoint, connection.Transport.Encryption, connection.Options, connection.Statistics,
         ConnectionTotals.Of(connection), connection.LastActivity, connection.PendingBytes, Reason: null, connection.Subscriptions.Count,
-        connection.Subscriptions.Snapshot, ClosedSubjects: null);
+        connection.Subscriptions.Snapshot, ClosedSubjects: null)
+    {
+        DialectPendingCount = connection.Dialect?.PendingCount,
+    };
 
     public static ConnectionView Of(ClosedConnection closed) => new(
         closed.Id, closed.Account, closed.RemoteEndPoint, closed.Encryption, closed.Options, closed.Statistics, closed.Totals,

@@ -73,6 +73,11 @@ internal sealed class ConnzPage(ConnectionRegistry registry, ServerIdentity iden
             all = all.Where(view => view.Account == query.Account);
         }
 
+        if (!string.IsNullOrEmpty(query.MqttClient))
+        {
+            all = all.Where(view => view.Options.MqttClient == query.MqttClient);
+        }
+
         if (!string.IsNullOrEmpty(query.FilterSubject))
         {
             all = all.Where(view => HasInterest(view, query.FilterSubject));

@@ -22,6 +22,7 @@ internal sealed record ConnzQuery
     public string? User { get; private init; }
     public string? Account { get; private init; }
     public string? FilterSubject { get; private init; }
+    public string? MqttClient { get; private init; }
 
     public static ConnzQuery Parse(IQueryCollection query)
     {
@@ -53,6 +54,7 @@ internal sealed record ConnzQuery
             User = query["user"],
             Account = query["acc"],
             FilterSubject = query["filter_subject"],
+            MqttClient = query["mqtt_client"],
         };
     }
 

@@ -19,6 +19,9 @@ public sealed class GatewayEndpoints
     /// <summary>The endpoint for WebSocket clients; null if not configured.</summary>
     public IPEndPoint? WebSocket => Find(_listeners.WebSocket);
 
+    /// <summary>The endpoint for MQTT clients; null if not configured.</summary>
+    public IPEndPoint? Mqtt => Find(_listeners.Mqtt);
+
     /// <summary>The monitoring endpoint; null if not configured.</summary>
     public IPEndPoint? Monitoring => Find(_listeners.Monitoring);
 
@@ -32,6 +35,7 @@ public sealed class GatewayEndpoints
     public Task ListeningAsync() => Task.WhenAll(
         _listeners.Client,
         _configured.WebSocket is null ? Task.CompletedTask : _listeners.WebSocket,
+        _configured.Mqtt is null ? Task.CompletedTask : _listeners.Mqtt,
         _configured.Monitoring is null ? Task.CompletedTask : _listeners.Monitoring,
         _configured.Cluster is null ? Task.CompletedTask : _listeners.Cluster,
         _configured.Dashboard is null ? Task.CompletedTask : _listeners.Dashboard);
@@ -49,6 +53,9 @@ internal sealed record ConfiguredEndpoints(IPEndPoint Client, IPEndPoint? Monito
     /// <summary>The endpoint for WebSocket clients.</summary>
     public IPEndPoint? WebSocket { get; private init; }
 
+    /// <summary>The endpoint for MQTT clients.</summary>
+    public IPEndPoint? Mqtt { get; private init; }
+
     public static ConfiguredEndpoints Of(GatewayOptions options) => new(
         new IPEndPoint(options.Host, options.Port),
         options.MonitoringPort is { } port ? new IPEndPoint(options.MonitoringHost ?? options.Host, port) : null,
@@ -57,5 +64,6 @@ internal sealed record ConfiguredEndpoints(IPEndPoint Client, IPEndPoint? Monito
     {
         TakesClients = !options.Uplink.IsUsed,
         WebSocket = options is { Uplink.IsUsed: false, WebSocket.Port: { } webSocket } ? new IPEndPoint(options.WebSocket.Host, webSocket) : null,
+        Mqtt = options is { Uplink.IsUsed: false, Mqtt.Port: { } mqtt } ? new IPEndPoint(options.Mqtt.Host, mqtt) : null,
     };
 }

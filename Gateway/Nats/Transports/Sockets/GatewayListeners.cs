@@ -17,6 +17,7 @@ internal sealed class GatewayListeners(
 {
     private readonly TaskCompletionSource<IConnectionListener> _client = NewSource();
     private readonly TaskCompletionSource<IConnectionListener> _webSocket = NewSource();
+    private readonly TaskCompletionSource<IConnectionListener> _mqtt = NewSource();
     private readonly TaskCompletionSource<IConnectionListener> _monitoring = NewSource();
     private readonly TaskCompletionSource<IConnectionListener> _cluster = NewSource();
     private readonly TaskCompletionSource<IConnectionListener> _dashboard = NewSource();
@@ -26,6 +27,9 @@ internal sealed class GatewayListeners(
 
     /// <inheritdoc cref="Client"/>
     public Task<IConnectionListener> WebSocket => _webSocket.Task;
+
+    /// <inheritdoc cref="Client"/>
+    public Task<IConnectionListener> Mqtt => _mqtt.Task;
 
     /// <inheritdoc cref="Client"/>
     public Task<IConnectionListener> Monitoring => _monitoring.Task;
@@ -39,7 +43,7 @@ internal sealed class GatewayListeners(
     /// <summary>Accepts no more clients.</summary>
     public async Task CloseToClientsAsync(CancellationToken cancellationToken)
     {
-        foreach (var listener in (Task<IConnectionListener>[])[Client, WebSocket])
+        foreach (var listener in (Task<IConnectionListener>[])[Client, WebSocket, Mqtt])
         {
             if (listener.IsCompletedSuccessfully)
             {
@@ -68,7 +72,7 @@ internal sealed class GatewayListeners(
                 return listener;
             }
 
-            var passed = known == _client || known == _webSocket ? gate : null;
+            var passed = known == _client || known == _webSocket || known == _mqtt ? gate : null;
             listener = new ThrottledListener(listener, (IPEndPoint)endpoint, KindOf(endpoint), room, time, logger, passed)
             {
                 Refusals = refusals,
@@ -81,7 +85,7 @@ internal sealed class GatewayListeners(
         {
             // The other listeners will not be opened now. Fail every caller that waits for one at once, however long the rest of the host takes to start.
             var failure = new IOException($"Failed to bind to address {endpoint}: {exception.Message}", exception);
-            foreach (var waited in (TaskCompletionSource<IConnectionListener>[])[_client, _webSocket, _monitoring, _cluster, _dashboard])
+            foreach (var waited in (TaskCompletionSource<IConnectionListener>[])[_client, _webSocket, _mqtt, _monitoring, _cluster, _dashboard])
             {
                 waited.TrySetException(failure);
             }
@@ -115,6 +119,7 @@ internal sealed class GatewayListeners(
     private TaskCompletionSource<IConnectionListener>? Find(EndPoint endpoint) =>
         ReferenceEquals(endpoint, configured.Client) ? _client
         : ReferenceEquals(endpoint, configured.WebSocket) ? _webSocket
+        : ReferenceEquals(endpoint, configured.Mqtt) ? _mqtt
         : ReferenceEquals(endpoint, configured.Monitoring) ? _monitoring
         : ReferenceEquals(endpoint, configured.Cluster) ? _cluster
         : ReferenceEquals(endpoint, configured.Dashboard) ? _dashboard

@@ -15,17 +15,17 @@ internal static class UpgradeRules
     /// <summary>Text that every key is hashed with, so that only a WebSocket server gives the right answer.</summary>
     private const string Protocol = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
-    /// <summary>Paths that nats-server uses for leaf nodes and MQTT. This server supports neither, and refuses them.</summary>
+    /// <summary>Paths that nats-server uses for leaf nodes and MQTT. They are refused unless this server serves them.</summary>
     private static readonly string[] OthersPaths = ["/leafnode", "/mqtt"];
 
     /// <summary>Why a request is refused; null if it is not.</summary>
-    public static UpgradeRefusal? Refuse(UpgradeRequest request, WebSocketOptions options, bool isEncrypted)
+    public static UpgradeRefusal? Refuse(UpgradeRequest request, WebSocketOptions options, bool isEncrypted, bool isMqtt = false)
     {
         static UpgradeRefusal Bad(string reason) => new(StatusCodes.Status400BadRequest, reason);
 
         return request switch
         {
-            _ when Array.Exists(OthersPaths, path => request.Path.Split('?')[0].EndsWith(path, StringComparison.Ordinal)) =>
+            _ when !isMqtt && Array.Exists(OthersPaths, path => request.Path.Split('?')[0].EndsWith(path, StringComparison.Ordinal)) =>
                 new(StatusCodes.Status404NotFound, $"there is no {request.Path}"),
             { Method: not "GET" } => new(StatusCodes.Status405MethodNotAllowed, "request method must be GET"),
             _ when request.Header("Host").Length == 0 => Bad("'Host' missing in request"),
@@ -39,6 +39,10 @@ internal static class UpgradeRules
         };
     }
 
+    /// <summary>Whether the client speaks MQTT. Many libraries for browsers leave the path empty, but all name the protocol.</summary>
+    public static bool AsksForMqtt(UpgradeRequest request) =>
+        request.Path.Split('?')[0].EndsWith("/mqtt", StringComparison.Ordinal) || request.Names("Sec-WebSocket-Protocol", "mqtt");
+
     /// <summary>Whether messages are compressed. An offer that limits the server's window size is declined.</summary>
     public static bool IsCompressed(UpgradeRequest request, WebSocketOptions options) => options.Compression
         && request.Header("Sec-WebSocket-Extensions").Split(',', StringSplitOptions.TrimEntries)
@@ -46,11 +50,12 @@ internal static class UpgradeRules
 
     /// <summary>The answer to a request that is granted.</summary>
     [SuppressMessage("Security", "CA5350", Justification = "The protocol has it so, and no secret depends on it.")]
-    public static string Accept(UpgradeRequest request, bool isCompressed, IReadOnlyDictionary<string, string> headers)
+    public static string Accept(UpgradeRequest request, bool isCompressed, IReadOnlyDictionary<string, string> headers, bool isMqtt = false)
     {
         var proof = Convert.ToBase64String(SHA1.HashData(Encoding.ASCII.GetBytes(request.Header("Sec-WebSocket-Key") + Protocol)));
         return $"HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: {proof}\r\n"
             + (isCompressed ? $"Sec-WebSocket-Extensions: {Compression}; server_no_context_takeover; client_no_context_takeover\r\n" : "")
+            + (isMqtt && request.Names("Sec-WebSocket-Protocol", "mqtt") ? "Sec-WebSocket-Protocol: mqtt\r\n" : "")
             + string.Concat(headers.Select(static header => $"{header.Key}: {header.Value}\r\n")) + "\r\n";
     }
 

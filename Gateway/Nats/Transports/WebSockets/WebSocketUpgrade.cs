@@ -31,7 +31,8 @@ internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimePro
         var transport = new KestrelTransport(connection);
         var isEncrypted = connection.Features.Get<ITlsHandshakeFeature>() is not null;
         var (request, refusal) = await ReadAsync(transport.Input, options.HandshakeTimeout);
-        refusal ??= UpgradeRules.Refuse(request!, options, isEncrypted);
+        var isMqtt = request is not null && settings.Options.Mqtt.Port is not null && UpgradeRules.AsksForMqtt(request);
+        refusal ??= UpgradeRules.Refuse(request!, options, isEncrypted, isMqtt);
         if (refusal is not null)
         {
             LogRefused($"{connection.RemoteEndPoint}", refusal.Reason);
@@ -40,7 +41,7 @@ internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimePro
         }
 
         var isCompressed = UpgradeRules.IsCompressed(request!, options);
-        await transport.WriteAsync(Encoding.UTF8.GetBytes(UpgradeRules.Accept(request!, isCompressed, options.Headers)));
+        await transport.WriteAsync(Encoding.UTF8.GetBytes(UpgradeRules.Accept(request!, isCompressed, options.Headers, isMqtt)));
         var cookies = new ConnectOptions
         {
             User = request!.Cookie(options.UserCookie),
@@ -53,6 +54,7 @@ internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimePro
             ForwardedFor = IPAddress.TryParse(request.Header("X-Forwarded-For").Split(',')[0], out var client) ? client : null,
         };
         connection.Features.Set(webSocket);
+        connection.Features.Set(isMqtt ? MqttConnectionMark.Instance : null);
         await serve(connection);
     }
 

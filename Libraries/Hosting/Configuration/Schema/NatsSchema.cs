@@ -25,6 +25,7 @@ internal static class NatsSchema
             Option.Block("cluster", cluster)
                 .Means("Join other servers, Bayou or nats-server, for core NATS. With `jetstream` or `streaming.cluster` they replicate what they store."),
             WebSocketSchema.Block,
+            MqttSchema.Block,
         ]);
 
     private static ConfigOption<ServerOptions>[] Listening =>
@@ -142,7 +143,6 @@ internal static class NatsSchema
         NotYet("gateway", OptionType.Block),
         NotYet("leafnodes", OptionType.Block).Or("leaf"),
         .. JetStreamSchema.Options,
-        NotYet("mqtt", OptionType.Block),
         NotYet("write_timeout", OptionType.String),
         NotYet("disable_sublist_cache", OptionType.Boolean).Or("no_sublist_cache"),
         NotYet("server_metadata", OptionType.Block),

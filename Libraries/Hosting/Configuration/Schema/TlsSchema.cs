@@ -58,6 +58,8 @@ internal static class TlsSchema
     private static readonly OptionSchema<ServerOptions> WebSocketKeys =
         MakeKeys(ChangeWebSockets, MakeMapping(ChangeWebSockets), ForServersAlone, WithoutHandshakeFirst);
 
+    private static readonly OptionSchema<ServerOptions> MqttKeys = MakeKeys(ChangeMqtt, MakeMapping(ChangeMqtt), ForServersAlone, WithoutHandshakeFirst);
+
     /// <summary>The block for connections between servers.</summary>
     public static readonly ConfigOption<ServerOptions> Routes = MakeBlock(RouteKeys, ChangeRoutes)
         .Means("[TLS between servers](../operate/tls.md#tls-between-servers): routes, replication and Orleans.");
@@ -65,6 +67,9 @@ internal static class TlsSchema
     /// <summary>The block for clients that speak WebSocket.</summary>
     public static readonly ConfigOption<ServerOptions> WebSockets = MakeBlock(WebSocketKeys, ChangeWebSockets)
         .Means("TLS for WebSocket clients.");
+
+    /// <summary>The block for clients that speak MQTT.</summary>
+    public static readonly ConfigOption<ServerOptions> Mqtt = MakeBlock(MqttKeys, ChangeMqtt).Means("TLS for MQTT clients.");
 
     private static ConfigOption<ServerOptions> ForServersAlone =>
         Option.Refused<ServerOptions>(KnownUrls, "it is for cluster.tls; limit clients by verify or pinned_certs", OptionType.Boolean);
@@ -269,6 +274,11 @@ internal static class TlsSchema
     private static ServerOptions ChangeWebSockets(ServerOptions options, Func<TlsOptions, TlsOptions> change) => options with
     {
         Gateway = options.Gateway with { WebSocket = options.Gateway.WebSocket with { Tls = change(options.Gateway.WebSocket.Tls ?? new TlsOptions()) } },
+    };
+
+    private static ServerOptions ChangeMqtt(ServerOptions options, Func<TlsOptions, TlsOptions> change) => options with
+    {
+        Gateway = options.Gateway with { Mqtt = options.Gateway.Mqtt with { Tls = change(options.Gateway.Mqtt.Tls ?? new TlsOptions()) } },
     };
 
     private static ServerOptions ChangeRoutes(ServerOptions options, Func<TlsOptions, TlsOptions> change) =>

@@ -7,7 +7,7 @@ namespace Bayou.Hosting.Configuration.Schema;
 /// <summary>The list of <c>users</c>, a map for each.</summary>
 internal static class UserSchema
 {
-    /// <summary>Connection types that nats-server knows; only the first two exist here.</summary>
+    /// <summary>Connection types that nats-server knows.</summary>
     private static readonly string[] ConnectionTypes = ["STANDARD", "WEBSOCKET", "LEAFNODE", "LEAFNODE_WS", "MQTT", "MQTT_WS", "IN_PROCESS"];
 
     private static readonly OptionSchema<ConfiguredUser> UserKeys = new(
@@ -19,7 +19,7 @@ internal static class UserSchema
             .Means("Permissions of the user. Default: `default_permissions`. An empty block allows everything."),
         Option.Checked<ConfiguredUser>("allowed_connection_types", OptionType.Strings,
             (u, value, entry, reader) => CheckConnectionTypes(u, (string[])value, entry, reader)).Or("connection_types", "clients")
-            .Means("Kinds of connections that the user may open. `STANDARD` and `WEBSOCKET` count. Default: both."),
+            .Means("Kinds of connections that the user may open. `STANDARD`, `WEBSOCKET`, `MQTT` and `MQTT_WS` count. Default: all."),
         Option.Checked<ConfiguredUser>("nkey", OptionType.String, (u, value, entry, reader) => SetKey(u, (string)value, entry, reader))
             .Means("Public key `U…` instead of a name and password. The client signs the `nonce` of INFO with the private key."),
         Option.Boolean<ConfiguredUser>("proxy_required", (u, value) => u with { NeedsProxy = value })
@@ -94,17 +94,21 @@ internal static class UserSchema
     {
         var isStandard = types.Contains("STANDARD", StringComparer.OrdinalIgnoreCase);
         var isWebSocket = types.Contains("WEBSOCKET", StringComparer.OrdinalIgnoreCase);
+        var isMqtt = types.Contains("MQTT", StringComparer.OrdinalIgnoreCase);
+        var isMqttOverWebSocket = types.Contains("MQTT_WS", StringComparer.OrdinalIgnoreCase);
         var unknown = types.Where(type => !ConnectionTypes.Contains(type, StringComparer.OrdinalIgnoreCase)).ToList();
         if (unknown.Count > 0)
         {
-            reader.AddError(entry, $"{entry.Key} must be STANDARD, WEBSOCKET or both, not \"{unknown[0]}\"");
+            reader.AddError(entry, $"{entry.Key} must be among STANDARD, WEBSOCKET, MQTT and MQTT_WS, not \"{unknown[0]}\"");
         }
-        else if (types.Length > 0 && !isStandard && !isWebSocket)
+        else if (types.Length > 0 && !isStandard && !isWebSocket && !isMqtt && !isMqttOverWebSocket)
         {
-            reader.Report.AddWarning(entry.Location, $"{entry.Key} has neither STANDARD nor WEBSOCKET: the user cannot log in here");
+            reader.Report.AddWarning(entry.Location, $"{entry.Key} has none of STANDARD, WEBSOCKET, MQTT and MQTT_WS: the user cannot log in here");
         }
 
-        return types.Length == 0 ? user : user with { MayConnectPlainly = isStandard, MayUseWebSocket = isWebSocket };
+        return types.Length == 0
+            ? user
+            : user with { MayConnectPlainly = isStandard, MayUseWebSocket = isWebSocket, MayUseMqtt = isMqtt, MayUseMqttOverWebSocket = isMqttOverWebSocket };
     }
 }
 
@@ -121,6 +125,12 @@ internal sealed record ConfiguredUser(string Name = "", string? Password = null,
     /// <inheritdoc cref="GatewayUser.MayUseWebSocket"/>
     public bool MayUseWebSocket { get; init; } = true;
 
+    /// <inheritdoc cref="GatewayUser.MayUseMqtt"/>
+    public bool MayUseMqtt { get; init; } = true;
+
+    /// <inheritdoc cref="GatewayUser.MayUseMqttOverWebSocket"/>
+    public bool MayUseMqttOverWebSocket { get; init; } = true;
+
     /// <inheritdoc cref="GatewayUser.NeedsProxy"/>
     public bool NeedsProxy { get; init; }
 
@@ -134,6 +144,8 @@ internal sealed record ConfiguredUser(string Name = "", string? Password = null,
         Password = Password,
         MayConnectPlainly = MayConnectPlainly,
         MayUseWebSocket = MayUseWebSocket,
+        MayUseMqtt = MayUseMqtt,
+        MayUseMqttOverWebSocket = MayUseMqttOverWebSocket,
         NeedsProxy = NeedsProxy,
         Permissions = Permissions ?? permissions,
     };

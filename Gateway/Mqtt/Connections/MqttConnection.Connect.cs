@@ -1,0 +1,165 @@
+using System.Buffers;
+using System.Text;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Sessions;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+
+namespace Bayou.Gateway.Mqtt.Connections;
+
+/// <summary>From CONNECT to CONNACK: the login, and the session.</summary>
+internal sealed partial class MqttConnection
+{
+    /// <summary>Messages of QoS 2 that a client of version 5 may leave unreleased.</summary>
+    private const int ReceiveMaximum = 1024;
+
+    private const int TopicAliasMaximum = 64;
+
+    /// <summary>The part of <c>max_payload</c> that a client is not offered, since its messages get a header.</summary>
+    private const int HeaderRoomBytes = 64;
+
+    /// <summary>The key of the session, once this connection has asked for it.</summary>
+    private string? _key;
+
+    /// <summary>Whether the client speaks some version of MQTT, and so understands a CONNACK.</summary>
+    private bool _isAnswerable;
+
+    private void ReadConnect(ReadOnlySpan<byte> body)
+    {
+        var reader = new PacketReader(body);
+        _isAnswerable = true;
+        _isVersion5 = ConnectPacket.ReadIsVersion5(ref reader);
+        _connect = ConnectPacket.Read(ref reader, _isVersion5);
+        _timer!.Change(_connect.KeepAlive > TimeSpan.Zero ? _connect.KeepAlive * 1.5 : Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    private async Task ConnectAsync()
+    {
+        var connect = _connect!;
+        if (connect is { ClientId: "", IsCleanStart: false } && !_isVersion5)
+        {
+            throw new MqttException(ReasonCode.ClientIdentifierNotValid, "a client without an id asks for a session that lasts");
+        }
+
+        // These texts stay in memory with a closed connection, so they have the limit of a NATS client's CONNECT.
+        if (connect.ClientId.Length > _maxSubjectBytes || (connect.User?.Length ?? 0) + (connect.Password?.Length ?? 0) > _maxSubjectBytes)
+        {
+            var reason = connect.ClientId.Length > _maxSubjectBytes ? ReasonCode.ClientIdentifierNotValid : ReasonCode.NotAuthorized;
+            throw new MqttException(reason, "the client's id or its credentials are longer than max_control_line");
+        }
+
+        var clientId = connect.ClientId.Length > 0 ? connect.ClientId : Guid.NewGuid().ToString("N");
+        if (!await TryLogInAsync(connect, clientId))
+        {
+            return;
+        }
+
+        var fresh = new SessionRecord { ClientId = clientId, Expiry = LimitExpiry(connect.SessionExpiry), Will = ReadWill(connect.Will) };
+        var account = _account = await accounts.OpenAsync(Connection.Account);
+        if (Connection.IsClosed)
+        {
+            return;
+        }
+
+        (var stored, var isPresent) = await account.Owners.ClaimAsync(_key = SessionStore.KeyOf(clientId), this, fresh, connect.IsCleanStart);
+        _output = new ClientOutput(Connection, connect, _isVersion5, Options.MaxPendingBytes);
+
+        // Before there is a session to save: without its subscriptions it would lose them.
+        var end = Array.Exists(stored.Record!.Subscriptions, static one => one.Qos > 0) ? await account.Stores.Log.ReadEndAsync() : 0;
+        _output.Hold();
+        var session = _session = new Session(stored, account.Stores, _output, Math.Min(connect.ReceiveMaximum, Options.Mqtt.MaxAckPending), Fail);
+        Resubscribe(stored.Record.Subscriptions, end);
+        _output.Send(PacketWriter.ConnAck(_isVersion5, ReasonCode.Success, isPresent, DescribeServer(connect, fresh)));
+        _isAccepted = true;
+        _output.Release();
+        session.Start();
+        DeviceEvent.Publish(account.Stores, Connection, _isVersion5, reason: null);
+    }
+
+    /// <summary>As in nats-server, the password also counts as the token, or as the JWT of a bearer.</summary>
+    private async Task<bool> TryLogInAsync(ConnectPacket connect, string clientId)
+    {
+        var users = client.Services.Logins.Settings.Now.Authenticators.For(Connection.Options);
+        var options = Connection.Options with
+        {
+            MqttClient = clientId,
+            Name = clientId.Length > 256 ? null : clientId,
+            Language = "mqtt",
+            Version = _isVersion5 ? "5" : "3.1.1",
+            User = connect.User,
+            Password = connect.Password,
+            AuthToken = users.TakesToken ? connect.Password : null,
+            Jwt = Options.Operator.IsUsed && connect.Password?.StartsWith("eyJ", StringComparison.Ordinal) == true ? connect.Password : null,
+        };
+        options = Connection.Cookies is { } cookies ? options.Or(cookies) : options;
+        while (true)
+        {
+            var error = client.Authenticate(options, out var pending);
+            if (pending is null)
+            {
+                Connection.Fail(error);
+                return error == ProtocolError.None;
+            }
+
+            await pending;
+        }
+    }
+
+    private uint LimitExpiry(uint seconds) =>
+        Options.Mqtt.MaxSessionExpiry is { Ticks: > 0 } limit ? (uint)Math.Min(seconds, Math.Ceiling(limit.TotalSeconds)) : seconds;
+
+    /// <summary>
+    /// Checks a will now, since any server may have to publish it, and without its client. So the subjects on which the server would take it for its own
+    /// message are refused. Like a message, a will that the user may not publish is dropped in version 3.1.1.
+    /// </summary>
+    private WillRecord? ReadWill(WillPacket? will)
+    {
+        if (will is null)
+        {
+            return null;
+        }
+
+        var subject = TopicNames.ToSubject(will.Topic) ?? throw new MqttException(ReasonCode.TopicNameInvalid, "the will's topic is empty, or has a wildcard");
+        var block = new ArrayBufferWriter<byte>();
+        var properties = WriteHeaders(block, will.Qos, will.IsRetained, will.Properties, AllowedProperties.Will);
+        RequireFit(subject, block.WrittenCount + will.Payload.Length);
+        if (will.Qos == 2 && Options.Mqtt.RejectsQos2)
+        {
+            throw new MqttException(ReasonCode.QosNotSupported, "the will has QoS 2, which reject_qos2_publish forbids");
+        }
+
+        if (!IsReserved(subject) && !subject.AsSpan().StartsWith("$JS."u8) && !subject.AsSpan().StartsWith("$SYS."u8)
+            && Connection.Permissions?.AllowPublish(subject) != false)
+        {
+            return new WillRecord(Encoding.UTF8.GetString(subject), block.WrittenSpan.ToArray(), will.Payload, properties.WillDelay);
+        }
+
+        client.RefusePublish(subject);
+        return _isVersion5 ? throw new MqttException(ReasonCode.NotAuthorized, "the user may not publish the will") : null;
+    }
+
+    private byte[] DescribeServer(ConnectPacket connect, SessionRecord session)
+    {
+        var properties = new ArrayBufferWriter<byte>();
+        properties.Write(Property.ReceiveMaximum, ReceiveMaximum);
+        properties.Write(Property.TopicAliasMaximum, TopicAliasMaximum);
+        properties.Write(Property.MaximumPacketSize, (uint)Math.Max(HeaderRoomBytes, _maxPayloadBytes - HeaderRoomBytes));
+        if (Options.Mqtt.RejectsQos2)
+        {
+            properties.Write(Property.MaximumQos, 1);
+        }
+
+        if (session.Expiry != connect.SessionExpiry)
+        {
+            properties.Write(Property.SessionExpiry, session.Expiry);
+        }
+
+        if (connect.ClientId.Length == 0)
+        {
+            properties.Write(Property.AssignedClientIdentifier, Encoding.UTF8.GetBytes(session.ClientId));
+        }
+
+        return properties.WrittenSpan.ToArray();
+    }
+}

@@ -1,0 +1,334 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Sessions;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.Mqtt.Connections;
+
+/// <summary>
+/// The client's publishes. Those of one read are a round: they are acknowledged together, once the log and every stream that captures one of them have
+/// stored them all. Most are dispatched as they are parsed. Two kinds are held until the store has done something first, and those behind them with them:
+/// a retained message, which a new subscription must either find or be sent; and one of QoS 2, whose packet id a lasting session must know after a crash.
+/// </summary>
+internal sealed partial class MqttConnection
+{
+    private const int MaxKeptBytes = 16 << 10;
+
+    private readonly List<AckPacket> _acks = [];
+    private readonly List<HeldPublish> _held = [];
+
+    /// <summary>The packet ids of the round's messages of QoS 2.</summary>
+    private readonly HashSet<ushort> _received = [];
+
+    private readonly ArrayBufferWriter<byte> _subject = new();
+    private ArrayBufferWriter<byte>? _headers;
+    private byte[]?[]? _aliases;
+
+    /// <summary>Whether the session has changed in a way that must be stored before the round goes on.</summary>
+    private bool _needsSave;
+
+    /// <summary>The count of refusals when the round began.</summary>
+    private long _refusalCount;
+
+    /// <summary>Whether the message that is being dispatched has been refused.</summary>
+    private bool _isRefused;
+
+    private bool HasOpenRound => _acks.Count > 0 || _held.Count > 0;
+
+    private StreamingConnection Sender => StreamingConnection.Of(Connection);
+
+    public void RefusePublish() => _isRefused = true;
+
+    private static bool IsReserved(ReadOnlySpan<byte> subject) => subject.StartsWith(TopicNames.OwnPrefix) || SubjectRules.IsReservedForServers(subject);
+
+    /// <summary>Whether a subject is that of a Sparkplug B birth certificate: <c>spBv1.0/group/NBIRTH/node</c>, or <c>DBIRTH</c> with a device.</summary>
+    private static bool IsBirth(ReadOnlySpan<byte> subject) =>
+        subject.StartsWith("spBv1//0."u8) && (TopicFilter.Matches("*.*.NBIRTH.*"u8, subject) || TopicFilter.Matches("*.*.DBIRTH.*.*"u8, subject));
+
+    private ProtocolError OnPublish(int flags, ReadOnlySpan<byte> body)
+    {
+        var packet = new PublishPacket(flags, body, _isVersion5);
+        ReadOnlySpan<byte> headers = MqttHeaders.Plain(packet.Qos);
+        var properties = default(ConnectionProperties);
+        if (packet.IsRetained || !packet.Properties.IsEmpty || _session!.MarksOrigin)
+        {
+            _headers = _headers is { Capacity: <= MaxKeptBytes } kept ? kept : new();
+            properties = WriteHeaders(_headers, packet.Qos, packet.IsRetained, packet.Properties, AllowedProperties.Publish);
+            headers = _headers.WrittenSpan;
+        }
+
+        var subject = FindSubject(packet.Topic, properties.Alias);
+        RequireFit(subject, headers.Length + packet.Payload.Length);
+        client.Reader.CountMessage(packet.Payload.Length);
+        if (!HasOpenRound && (packet.Qos > 0 || packet.IsRetained || IsBirth(subject)))
+        {
+            _refusalCount = Sender.RefusalCount;
+        }
+
+        long? id = null;
+        if (packet.Qos == 2 && (id = Receive(packet.Id)) is null)
+        {
+            _acks.Add(new AckPacket(PacketKind.PubRec, packet.Id));
+            return ProtocolError.None;
+        }
+
+        var place = _acks.Count;
+        if (packet.Qos > 0)
+        {
+            _acks.Add(new AckPacket(packet.Qos == 1 ? PacketKind.PubAck : PacketKind.PubRec, packet.Id));
+        }
+
+        // The rights to a mapped subject are those to its destination.
+        var isMapped = Connection.Account.Router.Tree.IsMapped(subject);
+        if (IsReserved(subject) || (!isMapped && Connection.Permissions?.AllowPublish(subject) == false))
+        {
+            client.RefusePublish(subject);
+            NoteRefusal(packet.Qos, place);
+            return ProtocolError.None;
+        }
+
+        var message = new PublishedMessage
+        {
+            Publisher = Connection,
+            Subject = subject,
+            ReplyTo = properties.ResponseSubject is null ? default : ReplySubjectOf(properties),
+            Headers = headers,
+            Payload = packet.Payload,
+        };
+        var retainsFirst = packet.IsRetained && !isMapped;
+        if (retainsFirst || _held.Count > 0 || (id is not null && _session!.IsPersistent) || (!isMapped && IsBirth(subject)))
+        {
+            Hold(message, packet, place, _session!.IsPersistent ? id : null, retainsFirst, isMapped);
+            return ProtocolError.None;
+        }
+
+        if (packet.Qos == 0 && !packet.IsRetained)
+        {
+            return client.Reader.Watch(AccountStores.Dispatch(Connection.Dispatcher, message).MostPending);
+        }
+
+        return client.Reader.Watch(Publish(message, packet.Qos, place, packet.IsRetained, id: []).MostPending);
+    }
+
+    private void OnRelease(ushort packetId)
+    {
+        _refusalCount = HasOpenRound ? _refusalCount : Sender.RefusalCount;
+        var isKnown = _session!.Release(packetId);
+        _received.Remove(packetId);
+        _needsSave |= isKnown && _session.IsPersistent;
+        _acks.Add(new AckPacket(PacketKind.PubComp, packetId, isKnown ? ReasonCode.Success : ReasonCode.PacketIdentifierNotFound));
+    }
+
+    /// <summary>The id under which a message of QoS 2 is stored; null for a repetition of one that is stored, or on its way.</summary>
+    private long? Receive(ushort packetId)
+    {
+        if (Options.Mqtt.RejectsQos2)
+        {
+            throw new MqttException(ReasonCode.QosNotSupported, "a message has QoS 2, which reject_qos2_publish forbids");
+        }
+
+        var id = _session!.Receive(packetId);
+        if (_isVersion5 && _session.ReceivedCount > ReceiveMaximum && id is not null)
+        {
+            _session.Release(packetId);
+            throw new MqttException(ReasonCode.ReceiveMaximumExceeded, $"more than {ReceiveMaximum} messages of QoS 2 are not released");
+        }
+
+        return id is not null && _received.Add(packetId) ? id : null;
+    }
+
+    private ConnectionProperties WriteHeaders(ArrayBufferWriter<byte> block, byte qos, bool isRetained, ReadOnlySpan<byte> properties, ulong allowed)
+    {
+        block.ResetWrittenCount();
+        block.Write(MqttHeaders.Plain(qos).AsSpan(..^MqttHeaders.LineEnd.Length));
+        if (isRetained)
+        {
+            block.WriteHeader(MqttHeaders.Retain, "1"u8);
+        }
+
+        if (qos > 0 && _session is { MarksOrigin: true })
+        {
+            block.WriteHeader(MqttHeaders.Origin, Encoding.ASCII.GetBytes(_key!));
+        }
+
+        var found = MessageProperties.WriteHeaders(properties, allowed, block);
+        block.Write(MqttHeaders.LineEnd);
+        return found;
+    }
+
+    private ReadOnlySpan<byte> FindSubject(ReadOnlySpan<byte> topic, int? alias)
+    {
+        if (alias is 0 or > TopicAliasMaximum)
+        {
+            throw new MqttException(ReasonCode.TopicAliasInvalid, $"a topic alias is not between 1 and {TopicAliasMaximum}");
+        }
+
+        if (topic.IsEmpty)
+        {
+            return (alias is { } known ? _aliases?[known - 1] : null) ?? throw MqttException.Violation("a message has no topic");
+        }
+
+        _subject.ResetWrittenCount();
+        if (!TopicNames.TryWriteSubject(topic, _subject))
+        {
+            throw new MqttException(ReasonCode.TopicNameInvalid, "a message's topic has a wildcard");
+        }
+
+        if (alias is { } number)
+        {
+            (_aliases ??= new byte[TopicAliasMaximum][])[number - 1] = _subject.WrittenSpan.ToArray();
+        }
+
+        return _subject.WrittenSpan;
+    }
+
+    /// <summary>A message of MQTT has the limits of any other, since it goes to the same servers.</summary>
+    private void RequireFit(ReadOnlySpan<byte> subject, int contentBytes)
+    {
+        if (subject.Length > _maxSubjectBytes)
+        {
+            throw new MqttException(ReasonCode.TopicNameInvalid, $"a topic is longer than the {_maxSubjectBytes} bytes that max_control_line allows");
+        }
+
+        if (contentBytes > _maxPayloadBytes)
+        {
+            throw new MqttException(ReasonCode.PacketTooLarge, $"a message with its properties has {contentBytes} bytes, more than max_payload");
+        }
+    }
+
+    private void Hold(in PublishedMessage message, in PublishPacket packet, int place, long? id, bool retainsFirst, bool isMapped)
+    {
+        var storedId = id is null ? [] : Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"mqtt:{id:x}"));
+        var headers = id is null || !HeaderBlock.Find(message.Headers, MqttHeaders.MessageId).IsEmpty
+            ? message.Headers.ToArray()
+            : HeaderBlock.Rewrite(message.Headers, HeaderBlock.Line(MqttHeaders.MessageId, storedId));
+        var held = new HeldPublish(message.Subject.ToArray(), message.ReplyTo.ToArray(), headers, message.Payload.ToArray(), packet.Qos, place, storedId)
+        {
+            Retains = packet.IsRetained && !retainsFirst,
+        };
+        _held.Add(held);
+        _needsSave |= id is not null;
+        if (retainsFirst)
+        {
+            _account!.Stores.Retained.Add(Sender, message.Subject, message);
+        }
+
+        if (!isMapped && IsBirth(message.Subject))
+        {
+            var certificate = held with { Subject = [.. "$sparkplug.certificates."u8, .. message.Subject], Headers = MqttHeaders.Plain(0), Qos = 0, Id = [] };
+            _account!.Stores.Retained.Add(Sender, certificate.Subject, certificate.ToMessage(Connection));
+            _held.Add(certificate with { Retains = false });
+        }
+    }
+
+    private PublishOutcome Publish(in PublishedMessage message, byte qos, int place, bool retains, ReadOnlySpan<byte> id)
+    {
+        _isRefused = false;
+        var outcome = _account!.Stores.Publish(Connection.Dispatcher, message, retains, id);
+        if (_isRefused)
+        {
+            NoteRefusal(qos, place);
+        }
+
+        return outcome;
+    }
+
+    /// <summary>Version 3.1.1 cannot tell a client that it may not publish. The message is acknowledged, or the client would send it for ever.</summary>
+    private void NoteRefusal(byte qos, int place)
+    {
+        if (qos > 0)
+        {
+            _acks[place] = _acks[place] with { Reason = ReasonCode.NotAuthorized };
+        }
+
+        if (qos == 2 && _isVersion5)
+        {
+            _session!.Release(_acks[place].Id);
+        }
+    }
+
+    private async Task FinishRoundAsync()
+    {
+        if (!HasOpenRound)
+        {
+            return;
+        }
+
+        try
+        {
+            if (_held.Count > 0 || _needsSave)
+            {
+                await Task.WhenAll(WhenStoredAsync(), _needsSave ? _session!.SaveAsync() : Task.CompletedTask);
+                PublishHeld();
+            }
+
+            // A client that waits for no acknowledgement is not made to wait for the streams that capture its messages.
+            await (_acks.Count > 0 ? WhenStoredAsync() : Task.CompletedTask);
+            foreach (var packetId in _received)
+            {
+                _session!.Confirm(packetId);
+            }
+
+            var isFlushOwed = false;
+            foreach (var ack in _acks)
+            {
+                isFlushOwed |= _output!.Append(ack);
+            }
+
+            _output!.Flush(isFlushOwed);
+        }
+        finally
+        {
+            _needsSave = false;
+            _acks.Clear();
+            _held.Clear();
+            _received.Clear();
+        }
+    }
+
+    private void PublishHeld()
+    {
+        foreach (var held in _held)
+        {
+            Publish(held.ToMessage(Connection), held.Qos, held.Place, held.Retains, held.Id);
+        }
+
+        Connection.Dispatcher.CompleteRead(Connection);
+        Connection.Dispatcher.Flush();
+    }
+
+    /// <summary>Waits until all that the client has published is stored. Nothing else is published meanwhile, so counting the answers is enough.</summary>
+    /// <exception cref="MqttException">Something is not stored. The client is not told what, and sends all that is not acknowledged again.</exception>
+    private async Task WhenStoredAsync()
+    {
+        _account!.Stores.SendTouched(Sender);
+        await Sender.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, Time);
+        if (Sender.RefusalCount != _refusalCount)
+        {
+            throw new MqttException(ReasonCode.QuotaExceeded, "a stream has not stored a message, which is therefore not acknowledged");
+        }
+    }
+
+    /// <summary>A publish that waits for the first half of its round.</summary>
+    /// <param name="Subject">Its subject.</param>
+    /// <param name="ReplyTo">Its reply subject.</param>
+    /// <param name="Headers">Its headers.</param>
+    /// <param name="Payload">Its payload.</param>
+    /// <param name="Qos">Its QoS.</param>
+    /// <param name="Place">The index of its acknowledgement, if it has one.</param>
+    /// <param name="Id">The id by which streams recognise a repetition; empty for none.</param>
+    private sealed record HeldPublish(byte[] Subject, byte[] ReplyTo, byte[] Headers, byte[] Payload, byte Qos, int Place, byte[] Id)
+    {
+        /// <summary>Whether it is yet to be retained, under the subject that a mapping gives it.</summary>
+        public bool Retains { get; init; }
+
+        public PublishedMessage ToMessage(IPublisher publisher) =>
+            new() { Publisher = publisher, Subject = Subject, ReplyTo = ReplyTo, Headers = Headers, Payload = Payload };
+    }
+}

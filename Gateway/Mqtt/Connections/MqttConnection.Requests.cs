@@ -1,0 +1,82 @@
+using System.Security.Cryptography;
+using System.Text;
+using Bayou.Gateway.Mqtt.Sessions;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.Mqtt.Connections;
+
+/// <summary>
+/// Requests of the client to NATS services. A service answers on the reply subject and knows nothing of correlation data. So a request that has some gets a
+/// reply subject of this connection, which adds the data to the answer and delivers it on the response topic.
+/// </summary>
+internal sealed partial class MqttConnection
+{
+    /// <summary>The newest requests that can be answered.</summary>
+    private const int MaxRequests = 4096;
+
+    /// <summary>A request whose response topic and correlation data are longer is answered without the data.</summary>
+    private const int MaxRequestBytes = 1024;
+
+    private OpenRequests? _requests;
+
+    void ISessionOwner.Reply(string request, in PublishedMessage message)
+    {
+        if (Volatile.Read(ref _requests)?.Find(request) is not { ResponseSubject: { } subject, Correlation: { } correlation })
+        {
+            return;
+        }
+
+        var line = HeaderBlock.Line(MqttHeaders.Correlation, MessageProperties.ToBase64(correlation));
+        var headers = HeaderBlock.Rewrite(message.Headers, line, "Nmqtt-Correlation:");
+        var reply = new PublishedMessage { Subject = subject, Headers = headers, Payload = message.Payload };
+        if (Array.Find(_session!.Subscriptions, one => !one.IsInbox && one.Matches(subject)) is { } subscription
+            && Connection.Permissions?.AllowDelivery(reply) != false)
+        {
+            _output!.Flush(_output.Settle(_output.Pass(reply, isRetained: false, subscription.Record.Identifier)));
+        }
+    }
+
+    private byte[]? ReplySubjectOf(in ConnectionProperties properties)
+    {
+        var subject = properties.ResponseSubject!;
+        if (properties.Correlation is not { } correlation || subject.Length + correlation.Length > MaxRequestBytes)
+        {
+            return subject.Length > _maxSubjectBytes || IsReserved(subject) || SubjectRules.IsReservedReply(subject) ? null : subject;
+        }
+
+        var request = RandomNumberGenerator.GetHexString(16);
+        LazyInitializer.EnsureInitialized(ref _requests).Add(request, properties);
+        return Encoding.ASCII.GetBytes(_account!.Owners.ReplySubjectOf(_key!, request));
+    }
+
+    private sealed class OpenRequests
+    {
+        private readonly Lock _gate = new();
+        private readonly Dictionary<string, ConnectionProperties> _byName = new(StringComparer.Ordinal);
+        private readonly Queue<string> _names = new();
+
+        public void Add(string name, ConnectionProperties request)
+        {
+            lock (_gate)
+            {
+                if (_names.Count == MaxRequests)
+                {
+                    _byName.Remove(_names.Dequeue());
+                }
+
+                _names.Enqueue(name);
+                _byName[name] = request;
+            }
+        }
+
+        public ConnectionProperties Find(string name)
+        {
+            lock (_gate)
+            {
+                return _byName.GetValueOrDefault(name);
+            }
+        }
+    }
+}

@@ -1,0 +1,206 @@
+using System.Text;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Sessions;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.Mqtt.Connections;
+
+/// <summary>
+/// The client's subscriptions. Each is a core subscription, which brings the messages that go out with QoS 0. One above QoS 0 passes over the messages that
+/// are in the log, and the session sends those from there.
+/// </summary>
+internal sealed partial class MqttConnection
+{
+    public AppendResult Deliver(ClientSubscription subscription, in PublishedMessage message)
+    {
+        var record = (SubscriptionRecord)subscription.Options!;
+        if (TopicFilter.IsHidden(subscription.Subject, message.Subject) || (record.NoLocal && ReferenceEquals(message.Publisher, Connection)))
+        {
+            return AppendResult.Refused;
+        }
+
+        if (record.Qos == 0 || !IsInLog(message))
+        {
+            return _output!.Pass(message, record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers), record.Identifier);
+        }
+
+        if (subscription.QueueGroup is null)
+        {
+            return AppendResult.Refused;
+        }
+
+        _account!.Stores.HandOver(_key!, record, message);
+        return AppendResult.Queued;
+    }
+
+    /// <summary>A message keeps its header on the way from another account, and when a stream delivers or republishes it. This log has none of those.</summary>
+    private static bool IsInLog(in PublishedMessage message) => MqttHeaders.ReadQos(message.Headers) > 0 && !message.IsImported
+        && message.StoredSubject.IsEmpty && HeaderBlock.Find(message.Headers, "Nats-Stream"u8).IsEmpty;
+
+    private static string Quote(string text) => GoQuote.Quote(Encoding.UTF8.GetBytes(text.Length > 256 ? text[..256] : text));
+
+    /// <summary>A filter may have spaces, and no pattern has.</summary>
+    private static byte[] SidOf(string pattern, string filter) => Encoding.UTF8.GetBytes($"{pattern} {filter}");
+
+    /// <summary>Restores the subscriptions of an earlier connection, as far as this one's user may have them.</summary>
+    private void Resubscribe(SubscriptionRecord[] records, ulong end)
+    {
+        List<SessionSubscription> subscriptions = [];
+        foreach (var record in records)
+        {
+            if (SessionSubscription.IsInboxFilter(record.Filter))
+            {
+                subscriptions.Add(new SessionSubscription(record, TopicFilter.Parse(record.Filter)!));
+            }
+            else if (Listen(record, out var subscription) == ReasonCode.Success)
+            {
+                subscriptions.Add(subscription!);
+            }
+        }
+
+        _session!.Subscribe([.. subscriptions], end);
+    }
+
+    private async Task SubscribeAsync(SubscribePacket packet)
+    {
+        var session = _session!;
+        if (packet.Filters.Exists(static one => one.NoLocal && TopicFilter.Parse(one.Filter)?.Group is not null))
+        {
+            throw MqttException.Violation("a shared subscription does not want its own messages");
+        }
+
+        // Before the core subscriptions begin, since they pass over what the log has.
+        var readsLog = packet.Filters.Exists(static one => one.Qos > 0);
+        var end = readsLog ? await _account!.Stores.Log.ReadEndAsync() : 0;
+        var all = new OrderedDictionary<string, SessionSubscription>(
+            session.Subscriptions.Select(static one => KeyValuePair.Create(one.Record.Filter, one)), StringComparer.Ordinal);
+        List<SessionSubscription> wantRetained = [];
+        session.Pause();
+        var results = packet.Filters.ConvertAll(requested =>
+        {
+            var former = all.GetValueOrDefault(requested.Filter);
+            var record = new SubscriptionRecord
+            {
+                Filter = requested.Filter,
+                Qos = Math.Min(requested.Qos, (byte)(Options.Mqtt.DowngradesQos2 ? 1 : 2)),
+                NoLocal = requested.NoLocal,
+                RetainAsPublished = requested.RetainAsPublished,
+                Identifier = packet.Identifier,
+                Since = former?.Record is { Qos: > 0 } reading ? reading.Since : end,
+            };
+            if (former is null && all.Count >= Options.Mqtt.MaxSubscriptions)
+            {
+                Connection.Account.Counts.Count(Connection.Account.Name, "mqtt.max_subscriptions");
+                return Refuse(record, ReasonCode.QuotaExceeded, "the session has as many as mqtt.max_subscriptions allows");
+            }
+
+            if (Listen(record, out var subscription) is not ReasonCode.Success and var refusal)
+            {
+                return refusal;
+            }
+
+            all[record.Filter] = subscription!;
+            if (subscription!.Filter.Group is not null)
+            {
+                if (record.Qos > 0 && SessionSubscription.InboxOf(_key!, end) is var inbox)
+                {
+                    all.TryAdd(inbox.Filter, new SessionSubscription(inbox, TopicFilter.Parse(inbox.Filter)!));
+                }
+            }
+            else if (requested.RetainHandling == RetainHandling.Always || (requested.RetainHandling == RetainHandling.IfNew && former is null))
+            {
+                wantRetained.Add(subscription);
+            }
+
+            return (ReasonCode)record.Qos;
+        });
+        session.Subscribe([.. all.Values], end);
+        await (readsLog || session.IsPersistent ? session.SaveAsync() : Task.CompletedTask);
+        _output!.Send(PacketWriter.SubAck(_isVersion5, packet.Id, results));
+        session.Resume(wantRetained);
+    }
+
+    private async Task UnsubscribeAsync(UnsubscribePacket packet)
+    {
+        var session = _session!;
+        var (all, readLog) = (session.Subscriptions.ToList(), false);
+        var results = packet.Filters.ConvertAll(filter =>
+        {
+            if (all.Find(one => one.Record.Filter == filter && !one.IsInbox) is not { } subscription)
+            {
+                return ReasonCode.NoSubscriptionExisted;
+            }
+
+            all.Remove(subscription);
+            readLog |= subscription.Record.Qos > 0;
+            foreach (var pattern in subscription.Filter.Patterns)
+            {
+                if (Connection.Subscriptions.Find(SidOf(pattern, filter)) is { } core)
+                {
+                    Connection.End(core);
+                }
+            }
+
+            return ReasonCode.Success;
+        });
+        session.Subscribe([.. all], end: 0);
+        await (readLog || session.IsPersistent ? session.SaveAsync() : Task.CompletedTask);
+        _output!.Send(PacketWriter.UnsubAck(_isVersion5, packet.Id, results));
+    }
+
+    /// <summary>Begins the core subscriptions of a filter, or gives those that it has new options.</summary>
+    private ReasonCode Listen(SubscriptionRecord record, out SessionSubscription? subscription)
+    {
+        subscription = null;
+        if (TopicFilter.Parse(record.Filter) is not { } filter || Encoding.UTF8.GetByteCount(filter.Patterns[0] + filter.Group) > _maxSubjectBytes)
+        {
+            return Refuse(record, ReasonCode.TopicFilterInvalid, "it is no topic filter, or longer than max_control_line");
+        }
+
+        if (filter.Patterns[0].StartsWith("$MQTT.", StringComparison.Ordinal) && !filter.Patterns[0].StartsWith(DeviceEvent.Prefix, StringComparison.Ordinal))
+        {
+            return Refuse(record, ReasonCode.NotAuthorized, "the server keeps these topics for itself");
+        }
+
+        var (group, granted) = (filter.Group is null ? null : Encoding.UTF8.GetBytes(filter.Group), new List<string>());
+        lock (client.RightsGate)
+        {
+            foreach (var pattern in filter.Patterns)
+            {
+                var (subject, sid) = (Encoding.UTF8.GetBytes(pattern), SidOf(pattern, record.Filter));
+                var known = Connection.Subscriptions.Find(sid);
+                var error = known is null ? client.CheckSubscribe(subject, group, sid) : ProtocolError.None;
+                if (error == ProtocolError.None)
+                {
+                    var core = known ?? new ClientSubscription(Connection, subject, group, sid);
+                    core.Options = record;
+                    Connection.Subscriptions.TryAdd(core);
+                    granted.Add(pattern);
+                }
+                else if (granted.Count == 0)
+                {
+                    return error switch
+                    {
+                        ProtocolError.SubscriptionViolation => Refuse(record, ReasonCode.NotAuthorized, "the user lacks the permission"),
+                        ProtocolError.MaxSubscriptionsExceeded => Refuse(record, ReasonCode.QuotaExceeded, "the client has as many as it may have"),
+                        _ => Refuse(record, ReasonCode.TopicFilterInvalid, "it has too many levels"),
+                    };
+                }
+            }
+        }
+
+        // The permission for "a.>" does not include "a", which "a/#" then does not match.
+        subscription = new SessionSubscription(record, filter with { Patterns = [.. granted] });
+        return ReasonCode.Success;
+    }
+
+    private ReasonCode Refuse(SubscriptionRecord record, ReasonCode reason, string text)
+    {
+        LogNotSubscribed(logger, Connection, Quote(record.Filter), text);
+        return reason;
+    }
+}

@@ -1,0 +1,98 @@
+using System.Collections.Concurrent;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Clients;
+using Bayou.Gateway.Mqtt.Connections;
+using Bayou.Gateway.Mqtt.Sessions;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Streams;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Mqtt;
+
+/// <summary>
+/// MQTT's side of a gateway: serves MQTT clients, and stores what NATS clients publish for them. It also serves each account that has the streams of MQTT
+/// but no MQTT client here, since wills and old messages need a server after a restart too.
+/// </summary>
+internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable table, TimeProvider time, ILogger logger) : BackgroundService, IClientDialects
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<Account, bool> _inUse = new();
+
+    public IClientDialect Open(ClientSession session) => new MqttConnection(session, accounts, logger);
+
+    public PublishOutcome? TryDispatch(ClientConnection publisher, in PublishedMessage message)
+    {
+        if (message.Headers.IndexOf(MqttHeaders.Prefix) < 0)
+        {
+            return null;
+        }
+
+        // A client that passes on a message of MQTT with its headers asks for the same QoS, and for nothing else.
+        var asked = MqttHeaders.ReadQos(message.Headers, MqttHeaders.Qos);
+        var qos = asked > 0 ? asked : MqttHeaders.ReadQos(message.Headers);
+        var retains = MqttHeaders.IsRetained(message.Headers) && HeaderBlock.Find(message.Headers, MqttHeaders.Pub).IsEmpty;
+        if ((qos == 0 && !retains) || message.Headers.Length + message.Payload.Length > Records.NewRecord.MaxContentBytes / 2)
+        {
+            return null;
+        }
+
+        if (accounts.FindQuickly(publisher.Account) is not { } account)
+        {
+            LogNotStored(logger, publisher);
+            return null;
+        }
+
+        var headers = HeaderBlock.Rewrite(message.Headers, $"Nmqtt-Pub:{qos}\r\n", "Nmqtt-Qos:", "Nmqtt-Pub:");
+        return account.Stores.Publish(publisher.Dispatcher, message with { Headers = headers }, retains);
+    }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        table.Serve(account => _inUse[account] = true, account => _inUse[account] = false);
+        while (!stoppingToken.IsCancellationRequested)
+        {
+            foreach (var entry in _inUse)
+            {
+                if (!entry.Value)
+                {
+                    accounts.Close(entry.Key);
+                    _inUse.TryRemove(entry);
+                }
+                else if (accounts.Find(entry.Key) is null && accounts.HasFormerSessions(entry.Key))
+                {
+                    await TryOpenAsync(entry.Key, stoppingToken);
+                }
+            }
+
+            await Task.Delay(Pause, time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        foreach (var account in accounts.All)
+        {
+            account.Stop();
+        }
+    }
+
+    private async Task TryOpenAsync(Account account, CancellationToken stopping)
+    {
+        try
+        {
+            await accounts.OpenAsync(account).WaitAsync(stopping);
+        }
+        catch (Exception exception)
+        {
+            // The next turn tries again, and a client that is refused for the same reason has it logged as an error.
+            LogNotOpened(logger, exception, account.Name);
+        }
+    }
+
+    [LoggerMessage(3420, LogLevel.Debug, "The MQTT sessions of nats-server in account {Account} cannot be moved yet")]
+    private static partial void LogNotOpened(ILogger logger, Exception exception, string account);
+
+    [LoggerMessage(3421, LogLevel.Debug, "{Connection} - A message for MQTT clients is not stored: none has connected to the account yet")]
+    private static partial void LogNotStored(ILogger logger, ClientConnection connection);
+}

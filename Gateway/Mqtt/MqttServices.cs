@@ -1,0 +1,52 @@
+using System.Diagnostics.Metrics;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Clients;
+using Bayou.Gateway.JetStream;
+using Bayou.Gateway.Mqtt.Sessions;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.SystemServices.Monitoring;
+using Bayou.Grains.Interfaces;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Mqtt;
+
+/// <summary>Adds the protocol of MQTT.</summary>
+public static class MqttServices
+{
+    /// <summary>Adds nothing unless MQTT has a port. The host must have the services of <see cref="JetStreamServices.AddJetStreamGateway"/>.</summary>
+    public static IServiceCollection AddMqtt(this IServiceCollection services, GatewayOptions options) => options.Mqtt.Port is null
+        ? services
+        : services
+            .AddSingleton(CreateGateway)
+            .AddSingleton<IClientDialects>(static provider => provider.GetRequiredService<MqttGateway>())
+            .AddHostedService(static provider => provider.GetRequiredService<MqttGateway>());
+
+    /// <summary>Creates the metrics, which are read only when a collector asks for them. docs/reference/metrics.md lists them.</summary>
+    internal static void Measure(IMeterFactory meters, Func<IEnumerable<MqttAccount>> accounts)
+    {
+        var meter = meters.Create(GatewayMetrics.MeterName);
+        meter.CreateObservableUpDownCounter(
+            "bayou.mqtt.connections", () => accounts().Sum(static account => account.Owners.All.Length), "{connection}", "MQTT clients of this server.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.mqtt.sessions.away", () => accounts().Sum(static account => account.Sweeper.AwayCount), "{session}",
+            "MQTT sessions of the cluster whose clients are not connected.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.mqtt.messages.stored", () => accounts().Sum(static account => account.Sweeper.LogCount), "{message}",
+            "Messages of QoS 1 and 2 that the cluster keeps for sessions.");
+    }
+
+    private static MqttGateway CreateGateway(IServiceProvider provider)
+    {
+        var (jetStream, time) = (provider.GetRequiredService<JetStreamGateway>(), provider.GetRequiredService<TimeProvider>());
+        var logger = provider.GetRequiredService<ILogger<MqttGateway>>();
+        var streams = new StreamServices(
+            provider.GetRequiredService<IGrainFactory>(), provider.GetRequiredService<ChannelClient>(), provider.GetRequiredService<PublishBacklog>(),
+            jetStream.Encryption, time, logger);
+        var accounts = new MqttAccounts(jetStream, streams, provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<ServerIdentity>().Id);
+        Measure(provider.GetRequiredService<IMeterFactory>(), () => accounts.All);
+        return new MqttGateway(accounts, provider.GetRequiredService<AccountTable>(), time, logger);
+    }
+}

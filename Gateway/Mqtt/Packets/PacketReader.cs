@@ -1,0 +1,83 @@
+using System.Buffers.Binary;
+using System.Text;
+using System.Text.Unicode;
+
+namespace Bayou.Gateway.Mqtt.Packets;
+
+/// <summary>Reads the fields of one packet. A field that breaks a rule, or the end of the packet, throws an <see cref="MqttException"/>.</summary>
+internal ref struct PacketReader(ReadOnlySpan<byte> body)
+{
+    private const int MaxVarIntBytes = 4;
+
+    /// <summary>The bytes that have not been read.</summary>
+    public ReadOnlySpan<byte> Rest { get; private set; } = body;
+
+    /// <summary>Whether bytes are a text of MQTT: UTF-8 without a null character.</summary>
+    public static bool IsText(ReadOnlySpan<byte> bytes) => bytes.Length <= ushort.MaxValue && !bytes.Contains((byte)0) && Utf8.IsValid(bytes);
+
+    /// <summary>Reads a number of variable length; false if the input ends within it.</summary>
+    public static bool TryReadVarInt(ReadOnlySpan<byte> input, out int value, out int length)
+    {
+        (value, length) = (0, 0);
+        while (length < input.Length)
+        {
+            var part = input[length];
+            value |= (part & 0x7F) << (7 * length++);
+            if (part < 0x80)
+            {
+                return true;
+            }
+
+            if (length == MaxVarIntBytes)
+            {
+                throw MqttException.Malformed("a length has more than four bytes");
+            }
+        }
+
+        return false;
+    }
+
+    public byte ReadByte() => Take(1)[0];
+
+    public ushort ReadUInt16() => BinaryPrimitives.ReadUInt16BigEndian(Take(sizeof(ushort)));
+
+    public uint ReadUInt32() => BinaryPrimitives.ReadUInt32BigEndian(Take(sizeof(uint)));
+
+    public ushort ReadPacketId() => ReadUInt16() is > 0 and var id ? id : throw MqttException.Violation("a packet id is 0");
+
+    public int ReadVarInt()
+    {
+        Take(TryReadVarInt(Rest, out var value, out var length) ? length : int.MaxValue);
+        return value;
+    }
+
+    public ReadOnlySpan<byte> ReadBinary() => Take(ReadUInt16());
+
+    public ReadOnlySpan<byte> ReadText() =>
+        ReadBinary() is var text && IsText(text) ? text : throw MqttException.Malformed("a text is not UTF-8, or has a null character");
+
+    public string ReadString() => Encoding.UTF8.GetString(ReadText());
+
+    /// <summary>The bytes of a packet's properties; empty for a client of version 3.1.1, which has none.</summary>
+    public ReadOnlySpan<byte> ReadProperties(bool isVersion5) => isVersion5 ? Take(ReadVarInt()) : default;
+
+    public readonly void RequireEnd()
+    {
+        if (!Rest.IsEmpty)
+        {
+            throw MqttException.Malformed("a packet is longer than its fields");
+        }
+    }
+
+    private ReadOnlySpan<byte> Take(int count)
+    {
+        if (count > Rest.Length)
+        {
+            throw MqttException.Malformed("a packet ends within a field");
+        }
+
+        var taken = Rest[..count];
+        Rest = Rest[count..];
+        return taken;
+    }
+}

@@ -1,0 +1,163 @@
+using System.Buffers;
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Clients;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>
+/// The three stores of an account, and the ways by which a message gets into them. Every message is a core message. One of QoS 1 or 2 is also added to the
+/// log, by the server at which it enters. Between systems that have a log each, that copy travels on <c>$MQTT.msgs.</c>, as with nats-server. Any thread.
+/// </summary>
+internal sealed class AccountStores : IInternalSubscriber
+{
+    /// <summary>Leaves room for the prefixes under which a subject is stored.</summary>
+    public const int MaxSubjectBytes = NewRecord.MaxNameBytes - 1024;
+
+    private const int MaxSizeDigits = 10;
+
+    private readonly PublishBacklog _backlog;
+
+    public AccountStores(Account account, MqttStreams streams, StreamServices services)
+    {
+        (Account, Streams, Time, _backlog, Publishers) = (account, streams, services.Time, services.Backlog, new InternalPublishers(account.Router));
+        Sessions = new SessionStore(new MqttStream(streams.Sessions, Publishers, services), Time);
+        Log = new MessageLog(new MqttStream(streams.Log, Publishers, services));
+        Retained = new RetainedMessages(new MqttStream(streams.Retained, Publishers, services));
+    }
+
+    /// <summary>The subjects on which other systems send their copies, for this object to subscribe to.</summary>
+    public static ReadOnlySpan<byte> CopySubjects => "$MQTT.msgs.>"u8;
+
+    public Account Account { get; }
+
+    public MqttStreams Streams { get; }
+
+    public SessionStore Sessions { get; }
+
+    public MessageLog Log { get; }
+
+    public RetainedMessages Retained { get; }
+
+    public InternalPublishers Publishers { get; }
+
+    public TimeProvider Time { get; }
+
+    private static ReadOnlySpan<byte> CopyPrefix => CopySubjects[..^1];
+
+    /// <summary>Dispatches a message whose sizes no publisher has written.</summary>
+    public static PublishOutcome Dispatch(MessageDispatcher dispatcher, in PublishedMessage message)
+    {
+        Span<byte> digits = stackalloc byte[2 * MaxSizeDigits];
+        (message.Headers.Length + message.Payload.Length).TryFormat(digits, out var totalCount);
+        message.Headers.Length.TryFormat(digits[totalCount..], out var headerCount);
+        return dispatcher.Dispatch(message.WithSizes(message.Headers.IsEmpty ? default : digits.Slice(totalCount, headerCount), digits[..totalCount]));
+    }
+
+    /// <summary>Dispatches a message, and stores it under the subject that the account's mappings give it. On the read loop of its publisher, if any.</summary>
+    /// <param name="dispatcher">The publisher's dispatcher.</param>
+    /// <param name="message">The message.</param>
+    /// <param name="retains">Whether it is to be retained.</param>
+    /// <param name="id">The id by which the log recognises a repetition; empty for none.</param>
+    public PublishOutcome Publish(MessageDispatcher dispatcher, in PublishedMessage message, bool retains, scoped ReadOnlySpan<byte> id = default)
+    {
+        var mapped = Account.Router.Tree.IsMapped(message.Subject) ? new ArrayBufferWriter<byte>() : null;
+        dispatcher.MappedTo = mapped;
+        var outcome = Dispatch(dispatcher, message);
+        dispatcher.MappedTo = null;
+        var subject = mapped is null ? message.Subject : mapped.WrittenSpan;
+        var isLogged = MqttHeaders.ReadQos(message.Headers) > 0;
+        if (!(isLogged || retains) || !MayStore(subject))
+        {
+            return outcome;
+        }
+
+        var sender = message.Publisher is { } publisher ? StreamingConnection.Of(publisher) : null;
+        dispatcher.RememberTouched(this);
+        if (retains)
+        {
+            Retained.Add(sender, subject, message);
+        }
+
+        if (isLogged)
+        {
+            AddToLog(sender, subject, message, id);
+            Relay(dispatcher, subject, message);
+        }
+
+        return outcome with { ReceiverCount = outcome.ReceiverCount + 1 };
+    }
+
+    public void Publish(WillRecord will)
+    {
+        var (dispatcher, subject) = (Account.Router.CreateDispatcher(isOfClient: true), Encoding.UTF8.GetBytes(will.Subject));
+        Publish(dispatcher, new PublishedMessage { Subject = subject, Headers = will.Headers, Payload = will.Payload }, MqttHeaders.IsRetained(will.Headers));
+        dispatcher.Flush();
+    }
+
+    /// <summary>Puts a message for which a shared subscription has chosen a session into the inbox of that session. On the thread of its publisher.</summary>
+    public void HandOver(string key, SubscriptionRecord subscription, in PublishedMessage message)
+    {
+        var sender = message.Publisher is ClientConnection client ? StreamingConnection.Of(client) : Log.Stream.Server;
+        var headers = InboxHeaders(message, subscription);
+        Log.Stream.Add(sender, NewRecord.Of(SessionSubscription.InboxSubjectOf(key), replyTo: [], messageId: [], headers, message.Payload), leavesSoon: true);
+    }
+
+    /// <summary>The headers of a copy in an inbox, which say all that its subscription would.</summary>
+    public static byte[] InboxHeaders(in PublishedMessage message, SubscriptionRecord subscription)
+    {
+        var added = new ArrayBufferWriter<byte>();
+        added.WriteHeader(MqttHeaders.Pub, [(byte)('0' + Math.Min(subscription.Qos, MqttHeaders.ReadQos(message.Headers)))]);
+        added.WriteHeader(MqttHeaders.Subject, message.Subject);
+        added.WriteHeader(MqttHeaders.Identifier, Encoding.ASCII.GetBytes($"{subscription.Identifier}"));
+        added.WriteHeader(MqttHeaders.Retain, subscription.RetainAsPublished && MqttHeaders.IsRetained(message.Headers) ? "1"u8 : "0"u8);
+        return HeaderBlock.Rewrite(
+            MqttHeaders.ToStored(message.Headers, message.ReplyTo), added.WrittenSpan, "Nmqtt-Pub:", "Nmqtt-Subject:", "Nmqtt-Identifier:", "Nmqtt-Retain:");
+    }
+
+    /// <summary>Takes the copy of another system. Its reply subject is for that system's own stream.</summary>
+    void IInternalSubscriber.OnMessage(in PublishedMessage message)
+    {
+        var subject = message.Subject[CopyPrefix.Length..];
+        if (message.Publisher is { Kind: not ConnectionKind.Client } peer && MqttHeaders.ReadQos(message.Headers) > 0 && MayStore(subject))
+        {
+            AddToLog(StreamingConnection.Of(peer), subject, message with { ReplyTo = default }, id: []);
+        }
+    }
+
+    void IInternalSubscriber.OnReadCompleted(IPublisher publisher) => SendTouched(StreamingConnection.Of(publisher));
+
+    /// <inheritdoc cref="StreamingConnection.SendTouched"/>
+    public void SendTouched(StreamingConnection sender) => sender.SendTouched(_backlog);
+
+    /// <summary>A mapping may have dropped the message, and a NATS client may publish to a subject that no filter can match.</summary>
+    private static bool MayStore(ReadOnlySpan<byte> subject) =>
+        subject.Length <= MaxSubjectBytes && SubjectRules.IsValidLiteral(subject) && !subject.StartsWith(TopicNames.OwnPrefix);
+
+    private void AddToLog(StreamingConnection? sender, scoped ReadOnlySpan<byte> subject, in PublishedMessage message, scoped ReadOnlySpan<byte> id) =>
+        Log.Stream.Add(
+            sender ?? Log.Stream.Server, NewRecord.Of(subject, replyTo: [], id, MqttHeaders.ToStored(message.Headers, message.ReplyTo), message.Payload));
+
+    /// <summary>Sends the copy for other logs, if another server has asked for it.</summary>
+    private void Relay(MessageDispatcher dispatcher, scoped ReadOnlySpan<byte> subject, in PublishedMessage message)
+    {
+        var rented = ArrayPool<byte>.Shared.Rent(CopyPrefix.Length + subject.Length);
+        var copy = rented.AsSpan(0, CopyPrefix.Length + subject.Length);
+        CopyPrefix.CopyTo(copy);
+        subject.CopyTo(copy[CopyPrefix.Length..]);
+        if (dispatcher.Match(copy).Peers.Length > 0)
+        {
+            // The other system may store the copy as it is, so it too must not steer a stream.
+            Publishers.SendWithHeaders(copy, MqttHeaders.ToStored(message.Headers, message.ReplyTo), message.Payload);
+        }
+
+        ArrayPool<byte>.Shared.Return(rented);
+    }
+}

@@ -1,0 +1,185 @@
+using System.Buffers;
+using Bayou.Gateway.Clients;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>Writes packets to one client, in its version and within the limits that it has named. Any thread.</summary>
+internal sealed class ClientOutput(ClientConnection connection, ConnectPacket connect, bool isVersion5, long maxPendingBytes)
+{
+    private const int MaxAliases = 64;
+    private const int StackTopicBytes = 256;
+    private const int HeldOverheadBytes = 128;
+    private const int MaxKeptBytes = 64 << 10;
+
+    /// <summary>Stored messages are sent while fewer bytes than this wait for the socket.</summary>
+    private readonly long _roomBytes = Math.Min(2 << 20, maxPendingBytes / 4);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<byte[], int>? _aliases = connect.TopicAliasMaximum > 0 ? new(Utf8KeyComparer.Instance) : null;
+    private readonly List<HeldMessage> _held = [];
+    private volatile int _holdCount;
+    private long _heldBytes;
+
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? _properties;
+
+    public ClientConnection Connection => connection;
+
+    public bool HasRoom => connection.PendingBytes < _roomBytes;
+
+    public ValueTask WaitForRoomAsync(CancellationToken stopping) => connection.WaitUntilDrainedAsync(_roomBytes, stopping);
+
+    /// <summary>Keeps messages of QoS 0 back until <see cref="Release"/>, so that they follow a SUBACK and the retained messages.</summary>
+    public void Hold()
+    {
+        lock (_gate)
+        {
+            _holdCount++;
+        }
+    }
+
+    public void Release()
+    {
+        var isFlushOwed = false;
+        lock (_gate)
+        {
+            if (_holdCount == 1)
+            {
+                foreach (var (subject, replyTo, headers, payload, flags, identifier) in _held)
+                {
+                    var message = new PublishedMessage { Subject = subject, ReplyTo = replyTo, Headers = headers, Payload = payload };
+                    isFlushOwed |= Settle(Publish(message, flags, identifier == 0 ? [] : [identifier]));
+                }
+
+                _held.Clear();
+                _held.TrimExcess();
+                _heldBytes = 0;
+            }
+
+            // Only now, since publishers look at the count without the lock.
+            _holdCount--;
+        }
+
+        Flush(isFlushOwed);
+    }
+
+    /// <summary>Queues a message with QoS 0, unless such are held. The caller settles the result.</summary>
+    public AppendResult Pass(in PublishedMessage message, bool isRetained, int identifier)
+    {
+        var flags = new PublishFlags(IsRetained: isRetained);
+        return _holdCount > 0 && TryHold(message, flags, identifier) is { } result ? result : Publish(message, flags, identifier == 0 ? [] : [identifier]);
+    }
+
+    /// <summary>Queues a PUBLISH. It is refused if its subject is no topic, or the client takes no packet of its size. The caller settles the result.</summary>
+    public AppendResult Publish(in PublishedMessage message, PublishFlags flags, scoped ReadOnlySpan<int> identifiers, uint age = 0)
+    {
+        var topic = message.Subject.Length <= StackTopicBytes ? stackalloc byte[message.Subject.Length] : new byte[message.Subject.Length];
+        topic = topic[..TopicNames.WriteTopic(message.Subject, topic)];
+        if (topic.IsEmpty)
+        {
+            return AppendResult.Refused;
+        }
+
+        if (!isVersion5)
+        {
+            var encoder = new PublishEncoder(topic, flags, properties: default, isVersion5: false);
+            return connection.Outbound.Append(message, ref encoder);
+        }
+
+        var properties = _properties is { Capacity: <= MaxKeptBytes } kept ? kept : _properties = new ArrayBufferWriter<byte>();
+        properties.ResetWrittenCount();
+        MessageProperties.WriteProperties(message.Headers, message.ReplyTo, age, properties);
+        foreach (var identifier in identifiers)
+        {
+            properties.Write(Property.SubscriptionIdentifier, (uint)identifier);
+        }
+
+        return _aliases is null ? Append(message, topic, flags, properties.WrittenSpan) : AppendWithAlias(message, topic, flags, properties);
+    }
+
+    /// <summary>Queues an acknowledgement; true if the caller owes a <see cref="Flush"/>.</summary>
+    public bool Append(AckPacket ack)
+    {
+        Span<byte> packet = stackalloc byte[PacketWriter.MaxAckBytes];
+        return Settle(connection.Outbound.Append(packet[..PacketWriter.WriteAck(packet, ack, isVersion5)]));
+    }
+
+    public void Send(ReadOnlySpan<byte> packet) => Flush(Settle(connection.Outbound.Append(packet)));
+
+    /// <summary>Closes a client that has fallen too far behind; true if the caller owes a <see cref="Flush"/>.</summary>
+    public bool Settle(AppendResult result)
+    {
+        if (result == AppendResult.Overflow)
+        {
+            connection.Close(ClosedReason.SlowConsumerPendingBytes);
+        }
+
+        return result == AppendResult.FlushOwed;
+    }
+
+    public void Flush(bool isOwed)
+    {
+        if (isOwed)
+        {
+            connection.Outbound.Flush();
+        }
+    }
+
+    private AppendResult? TryHold(in PublishedMessage message, PublishFlags flags, int identifier)
+    {
+        lock (_gate)
+        {
+            if (_holdCount == 0)
+            {
+                return null;
+            }
+
+            _heldBytes += HeldOverheadBytes + message.Subject.Length + message.Headers.Length + message.Payload.Length;
+            if (_heldBytes > maxPendingBytes)
+            {
+                return AppendResult.Overflow;
+            }
+
+            _held.Add(new(message.Subject.ToArray(), message.ReplyTo.ToArray(), message.Headers.ToArray(), message.Payload.ToArray(), flags, identifier));
+            return AppendResult.Queued;
+        }
+    }
+
+    /// <summary>The first topics get an alias each. Under the lock, since the packet that names an alias must be the first with it.</summary>
+    private AppendResult AppendWithAlias(in PublishedMessage message, scoped ReadOnlySpan<byte> topic, PublishFlags flags, ArrayBufferWriter<byte> properties)
+    {
+        lock (_gate)
+        {
+            if (_aliases!.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(topic, out var alias))
+            {
+                properties.Write(Property.TopicAlias, (uint)alias);
+                return Append(message, topic: [], flags, properties.WrittenSpan);
+            }
+
+            var plainLength = properties.WrittenCount;
+            if (_aliases.Count < Math.Min(MaxAliases, connect.TopicAliasMaximum))
+            {
+                properties.Write(Property.TopicAlias, (uint)_aliases.Count + 1);
+                if (Append(message, topic, flags, properties.WrittenSpan) is not AppendResult.Refused and var result)
+                {
+                    _aliases.Add(topic.ToArray(), _aliases.Count + 1);
+                    return result;
+                }
+            }
+
+            return Append(message, topic, flags, properties.WrittenSpan[..plainLength]);
+        }
+    }
+
+    private AppendResult Append(in PublishedMessage message, scoped ReadOnlySpan<byte> topic, PublishFlags flags, scoped ReadOnlySpan<byte> properties)
+    {
+        var encoder = new PublishEncoder(topic, flags, properties, isVersion5: true);
+        return encoder.Measure(message) > connect.MaximumPacketSize ? AppendResult.Refused : connection.Outbound.Append(message, ref encoder);
+    }
+
+    private sealed record HeldMessage(byte[] Subject, byte[] ReplyTo, byte[] Headers, byte[] Payload, PublishFlags Flags, int Identifier);
+}

@@ -1,0 +1,99 @@
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.JetStream.Api;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>MQTT in one account on this server, from the moment that its streams are known until they, the account or the server end. Any thread.</summary>
+internal sealed partial class MqttAccount : IDisposable
+{
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(2.5);
+
+    /// <summary>Failed sweeps in a row after which the failure is logged: more than a failover takes.</summary>
+    private const int QuietFailures = 5;
+
+    private readonly JetStreamApi _api;
+    private readonly StreamServices _services;
+    private readonly InternalSubscription[] _subscriptions;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly SharedCall<bool> _prepare;
+    private volatile bool _isPrepared;
+
+    public MqttAccount(Account account, MqttStreams streams, JetStreamApi api, StreamServices services, CurrentSettings settings, string server)
+    {
+        (_api, _services, _prepare, Stores) = (api, services, new(MoveSessionsAsync), new AccountStores(account, streams, services));
+        Owners = new SessionOwners(Stores, server);
+        Sweeper = new Sweeper(Stores, Owners, settings, services.Logger);
+        _subscriptions =
+        [
+            account.Router.Subscribe(AccountStores.CopySubjects, Stores),
+            .. Owners.Subjects.Select(subject => account.Router.Subscribe(Encoding.UTF8.GetBytes(subject), Owners, scope: InterestScope.Cluster)),
+        ];
+        _ = Task.Run(() => SweepAsync(_stopping.Token));
+    }
+
+    public AccountStores Stores { get; }
+
+    public SessionOwners Owners { get; }
+
+    public Sweeper Sweeper { get; }
+
+    /// <summary>Completes when clients can be served.</summary>
+    public Task PrepareAsync() => _isPrepared ? Task.CompletedTask : _prepare.CallAsync();
+
+    /// <summary>Stops sweeping. The connections go on until the server sends their clients away.</summary>
+    public void Stop() => _stopping.Cancel();
+
+    /// <summary>Ends the connections, whose clients come back to the streams that there are then.</summary>
+    public void Dispose()
+    {
+        Stop();
+        Array.ForEach(_subscriptions, Stores.Account.Router.Unsubscribe);
+        Array.ForEach(Owners.All, static owner => _ = owner.EndAsync(ReasonCode.AdministrativeAction));
+    }
+
+    private async Task<bool> MoveSessionsAsync()
+    {
+        if (!_isPrepared && await new NatsServerSessions(Stores, Open).MoveAsync() is > 0 and var count)
+        {
+            LogMoved(_services.Logger, count, Stores.Account.Name);
+        }
+
+        return _isPrepared = true;
+
+        MqttStream? Open(string name) => _api.Streams.Account.FindInCatalog(name) is { } stream ? new MqttStream(stream, Stores.Publishers, _services) : null;
+    }
+
+    private async Task SweepAsync(CancellationToken stopping)
+    {
+        for (var failures = 0; !stopping.IsCancellationRequested;)
+        {
+            try
+            {
+                await PrepareAsync();
+                await Sweeper.SweepAsync();
+                failures = 0;
+            }
+            catch (Exception exception)
+            {
+                if (++failures == QuietFailures && !stopping.IsCancellationRequested)
+                {
+                    LogNotSwept(_services.Logger, exception, Stores.Account.Name);
+                }
+            }
+
+            await Task.Delay(SweepInterval, _services.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    [LoggerMessage(3411, LogLevel.Information, "Moved {Count} MQTT sessions of nats-server in account {Account}")]
+    private static partial void LogMoved(ILogger logger, int count, string account);
+
+    [LoggerMessage(3412, LogLevel.Warning, "The MQTT sessions of account {Account} cannot be tended, retrying")]
+    private static partial void LogNotSwept(ILogger logger, Exception exception, string account);
+}

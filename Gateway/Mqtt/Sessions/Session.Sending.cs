@@ -1,0 +1,521 @@
+using System.Text;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>
+/// Sends stored messages, from one loop and in this order: the deliveries that the last connection left open, the retained messages of new subscriptions,
+/// and the log. The loop fills a queue from each of these in turn, and sends from it as far as the window allows.
+/// </summary>
+internal sealed partial class Session : ILogReader
+{
+    private const int MaxQueuedMessages = 1024;
+    private const int MaxQueuedBytes = 1 << 20;
+    private const int PageLength = 512;
+
+    private readonly int _window;
+    private readonly AsyncSignal _wake = new();
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly Queue<Waiting> _queue = new();
+    private readonly Dictionary<ushort, Delivery> _inFlight = [];
+    private readonly Queue<Delivery> _resends = new();
+    private readonly Queue<RetainedRead> _retainedReads = new();
+
+    /// <summary>Packet ids whose PUBREL is to be sent.</summary>
+    private readonly List<ushort> _releases = [];
+
+    private Task _sending = Task.CompletedTask;
+    private long _queuedBytes;
+    private long _deliveryCount;
+
+    /// <summary>Deliveries that were sent on this connection, and are not complete.</summary>
+    private int _openCount;
+
+    private ushort _lastId;
+
+    /// <summary>Every message of the log up to this sequence is queued, in flight or done with.</summary>
+    private ulong _read;
+
+    /// <summary>Whether offers are turned down, because messages before them have to be read first.</summary>
+    private bool _isBehind = true;
+
+    /// <summary>The last offer that was turned down.</summary>
+    private ulong _missed;
+
+    /// <summary>The number of SUBSCRIBEs whose retained messages are not all sent. The log waits for them.</summary>
+    private int _pauseCount;
+
+    /// <summary>The messages that the log had left for this session when it was last read.</summary>
+    private ulong _unreadCount;
+
+    /// <summary>Messages that are sent and not acknowledged, or wait for their turn.</summary>
+    public long PendingCount
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _inFlight.Count + _queue.Count(static waiting => waiting.Again is null) + (_isBehind ? (long)_unreadCount : 0);
+            }
+        }
+    }
+
+    /// <summary>Begins to send. Called once, after CONNACK.</summary>
+    public void Start()
+    {
+        _sending = SendAsync();
+        _wake.Set();
+    }
+
+    /// <summary>Keeps all new messages back until <see cref="Resume"/>.</summary>
+    public void Pause()
+    {
+        _output.Hold();
+        lock (_gate)
+        {
+            _pauseCount++;
+        }
+    }
+
+    /// <summary>Sends the retained messages of some subscriptions, and then what has come since <see cref="Pause"/>.</summary>
+    public void Resume(IEnumerable<SessionSubscription> subscriptions)
+    {
+        lock (_gate)
+        {
+            foreach (var subscription in subscriptions)
+            {
+                _retainedReads.Enqueue(new RetainedRead(subscription));
+            }
+
+            _retainedReads.Enqueue(new RetainedRead(subscription: null));
+        }
+
+        _wake.Set();
+    }
+
+    /// <summary>Replaces the subscriptions. <paramref name="end"/> is a recent end of the log if one of them begins to read it.</summary>
+    public void Subscribe(SessionSubscription[] subscriptions, ulong end)
+    {
+        lock (_gate)
+        {
+            Advance();
+            _subscriptions = subscriptions;
+        }
+
+        MarksOrigin = Array.Exists(subscriptions, static subscription => subscription.Record.NoLocal);
+        _stores.Log.Set(this, PatternsOf(subscriptions), end);
+    }
+
+    /// <summary>Takes a PUBACK, PUBREC or PUBCOMP. One for a delivery that does not expect it changes nothing.</summary>
+    public void Acknowledge(AckPacket ack)
+    {
+        lock (_gate)
+        {
+            var delivery = _inFlight.GetValueOrDefault(ack.Id);
+            switch (ack.Kind, delivery?.Record)
+            {
+                case (PacketKind.PubRec, null or { Qos: 2 }) when ack.Reason < ReasonCode.UnspecifiedError:
+                    delivery?.Record = delivery.Record with { IsReleased = true };
+                    if (_releases.Count <= ushort.MaxValue)
+                    {
+                        _releases.Add(ack.Id);
+                    }
+
+                    break;
+                case (PacketKind.PubAck, { Qos: 1 }) or (PacketKind.PubRec, { Qos: 2 }) or (PacketKind.PubComp, { IsReleased: true }):
+                    Complete(delivery!);
+                    break;
+            }
+
+            if (_queue.Count == 0 && _releases.Count == 0)
+            {
+                return;
+            }
+        }
+
+        _wake.Set();
+    }
+
+    void ILogReader.Offer(StoredMessage message)
+    {
+        lock (_gate)
+        {
+            if (message.Sequence <= _read)
+            {
+                return;
+            }
+
+            if (_isBehind || _pauseCount > 0 || _queue.Count >= MaxQueuedMessages || _queuedBytes >= MaxQueuedBytes)
+            {
+                (_isBehind, _missed) = (true, message.Sequence);
+            }
+            else
+            {
+                TakeFromLog(message);
+            }
+        }
+
+        _wake.Set();
+    }
+
+    void ILogReader.Fail(Exception exception)
+    {
+        lock (_gate)
+        {
+            (_isBehind, _isEnded) = (true, true);
+        }
+
+        _fail(exception);
+    }
+
+    private static string[] PatternsOf(SessionSubscription[] subscriptions) =>
+        [.. subscriptions.SelectMany(static subscription => subscription.LogPatterns).Distinct(StringComparer.Ordinal)];
+
+    private async Task SendAsync()
+    {
+        List<Waiting> batch = [];
+        try
+        {
+            while (!Volatile.Read(ref _isEnded))
+            {
+                if (!await TrySendQueuedAsync(batch) && !await TryFillQueueAsync().WaitAsync(_stopping.Token))
+                {
+                    await _wake.WaitAsync();
+                }
+            }
+        }
+        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
+        {
+            // The connection has ended while the loop waited for the store or the socket.
+        }
+        catch (Exception exception)
+        {
+            _fail(exception);
+        }
+    }
+
+    /// <summary>Sends the waiting PUBRELs, and as many queued messages as the window takes; false if there was nothing.</summary>
+    private async ValueTask<bool> TrySendQueuedAsync(List<Waiting> batch)
+    {
+        ushort[] releases;
+        lock (_gate)
+        {
+            releases = [.. _releases];
+            _releases.Clear();
+            while (_queue.TryPeek(out var next) && (next.Qos == 0 || _openCount < _window) && !_isEnded)
+            {
+                _queuedBytes -= _queue.Dequeue().Message.Payload.Length;
+                if (next.Qos == 0 || TryOpen(next))
+                {
+                    batch.Add(next);
+                }
+            }
+        }
+
+        if (releases.Length == 0 && batch.Count == 0)
+        {
+            return false;
+        }
+
+        if (IsPersistent && (releases.Length > 0 || batch.Exists(static waiting => waiting is { Qos: 2, Again: null })))
+        {
+            // After a crash, a message must come again under the same packet id, and one that was released must not come again at all.
+            await SaveAsync().WaitAsync(_stopping.Token);
+        }
+
+        var isFlushOwed = false;
+        foreach (var id in releases)
+        {
+            isFlushOwed |= _output.Append(new AckPacket(PacketKind.PubRel, id));
+        }
+
+        foreach (var waiting in batch)
+        {
+            if (!_output.HasRoom)
+            {
+                _output.Flush(isFlushOwed);
+                isFlushOwed = false;
+                await _output.WaitForRoomAsync(_stopping.Token);
+            }
+
+            isFlushOwed |= Send(waiting);
+        }
+
+        _output.Flush(isFlushOwed);
+        batch.Clear();
+        return true;
+    }
+
+    /// <summary>Under the lock: gives a message its place in the window. False for a delivery that the client has completed meanwhile.</summary>
+    private bool TryOpen(Waiting waiting)
+    {
+        if (waiting.Again is { } again)
+        {
+            if (_inFlight.GetValueOrDefault(again.Record.Id) != again)
+            {
+                return false;
+            }
+
+            waiting.Delivery = again;
+        }
+        else
+        {
+            do
+            {
+                _lastId = (ushort)((_lastId % ushort.MaxValue) + 1);
+            }
+            while (_inFlight.ContainsKey(_lastId));
+
+            var record = new DeliveryRecord(_lastId, waiting.Message.Sequence, waiting.Qos, waiting.IsRetained);
+            waiting.Delivery = _inFlight[_lastId] = new Delivery(record) { Order = ++_deliveryCount };
+            SaveSoon();
+        }
+
+        waiting.Delivery.IsOpen = true;
+        _openCount++;
+        return true;
+    }
+
+    /// <summary>Queues one packet; true if a flush is owed.</summary>
+    private bool Send(Waiting waiting)
+    {
+        var (message, record) = (waiting.Message, waiting.Delivery?.Record ?? default);
+        if (record.IsReleased)
+        {
+            return _output.Append(new AckPacket(PacketKind.PubRel, record.Id));
+        }
+
+        var published = new PublishedMessage { Subject = waiting.Subject, Headers = message.Headers, Payload = message.Payload };
+        var life = MqttHeaders.IsPlain(message.Headers) ? null : MqttHeaders.ReadNumber(message.Headers, MqttHeaders.Expiry);
+        var age = life is null ? 0 : (uint)Math.Max(0, (_stores.Sessions.Now - UnixTime.FromNanoseconds(message.Timestamp).ToUnixTimeMilliseconds()) / 1000);
+        var flags = new PublishFlags(waiting.Qos, record.Id, waiting.ShowsRetain, IsDuplicate: waiting.Again is not null);
+        var isWanted = (waiting.Again is not null || !(age >= life && age > 0)) && MayReceive(published);
+        var result = isWanted ? _output.Publish(published, flags, waiting.Identifiers, age) : AppendResult.Refused;
+
+        // A closed connection refuses too, and what it refuses is for the next one.
+        if (result == AppendResult.Refused && waiting.Delivery is { } delivery && !_output.Connection.IsClosed)
+        {
+            lock (_gate)
+            {
+                Complete(delivery);
+            }
+        }
+
+        return _output.Settle(result);
+    }
+
+    /// <summary>Whether the client's user may have a stored message. If so, it may also answer it.</summary>
+    private bool MayReceive(in PublishedMessage message) => _output.Connection.Permissions is not { } permissions
+        || (permissions.AllowSubscribe(message.Subject, queueGroup: []) || IsOfGroup(message.Subject))
+        && permissions.AllowDelivery(message with { ReplyTo = HeaderBlock.Find(message.Headers, MqttHeaders.Reply) });
+
+    private bool IsOfGroup(ReadOnlySpan<byte> subject)
+    {
+        foreach (var subscription in _subscriptions)
+        {
+            if (subscription.Filter.Group is not null && subscription.Matches(subject))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Under the lock.</summary>
+    private void Complete(Delivery delivery)
+    {
+        if (_inFlight.GetValueOrDefault(delivery.Record.Id) == delivery)
+        {
+            _inFlight.Remove(delivery.Record.Id);
+            _openCount -= delivery.IsOpen ? 1 : 0;
+            SaveSoon();
+        }
+    }
+
+    /// <summary>Reads more into the queue, once that is empty; false if there is nothing to do.</summary>
+    private Task<bool> TryFillQueueAsync()
+    {
+        Func<Task<bool>>? fill;
+        lock (_gate)
+        {
+            fill = _queue.Count > 0 ? null
+                : _resends.TryDequeue(out var delivery) ? () => ReadAgainAsync(delivery)
+                : _retainedReads.TryPeek(out var read) ? () => ReadRetainedAsync(read)
+                : _isBehind && _pauseCount == 0 ? CatchUpAsync
+                : null;
+        }
+
+        return fill?.Invoke() ?? Task.FromResult(false);
+    }
+
+    private async Task<bool> ReadAgainAsync(Delivery delivery)
+    {
+        var record = delivery.Record;
+        var message = record.IsReleased ? null
+            : record.IsRetained ? await _stores.Retained.ReadAsync(record.Sequence)
+            : await _stores.Log.Stream.ReadAsync(new MessageQuery(record.Sequence));
+        lock (_gate)
+        {
+            if (message is null && record.Qos == 1)
+            {
+                Complete(delivery);
+                return true;
+            }
+
+            // The client may hold the id of a message that is gone, and would take the next one with that id for a repetition.
+            delivery.Record = message is null ? record with { IsReleased = true } : delivery.Record;
+            message ??= StoredMessage.None;
+            var waiting = (record.IsRetained ? null : Match(message)) ?? new Waiting(message, message.EncodeSubject());
+            waiting.ShowsRetain |= record.IsRetained;
+            Enqueue(waiting with { Qos = record.Qos, IsRetained = record.IsRetained, Again = delivery });
+        }
+
+        return true;
+    }
+
+    private async Task<bool> ReadRetainedAsync(RetainedRead read)
+    {
+        var (messages, next) = read.Subscription is null ? ([], null) : await _stores.Retained.ReadAsync(read.Subscription.Filter.Patterns, read.After);
+        if (read.Subscription is null)
+        {
+            _output.Release();
+        }
+
+        lock (_gate)
+        {
+            foreach (var message in messages)
+            {
+                if (message.EncodeSubject() is var subject && read.Subscription!.Matches(subject) && read.Subscription.Record is var record)
+                {
+                    Enqueue(new Waiting(message, subject)
+                    {
+                        Qos = Math.Min(record.Qos, MqttHeaders.ReadQos(message.Headers)),
+                        IsRetained = true,
+                        ShowsRetain = true,
+                        Identifiers = record.Identifier == 0 ? [] : [record.Identifier],
+                    });
+                }
+            }
+
+            _pauseCount -= read.Subscription is null ? 1 : 0;
+            read.After = next ?? _retainedReads.Dequeue().After;
+        }
+
+        return true;
+    }
+
+    /// <summary>Reads the next messages that the session has missed. It takes offers again once a read has seen all that it was offered.</summary>
+    private async Task<bool> CatchUpAsync()
+    {
+        SessionSubscription[] subscriptions;
+        ulong missed, after;
+        lock (_gate)
+        {
+            (subscriptions, missed) = (_subscriptions, _missed);
+            after = Math.Max(_read, subscriptions.Where(static one => one.LogPatterns.Length > 0).Min(static one => (ulong?)one.Record.Since) ?? 0);
+        }
+
+        var patterns = PatternsOf(subscriptions);
+        var page = patterns.Length == 0 ? new ScanPage([], 0) : await _stores.Log.Stream.ReadNextAsync(patterns, after, PageLength);
+        lock (_gate)
+        {
+            if (subscriptions == _subscriptions && _pauseCount == 0 && !_isEnded)
+            {
+                Array.ForEach(page.Messages, TakeFromLog);
+                (_isBehind, _unreadCount) = (page.PendingCount > 0 || (_missed != missed && _missed > _read), page.PendingCount);
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Under the lock: a session that is offered all that it wants has passed whatever the log has passed.</summary>
+    private void Advance() => _read = _isBehind ? _read : Math.Max(_read, _stores.Log.Position);
+
+    /// <summary>Under the lock.</summary>
+    private void TakeFromLog(StoredMessage message)
+    {
+        _read = message.Sequence;
+        if (Match(message) is { } waiting)
+        {
+            Enqueue(waiting);
+        }
+
+        SaveSoon();
+    }
+
+    /// <summary>A message of the log is sent once, with the highest QoS and all identifiers of the subscriptions that want it. Null if none does.</summary>
+    private Waiting? Match(StoredMessage message)
+    {
+        var subject = message.EncodeSubject();
+        var (headers, found) = (message.Headers, (Waiting?)null);
+        foreach (var subscription in _subscriptions)
+        {
+            var record = subscription.Record;
+            if (subscription.LogPatterns.Length == 0 || message.Sequence <= record.Since || !subscription.Matches(subject)
+                || (record.NoLocal && Ascii.Equals(HeaderBlock.Find(headers, MqttHeaders.Origin), Key)))
+            {
+                continue;
+            }
+
+            var isInbox = subscription.IsInbox;
+            var identifier = isInbox ? (int)(MqttHeaders.ReadNumber(headers, MqttHeaders.Identifier) ?? 0) : record.Identifier;
+            found ??= new Waiting(message, isInbox ? HeaderBlock.Find(headers, MqttHeaders.Subject).ToArray() : subject);
+            found.Qos = Math.Max(found.Qos, Math.Min(record.Qos, MqttHeaders.ReadQos(headers)));
+            found.ShowsRetain |= (record.RetainAsPublished || isInbox) && MqttHeaders.IsRetained(headers);
+            found.Identifiers = identifier == 0 ? found.Identifiers : [.. found.Identifiers, identifier];
+        }
+
+        return found;
+    }
+
+    private void Enqueue(Waiting waiting)
+    {
+        _queue.Enqueue(waiting);
+        _queuedBytes += waiting.Message.Payload.Length;
+    }
+
+    /// <summary>A message in the queue, with the subject that the client sees.</summary>
+    private sealed record Waiting(StoredMessage Message, byte[] Subject)
+    {
+        public byte Qos { get; set; }
+
+        /// <summary>Whether it is one of the retained messages, and not of the log.</summary>
+        public bool IsRetained { get; init; }
+
+        public bool ShowsRetain { get; set; }
+
+        public int[] Identifiers { get; set; } = [];
+
+        /// <summary>The delivery of an earlier connection that it repeats; null for a new one.</summary>
+        public Delivery? Again { get; init; }
+
+        /// <summary>Set when it leaves the queue, unless it has QoS 0.</summary>
+        public Delivery? Delivery { get; set; }
+    }
+
+    private sealed class Delivery(DeliveryRecord record)
+    {
+        public DeliveryRecord Record { get; set; } = record;
+
+        public long Order { get; init; }
+
+        /// <summary>Whether it takes a place in this connection's window.</summary>
+        public bool IsOpen { get; set; }
+    }
+
+    /// <summary>The retained messages that a subscription has yet to get. Without a subscription it marks the end of a SUBSCRIBE.</summary>
+    private sealed class RetainedRead(SessionSubscription? subscription)
+    {
+        public SessionSubscription? Subscription => subscription;
+
+        public ulong After { get; set; }
+    }
+}

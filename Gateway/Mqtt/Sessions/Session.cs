@@ -1,0 +1,217 @@
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Stores;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>
+/// The session of a connected client, and its way to the store. Whatever QoS 2 depends on is saved before the client hears of it. Other progress is saved
+/// a moment later, so after a crash the newest messages of QoS 1 come again. The other half of the class sends the messages. Any thread.
+/// </summary>
+internal sealed partial class Session : IDisposable
+{
+    private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
+    private readonly AccountStores _stores;
+    private readonly ClientOutput _output;
+    private readonly Action<Exception> _fail;
+    private readonly SharedCall<bool> _save;
+    private readonly Dictionary<ushort, long> _received;
+
+    /// <summary>The fields of the record that only a CONNECT and a DISCONNECT change.</summary>
+    private SessionRecord _record;
+
+    private volatile SessionSubscription[] _subscriptions = [];
+    private ulong _version;
+    private ITimer? _saveTimer;
+    private bool _isSaveDue;
+    private bool _isEnded;
+    private bool _hasLeft;
+
+    /// <param name="stored">The session, as this server has just claimed it.</param>
+    /// <param name="stores">The stores of its account.</param>
+    /// <param name="output">The way to its client.</param>
+    /// <param name="window">Most deliveries that the client has not completed.</param>
+    /// <param name="fail">Ends the connection, because something that runs beside its read loop has failed.</param>
+    public Session(StoredSession stored, AccountStores stores, ClientOutput output, int window, Action<Exception> fail)
+    {
+        (Key, _version, _record, _stores, _output, _window, _fail) = (stored.Key, stored.Version, stored.Record!, stores, output, window, fail);
+        (_read, _lastId, _received, _save) = (_record.Position, _record.LastId, new(_record.Received ?? []), new(WriteAsync));
+        IsPersistent = _record.Expiry > 0;
+        foreach (var sent in _record.Sent)
+        {
+            _resends.Enqueue(_inFlight[sent.Id] = new Delivery(sent) { Order = ++_deliveryCount });
+        }
+    }
+
+    public string Key { get; }
+
+    /// <summary>The version of the record that this server has written last.</summary>
+    public ulong Version => Volatile.Read(ref _version);
+
+    /// <summary>Whether the session outlives its connection.</summary>
+    public bool IsPersistent { get; }
+
+    /// <summary>The subscriptions. They change on the client's read loop only.</summary>
+    public SessionSubscription[] Subscriptions => _subscriptions;
+
+    /// <summary>Whether a subscription does not want the session's own messages, which are marked for that.</summary>
+    public bool MarksOrigin { get; private set; }
+
+    /// <summary>The number of the client's messages of QoS 2 that it has not released.</summary>
+    public int ReceivedCount
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _received.Count;
+            }
+        }
+    }
+
+    /// <summary>Completes when the session, as it is now, is stored.</summary>
+    /// <exception cref="MqttException">It is not, or may not be.</exception>
+    public Task SaveAsync() => _save.CallAsync();
+
+    /// <summary>
+    /// Notes a message of QoS 2 from the client. Returns null if the session has stored it already; otherwise the id under which it is to be stored, which
+    /// is the same as on an earlier try that a crash has left in doubt.
+    /// </summary>
+    public long? Receive(ushort packetId)
+    {
+        lock (_gate)
+        {
+            if (_received.TryGetValue(packetId, out var known))
+            {
+                return known == 0 ? null : known;
+            }
+
+            return _received[packetId] = Random.Shared.NextInt64(1, long.MaxValue);
+        }
+    }
+
+    /// <summary>Notes that a message of <see cref="Receive"/> is stored.</summary>
+    public void Confirm(ushort packetId)
+    {
+        lock (_gate)
+        {
+            if (_received.ContainsKey(packetId))
+            {
+                _received[packetId] = 0;
+                SaveSoon();
+            }
+        }
+    }
+
+    /// <summary>Forgets a packet id, which the client may then use for a new message; false if it is not known.</summary>
+    public bool Release(ushort packetId)
+    {
+        lock (_gate)
+        {
+            return _received.Remove(packetId);
+        }
+    }
+
+    /// <summary>Takes what a DISCONNECT says.</summary>
+    public void Disconnect(bool keepsWill, uint? expiry)
+    {
+        lock (_gate)
+        {
+            _record = _record with { Will = keepsWill ? _record.Will : null, Expiry = expiry ?? _record.Expiry };
+        }
+    }
+
+    /// <summary>Stops sending. Nothing reaches the client from here once the task has completed.</summary>
+    public Task StopAsync()
+    {
+        lock (_gate)
+        {
+            Advance();
+            (_isEnded, _isBehind) = (true, true);
+        }
+
+        _stopping.Cancel();
+        _stores.Log.Set(this, [], end: 0);
+        _wake.Set();
+        return _sending;
+    }
+
+    /// <summary>
+    /// Saves the session as one whose client is away, and returns it with its will. A will that is due at once is left out of what is saved, and the caller
+    /// publishes it.
+    /// </summary>
+    public async Task<SessionRecord> LeaveAsync()
+    {
+        lock (_gate)
+        {
+            (_record, _hasLeft) = (Snapshot().Leave(_stores.Sessions.Now), true);
+        }
+
+        await SaveAsync();
+        return _record;
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _isEnded = true;
+            _saveTimer?.Dispose();
+        }
+
+        _stopping.Dispose();
+    }
+
+    private async Task<bool> WriteAsync()
+    {
+        SessionRecord record;
+        lock (_gate)
+        {
+            _isSaveDue = false;
+            record = !_hasLeft ? Snapshot() : _record.WillDue <= _record.Left ? _record with { Will = null } : _record;
+        }
+
+        var version = await _stores.Sessions.TryWriteAsync(Key, Version, record);
+        Volatile.Write(ref _version, version ?? throw new MqttException(ReasonCode.SessionTakenOver, "another server has changed the session"));
+        return true;
+    }
+
+    /// <summary>Under the lock.</summary>
+    private SessionRecord Snapshot()
+    {
+        Advance();
+        return _record with
+        {
+            Subscriptions = Array.ConvertAll(_subscriptions, static subscription => subscription.Record),
+            Position = _queue.FirstOrDefault(static waiting => !waiting.IsRetained && waiting.Again is null) is { } next ? next.Message.Sequence - 1 : _read,
+            Sent = [.. _inFlight.Values.OrderBy(static delivery => delivery.Order).Select(static delivery => delivery.Record)],
+            LastId = _lastId,
+            Received = _received.Count == 0 ? null : new(_received),
+        };
+    }
+
+    /// <summary>Under the lock. A session that ends with its connection is saved too, since the log keeps what its position has not passed.</summary>
+    private void SaveSoon()
+    {
+        if (!_isSaveDue && !_isEnded)
+        {
+            _isSaveDue = true;
+            _saveTimer ??= _stores.Time.CreateTimer(
+                static session => _ = ((Session)session!).SaveIfDueAsync(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _saveTimer.Change(SaveDelay, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    private async Task SaveIfDueAsync()
+    {
+        try
+        {
+            await (Volatile.Read(ref _isSaveDue) && !Volatile.Read(ref _isEnded) ? SaveAsync() : Task.CompletedTask);
+        }
+        catch (Exception exception)
+        {
+            _fail(exception);
+        }
+    }
+}

@@ -1,0 +1,214 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+using System.Text;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>The connection that has a session on this server, or is about to claim it.</summary>
+internal interface ISessionOwner
+{
+    /// <summary>The version of the session that it has written last; 0 until it has claimed it.</summary>
+    ulong Version { get; }
+
+    /// <summary>Ends the connection. Completes when the session is saved, and its will is published. Any thread.</summary>
+    Task EndAsync(ReasonCode reason);
+
+    /// <summary>Takes the reply to one of the client's requests. On the thread of the responder.</summary>
+    void Reply(string request, in PublishedMessage message);
+}
+
+/// <summary>
+/// Gives each session of an account to one connection in the cluster. The record says which server has it. A server that wants it asks that one to let go,
+/// which saves what the client has done, and then replaces the record. A server that did not answer can no longer write, and finds that out. Any thread.
+/// </summary>
+internal sealed class SessionOwners(AccountStores stores, string server) : IInternalSubscriber
+{
+    private const string Prefix = "$MQTT.server.";
+    private const int MaxTries = 8;
+
+    /// <summary>A longer delay of a will is left to the sweeper, and needs no timer.</summary>
+    private const int LongestTimerMilliseconds = 60_000;
+
+    private static readonly TimeSpan ReleaseTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, ISessionOwner> _owners = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, TaskCompletionSource> _asked = new(StringComparer.Ordinal);
+    private long _askedCount;
+
+    /// <summary>The subjects to subscribe this object to: one by which other servers see that this one lives, and those on which they reach it.</summary>
+    public string[] Subjects => [$"{Prefix}{server}", $"{Prefix}{server}.>"];
+
+    /// <summary>The id of this server.</summary>
+    public string Server => server;
+
+    public ISessionOwner[] All
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _owners.Values];
+            }
+        }
+    }
+
+    /// <summary>The reply subject that leads to <see cref="ISessionOwner.Reply"/>.</summary>
+    public string ReplySubjectOf(string key, string request) => $"{Prefix}{server}.reply.{key}.{request}";
+
+    public ISessionOwner? Find(string key)
+    {
+        lock (_gate)
+        {
+            return _owners.GetValueOrDefault(key);
+        }
+    }
+
+    /// <summary>Whether a server can be reached, as far as its subscription shows. One that listens to everything does not count.</summary>
+    public bool IsReachable(string other) => stores.Publishers.HasSubscriber($"{Prefix}{other}");
+
+    /// <summary>Makes a connection the owner of a session, which it gives back with <see cref="Remove"/> whatever happens.</summary>
+    /// <param name="key">The session's key.</param>
+    /// <param name="owner">The connection.</param>
+    /// <param name="fresh">The record of a new session of this client.</param>
+    /// <param name="isCleanStart">Whether an earlier session is discarded.</param>
+    /// <returns>The session, and whether it is an earlier one.</returns>
+    public async Task<(StoredSession Session, bool IsPresent)> ClaimAsync(string key, ISessionOwner owner, SessionRecord fresh, bool isCleanStart)
+    {
+        ISessionOwner? former;
+        lock (_gate)
+        {
+            former = _owners.GetValueOrDefault(key);
+            _owners[key] = owner;
+        }
+
+        await (former?.EndAsync(ReasonCode.SessionTakenOver) ?? Task.CompletedTask);
+        for (var tries = 0; tries < MaxTries; tries++)
+        {
+            var stored = await stores.Sessions.ReadAsync(key);
+            if (stored.Record?.Server is { } other && other != server && await AskToReleaseAsync(other, key))
+            {
+                stored = await stores.Sessions.ReadAsync(key);
+            }
+
+            var now = stores.Sessions.Now;
+            var earlier = stored.Record is { Server: not null } abandoned ? abandoned.Leave(now) : stored.Record;
+            var isPresent = earlier is not null && !isCleanStart && !(earlier.End <= now);
+            var record = (isPresent ? earlier! : fresh).In(stores.Log.Id) with { Expiry = fresh.Expiry, Will = fresh.Will, Server = server, Left = 0 };
+            if (await stores.Sessions.TryWriteAsync(key, stored.Version, record) is { } version)
+            {
+                if (earlier?.Will is { } will && (!isPresent || earlier.WillDue <= now))
+                {
+                    stores.Publish(will);
+                }
+
+                return (new StoredSession(key, version, record), isPresent);
+            }
+        }
+
+        throw new MqttException(ReasonCode.ServerBusy, "other connections keep taking the client id");
+    }
+
+    public void Remove(string key, ISessionOwner owner)
+    {
+        lock (_gate)
+        {
+            if (_owners.GetValueOrDefault(key) == owner)
+            {
+                _owners.Remove(key);
+            }
+        }
+    }
+
+    /// <summary>Saves the session of a connection that has ended. Only the server that could do so sees to the will, which thus comes once.</summary>
+    /// <param name="session">The session.</param>
+    /// <param name="onFailed">Is told if a delayed will could not be published, which the sweeper then does.</param>
+    public async Task LeaveAsync(Session session, Action<Exception> onFailed)
+    {
+        var record = await session.LeaveAsync();
+        if (record.WillDue - record.Left is not { } delay)
+        {
+            return;
+        }
+
+        if (delay <= 0)
+        {
+            stores.Publish(record.Will!);
+        }
+        else if (delay <= LongestTimerMilliseconds)
+        {
+            _ = PublishLaterAsync(new StoredSession(session.Key, session.Version, record), TimeSpan.FromMilliseconds(delay), onFailed);
+        }
+    }
+
+    /// <summary>Takes the will out of one version of a session and publishes it, unless the session has changed meanwhile.</summary>
+    public async Task PublishWillAsync(StoredSession session)
+    {
+        if (await stores.Sessions.TryWriteAsync(session.Key, session.Version, session.Record! with { Will = null }) is not null)
+        {
+            stores.Publish(session.Record.Will!);
+        }
+    }
+
+    void IInternalSubscriber.OnMessage(in PublishedMessage message)
+    {
+        switch (Encoding.UTF8.GetString(message.Subject).Split('.'))
+        {
+            // Only servers speak of sessions. A client here is not one, and one elsewhere needs the permission to publish to these subjects.
+            case [_, _, _, "release", var key, var asker, var number] when message.Publisher is { Kind: not ConnectionKind.Client }:
+                _ = ReleaseAsync(key, $"{Prefix}{asker}.released.{number}");
+                break;
+            case [_, _, _, "released", var number] when _asked.TryGetValue(number, out var asked):
+                asked.TrySetResult();
+                break;
+            case [_, _, _, "reply", var key, var request]:
+                Find(key)?.Reply(request, message);
+                break;
+        }
+    }
+
+    void IInternalSubscriber.OnReadCompleted(IPublisher publisher)
+    {
+        // Nothing to flush: each message is acted on when it arrives.
+    }
+
+    private async Task PublishLaterAsync(StoredSession session, TimeSpan delay, Action<Exception> onFailed)
+    {
+        try
+        {
+            await Task.Delay(delay, stores.Time);
+            await PublishWillAsync(session);
+        }
+        catch (Exception exception)
+        {
+            onFailed(exception);
+        }
+    }
+
+    /// <summary>Waits until another server has let go of a session, or the time is up. False if that server is gone.</summary>
+    private async Task<bool> AskToReleaseAsync(string other, string key)
+    {
+        if (!IsReachable(other))
+        {
+            return false;
+        }
+
+        var number = Interlocked.Increment(ref _askedCount).ToString(CultureInfo.InvariantCulture);
+        var asked = _asked[number] = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        stores.Publishers.SendWithHeaders($"{Prefix}{other}.release.{key}.{server}.{number}", headers: [], payload: []);
+        await asked.Task.WaitAsync(ReleaseTimeout, stores.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _asked.TryRemove(number, out _);
+        return true;
+    }
+
+    private async Task ReleaseAsync(string key, string answer)
+    {
+        // A connection that is still claiming the session has nothing to save, and may itself be waiting for the server that asks.
+        await (Find(key) is { Version: > 0 } owner ? owner.EndAsync(ReasonCode.SessionTakenOver) : Task.CompletedTask);
+        stores.Publishers.SendWithHeaders(answer, headers: [], payload: []);
+    }
+}

@@ -1,0 +1,49 @@
+using System.Text;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>A subscription of a connected session.</summary>
+/// <param name="record">Its stored form.</param>
+/// <param name="filter">Its filter, with those patterns that the client's user may subscribe to.</param>
+internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter filter)
+{
+    private const string InboxFilter = "$MQTT/to/";
+
+    private readonly byte[][] _patterns = Array.ConvertAll(filter.Patterns, Encoding.UTF8.GetBytes);
+
+    public SubscriptionRecord Record => record;
+
+    public TopicFilter Filter => filter;
+
+    /// <summary>
+    /// Whether this is the session's inbox, which its client does not see: a subject in the log for the messages that were handed to this session alone.
+    /// </summary>
+    public bool IsInbox => IsInboxFilter(record.Filter);
+
+    /// <summary>The patterns whose messages come from the log.</summary>
+    public string[] LogPatterns => LogPatternsOf(record, filter);
+
+    public static bool IsInboxFilter(string filter) => filter.StartsWith(InboxFilter, StringComparison.Ordinal);
+
+    public static SubscriptionRecord InboxOf(string key, ulong since) => new() { Filter = InboxFilter + key, Qos = 2, Since = since };
+
+    public static byte[] InboxSubjectOf(string key) => TopicNames.ToSubject(Encoding.ASCII.GetBytes(InboxFilter + key))!;
+
+    /// <inheritdoc cref="LogPatterns"/>
+    public static string[] LogPatternsOf(SubscriptionRecord record, TopicFilter? filter) => record.Qos > 0 && filter is { Group: null } ? filter.Patterns : [];
+
+    public bool Matches(ReadOnlySpan<byte> subject)
+    {
+        foreach (var pattern in _patterns)
+        {
+            if (TopicFilter.Matches(pattern, subject))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,299 @@
+using System.Text;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces.Streams;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Mqtt.Sessions;
+
+/// <summary>
+/// Does for an account what no connection does: ends the connections of servers that are gone, publishes wills that are due, and takes out of the log what
+/// no session waits for. It follows the changes of the sessions, so one that is away is not read again. Every server runs one; they need not agree, since
+/// each change names the version that it replaces. One sweep at a time.
+/// </summary>
+internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners, CurrentSettings settings, ILogger logger)
+{
+    /// <summary>Sweeps in a row in which a server must be out of reach. A route that is made again takes less.</summary>
+    private const int LostSweeps = 3;
+
+    /// <summary>Sweeps in a row in which a connected client must have acknowledged nothing before its messages are dropped.</summary>
+    private const int StuckSweeps = 12;
+
+    /// <summary>Most subjects that one sweep purges one by one, while an old message keeps the log from being cut at its beginning.</summary>
+    private const int MaxPurgedSubjects = 256;
+
+    /// <summary>Sweeps between two comparisons of the number of sessions with that in their stream.</summary>
+    private const int RecountSweeps = 24;
+
+    private const int PageLength = 1024;
+
+    private readonly Dictionary<string, Entry> _sessions = new(StringComparer.Ordinal);
+    private readonly FilterIndex<Entry> _index = new();
+    private ulong _version;
+
+    /// <summary>The end of the log and the version of the sessions at the last trim that left nothing to do.</summary>
+    private (ulong End, ulong Version) _trimmed;
+
+    /// <summary>The ends of the log at the last two sweeps.</summary>
+    private (ulong Former, ulong Last) _ends;
+
+    private int _sweepCount;
+
+    /// <summary>The sessions whose clients are away, as of the last sweep. Any thread.</summary>
+    public int AwayCount { get; private set; }
+
+    /// <summary>The messages in the log, as of the last sweep. Any thread.</summary>
+    public long LogCount { get; private set; }
+
+    public async Task SweepAsync()
+    {
+        var log = await stores.Log.Stream.InspectAsync(new StreamQuestion());
+        await FollowSessionsAsync();
+        await TendSessionsAsync();
+        if (++_sweepCount % RecountSweeps == 0 && await stores.Sessions.CountAsync() < _sessions.Count)
+        {
+            // An operator has deleted sessions, which leaves no change to follow.
+            _sessions.Keys.ToList().ForEach(key => Forget(key));
+            (_version, _trimmed) = (0, default);
+            await FollowSessionsAsync();
+        }
+
+        // Only up to the end that the sweep before has seen: a subscription that is not stored yet is acknowledged later, and owed nothing up to there.
+        var (end, version) = (_ends.Last, _version);
+        LogCount = log.Messages;
+        if (log.Messages > 0 && _trimmed != (end, version))
+        {
+            _trimmed = await TrimAsync(log.FirstSequence, end) ? (end, version) : default;
+        }
+
+        _ends = (end, log.LastSequence);
+    }
+
+    private async Task FollowSessionsAsync()
+    {
+        // Until a page has none behind it. A record that is replaced meanwhile moves to the end, so no fixed end would do.
+        for (var hasMore = true; hasMore;)
+        {
+            (var changes, _version, hasMore) = await stores.Sessions.ReadChangesAsync(_version);
+            foreach (var session in changes)
+            {
+                var former = Forget(session.Key);
+                var entry = _sessions[session.Key] = new Entry(session with { Record = session.Record!.In(stores.Log.Id) });
+                entry.StuckCount = former?.Floor == entry.Floor ? former.StuckCount : 0;
+                Array.ForEach(entry.Patterns, pattern => _index.Add(pattern, entry));
+                if (entry.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
+                {
+                    _ = owner.EndAsync(ReasonCode.SessionTakenOver);
+                }
+            }
+        }
+    }
+
+    private Entry? Forget(string key)
+    {
+        if (_sessions.Remove(key, out var entry))
+        {
+            Array.ForEach(entry.Patterns, pattern => _index.Remove(pattern, entry));
+        }
+
+        return entry;
+    }
+
+    private async Task TendSessionsAsync()
+    {
+        var (now, away) = (stores.Sessions.Now, 0);
+        var reachable = new Dictionary<string, bool>(StringComparer.Ordinal);
+        List<Func<Task>> work = [];
+        foreach (var (key, entry) in _sessions)
+        {
+            if (entry.Record.Server is { } server)
+            {
+                var isConnected = server == owners.Server ? owners.Find(key) is not null
+                    : reachable.TryGetValue(server, out var known) ? known
+                    : reachable[server] = owners.IsReachable(server);
+                entry.LostCount = isConnected ? 0 : entry.LostCount + 1;
+                if (entry.LostCount >= LostSweeps)
+                {
+                    work.Add(() => AbandonAsync(entry.Session, entry.Record));
+                }
+            }
+            else if (entry.Record.WillDue <= now)
+            {
+                work.Add(() => owners.PublishWillAsync(entry.Session));
+            }
+            else if (entry.Record.End <= now)
+            {
+                work.Add(() => ExpireAsync(entry));
+            }
+            else
+            {
+                away++;
+            }
+        }
+
+        AwayCount = away;
+        foreach (var page in work.Chunk(PageLength))
+        {
+            await Task.WhenAll(page.Select(static start => start()));
+        }
+    }
+
+    /// <summary>Forgets a session once the stream has removed it. By a clock that is wrong, the log would lose the session's messages.</summary>
+    private async Task ExpireAsync(Entry entry)
+    {
+        if (entry.Patterns.Length > 0 && await stores.Sessions.ReadAsync(entry.Session.Key) is { Record: not null })
+        {
+            return;
+        }
+
+        lock (_sessions)
+        {
+            Forget(entry.Session.Key);
+        }
+    }
+
+    /// <summary>Replaces one version of a session by a record whose client is away. If a connection still has the session, it ends.</summary>
+    private async Task<bool> AbandonAsync(StoredSession session, SessionRecord record)
+    {
+        var now = stores.Sessions.Now;
+        record = record.Server is null ? record : record.Leave(now);
+        var will = record.WillDue <= now ? record.Will : null;
+        if (await stores.Sessions.TryWriteAsync(session.Key, session.Version, will is null ? record : record with { Will = null }) is null)
+        {
+            return false;
+        }
+
+        if (will is not null)
+        {
+            stores.Publish(will);
+        }
+
+        return true;
+    }
+
+    /// <summary>Removes messages that no session waits for; false if some are left for the next sweep.</summary>
+    private async Task<bool> TrimAsync(ulong first, ulong end)
+    {
+        var (subjects, loads) = await ListSubjectsAsync(end);
+        var keep = end + 1;
+        foreach (var group in subjects.GroupBy(static subject => subject.Floor).OrderBy(static group => group.Key).TakeWhile(group => group.Key + 1 < keep))
+        {
+            foreach (var filters in group.Select(static subject => subject.Name).Chunk(PageLength))
+            {
+                var page = await stores.Log.Stream.ReadNextAsync(filters, group.Key, count: 1);
+                keep = Math.Min(keep, page.Messages is [var oldest, ..] ? oldest.Sequence : keep);
+            }
+        }
+
+        if (keep > first)
+        {
+            await stores.Log.Stream.PurgeAsync(new StreamPurge(Before: keep));
+        }
+
+        var behind = subjects.FindAll(subject => subject.Floor >= keep);
+        var isHeld = keep <= _ends.Former;
+        foreach (var subject in isHeld ? behind.OrderByDescending(static subject => subject.Count).Take(MaxPurgedSubjects) : [])
+        {
+            await stores.Log.Stream.PurgeAsync(new StreamPurge(subject.Name, Before: subject.Floor + 1));
+        }
+
+        var isDone = behind.Count == 0 || (isHeld && behind.Count <= MaxPurgedSubjects);
+        foreach (var (entry, _) in loads.Where(load => load.Value > settings.Options.Mqtt.MaxWaiting))
+        {
+            isDone &= await LimitAsync(entry);
+        }
+
+        return isDone;
+    }
+
+    /// <summary>The subjects of the log, and for each session the number of messages that it may be waiting for at most.</summary>
+    private async Task<(List<LogSubject> Subjects, Dictionary<Entry, long> Loads)> ListSubjectsAsync(ulong end)
+    {
+        var (subjects, loads, found) = (new List<LogSubject>(), new Dictionary<Entry, long>(), new List<Entry>());
+        for (string? behind = null; ;)
+        {
+            var page = await stores.Log.Stream.InspectAsync(new StreamQuestion(">", Behind: behind));
+            foreach (var (name, count) in page.Subjects)
+            {
+                _index.Find(name, found);
+                subjects.Add(new LogSubject(name, count, Math.Min(end, found.Min(static entry => (ulong?)entry.Floor) ?? end)));
+                found.ForEach(entry => loads[entry] = loads.GetValueOrDefault(entry) + count);
+                found.Clear();
+            }
+
+            if (page.Subjects.Count == 0 || page.FoundSubjectCount <= page.Subjects.Count)
+            {
+                return (subjects, loads);
+            }
+
+            behind = subjects[^1].Name;
+        }
+    }
+
+    /// <summary>Drops the oldest messages of a session that has too many waiting; false if it has to be looked at again.</summary>
+    private async Task<bool> LimitAsync(Entry entry)
+    {
+        // Before the newest subscription began, its patterns would count messages that it does not want.
+        var (record, max) = (entry.Record, settings.Options.Mqtt.MaxWaiting);
+        var position = Math.Max(record.Position, record.Subscriptions.Max(static subscription => subscription.Since));
+        var page = await stores.Log.Stream.ScanAsync(entry.Patterns, position, count: 1);
+        var count = page.Messages.Length + (long)page.PendingCount;
+        entry.StuckCount = count > max ? entry.StuckCount + 1 : 0;
+        if (count <= max || (record.Server is not null && entry.StuckCount < StuckSweeps))
+        {
+            return count <= max;
+        }
+
+        // A tenth more, so that a session that stays away is not written at every sweep.
+        var dropped = count - max + (max / 10);
+        for (var left = dropped; left > 0 && await stores.Log.Stream.ScanAsync(entry.Patterns, position, left) is { Messages: [.., var last] } passed;)
+        {
+            (position, left) = (last.Sequence, left - passed.Messages.Length);
+        }
+
+        var sent = record.Sent.Where(static delivery => delivery.Qos == 2).Select(static delivery => delivery with { IsReleased = true });
+        if (await AbandonAsync(entry.Session, record with { Position = position, Sent = [.. sent] }))
+        {
+            stores.Account.Counts.Count(stores.Account.Name, "mqtt.max_waiting");
+            LogDropped(logger, GoQuote.Quote(Encoding.UTF8.GetBytes(record.ClientId)), stores.Account.Name, max, dropped);
+        }
+
+        return false;
+    }
+
+    [LoggerMessage(3410, LogLevel.Warning, "MQTT session {Client} in account {Account} has more than {Limit} messages waiting: dropped the oldest {Count}")]
+    private static partial void LogDropped(ILogger logger, string client, string account, int limit, long count);
+
+    /// <summary>A subject of the log, with the number of its messages, and the sequence up to which no session waits for them.</summary>
+    private sealed record LogSubject(string Name, long Count, ulong Floor);
+
+    private sealed class Entry
+    {
+        public Entry(StoredSession session)
+        {
+            Session = session;
+            var reading = Record.Subscriptions
+                .Select(static one => (one.Since, Patterns: SessionSubscription.LogPatternsOf(one, TopicFilter.Parse(one.Filter))))
+                .Where(static one => one.Patterns.Length > 0).ToList();
+            Patterns = [.. reading.SelectMany(static one => one.Patterns).Distinct(StringComparer.Ordinal)];
+            Floor = Record.Sent.Where(static sent => sent is { IsRetained: false, IsReleased: false }).Select(static sent => sent.Sequence - 1)
+                .Append(Math.Max(Record.Position, reading.Min(static one => (ulong?)one.Since) ?? 0)).Min();
+        }
+
+        public StoredSession Session { get; }
+
+        public SessionRecord Record => Session.Record!;
+
+        public string[] Patterns { get; }
+
+        /// <summary>The session needs no message of the log up to this sequence.</summary>
+        public ulong Floor { get; }
+
+        public int LostCount { get; set; }
+
+        public int StuckCount { get; set; }
+    }
+}

@@ -1,0 +1,116 @@
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.Mqtt.Stores;
+
+/// <summary>A connected session, as the log sees it.</summary>
+internal interface ILogReader
+{
+    /// <summary>Takes a new message that one of its patterns matches, perhaps more than once. Must neither block nor throw.</summary>
+    void Offer(StoredMessage message);
+
+    /// <summary>Called when the log cannot be read, and offers nothing more.</summary>
+    void Fail(Exception exception);
+}
+
+/// <summary>
+/// The messages of QoS 1 and 2 of an account, each stored once under its subject. While sessions on this server wait for some, it reads every new message
+/// once and offers it to them. A session that has missed an offer, or was away, reads on from its own position. Any thread.
+/// </summary>
+internal sealed class MessageLog
+{
+    private readonly Lock _gate = new();
+    private readonly FilterIndex<ILogReader> _index = new();
+    private readonly Dictionary<ILogReader, string[]> _readers = [];
+    private readonly List<ILogReader> _found = [];
+    private readonly SharedCall<ulong> _end;
+    private bool _isFollowing;
+    private ulong _position;
+
+    public MessageLog(MqttStream stream)
+    {
+        Stream = stream;
+        _end = new(async () => (await stream.InspectAsync(new StreamQuestion())).LastSequence);
+    }
+
+    public MqttStream Stream { get; }
+
+    /// <summary>Tells this log from one that was deleted, whose sequences mean nothing here.</summary>
+    public long Id => Stream.Settings.Created;
+
+    /// <summary>Every message up to this sequence has been offered to the readers that were there.</summary>
+    public ulong Position => Volatile.Read(ref _position);
+
+    /// <summary>The last sequence, which includes all that was acknowledged before the call.</summary>
+    public Task<ulong> ReadEndAsync() => _end.CallAsync();
+
+    /// <summary>Sets the patterns of a reader; none make it leave. It is offered the messages after <see cref="Position"/> as it is on return.</summary>
+    /// <param name="reader">The reader.</param>
+    /// <param name="patterns">All its patterns.</param>
+    /// <param name="end">A recent result of <see cref="ReadEndAsync"/>, from which the log is followed if it has no other reader.</param>
+    public void Set(ILogReader reader, string[] patterns, ulong end)
+    {
+        lock (_gate)
+        {
+            if (_readers.Remove(reader, out var former))
+            {
+                Array.ForEach(former, pattern => _index.Remove(pattern, reader));
+            }
+
+            if (patterns.Length == 0)
+            {
+                return;
+            }
+
+            _readers[reader] = patterns;
+            Array.ForEach(patterns, pattern => _index.Add(pattern, reader));
+            if (!_isFollowing)
+            {
+                _isFollowing = true;
+                Volatile.Write(ref _position, Math.Max(_position, end));
+                _ = Task.Run(FollowAsync);
+            }
+        }
+    }
+
+    private async Task FollowAsync()
+    {
+        try
+        {
+            while (Offer(await Stream.FollowAsync(Position)))
+            {
+                // Each answer leads to the next request.
+            }
+        }
+        catch (Exception exception)
+        {
+            lock (_gate)
+            {
+                // They are told under the lock, so that none takes the position of a later start for its own.
+                _isFollowing = false;
+                _readers.Keys.ToList().ForEach(reader => reader.Fail(exception));
+            }
+        }
+    }
+
+    /// <summary>False if no reader is left.</summary>
+    private bool Offer(StreamExcerpt excerpt)
+    {
+        lock (_gate)
+        {
+            foreach (var message in excerpt.Messages)
+            {
+                _index.Find(message.Subject, _found);
+                foreach (var reader in _found)
+                {
+                    reader.Offer(message);
+                }
+
+                _found.Clear();
+            }
+
+            Volatile.Write(ref _position, Math.Max(_position, excerpt.Last));
+            return _isFollowing = _readers.Count > 0;
+        }
+    }
+}

@@ -1,0 +1,182 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Mqtt.Stores;
+
+/// <summary>Services that the streams of all accounts share.</summary>
+internal sealed record StreamServices(
+    IGrainFactory Grains, ChannelClient Channels, PublishBacklog Backlog, RecordEncryption Encryption, TimeProvider Time, ILogger Logger);
+
+/// <summary>
+/// An ordinary stream in which MQTT keeps something, written and read without the API. Messages are stored under subjects that the stream does not capture,
+/// so that no client can publish one. Any thread.
+/// </summary>
+internal sealed class MqttStream : IPubAckWriter
+{
+    /// <summary>Most filters that are looked up one by one.</summary>
+    private const int MaxLookups = 8;
+
+    private readonly StreamServices _services;
+    private readonly ChannelName _channel;
+    private readonly ChannelPublisher _publisher;
+    private readonly StoredMessages _stored;
+    private readonly ConcurrentDictionary<long, TaskCompletionSource<(ulong, PublishVerdict?)>> _writes = new();
+    private long _writeCount;
+
+    public MqttStream(StreamSettings settings, InternalPublishers replies, StreamServices services)
+    {
+        (Settings, _services, _channel, _stored) = (settings, services, new ChannelName(settings.Channel), new StoredMessages(services.Encryption));
+        _publisher = new ChannelPublisher(_channel, services.Channels, services.Backlog, replies, this, static _ => { }, services.Logger, services.Encryption);
+    }
+
+    public StreamSettings Settings { get; }
+
+    /// <summary>The sender of what the server stores of its own accord.</summary>
+    public StreamingConnection Server { get; } = new();
+
+    private IStreamGrain Grain => _services.Grains.GetStream(_channel.Value);
+
+    /// <summary>
+    /// Sends a message on its way. The sender counts it, and notes a refusal. A client's message is added on its read loop, and leaves with
+    /// <see cref="StreamingConnection.SendTouched"/> or, if <paramref name="leavesSoon"/>, without it.
+    /// </summary>
+    public void Add(StreamingConnection sender, in NewRecord message, bool leavesSoon = false)
+    {
+        if (!TryAdd(sender, message, token: []))
+        {
+            return;
+        }
+
+        if (leavesSoon || sender == Server)
+        {
+            _publisher.SendSoon();
+        }
+        else if (!sender.TouchedChannels.Contains(_publisher))
+        {
+            sender.TouchedChannels.Add(_publisher);
+        }
+    }
+
+    /// <summary>Stores a message, and returns its sequence; null if its headers expect a sequence that is not the last.</summary>
+    /// <exception cref="MqttException">The message is not stored, or may not be.</exception>
+    public async Task<ulong?> WriteAsync(byte[] subject, byte[] headers, byte[] payload, byte[]? id = null)
+    {
+        var (number, token) = (Interlocked.Increment(ref _writeCount), new byte[sizeof(long)]);
+        BinaryPrimitives.WriteInt64LittleEndian(token, number);
+        var write = _writes[number] = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        try
+        {
+            if (!TryAdd(Server, NewRecord.Of(subject, replyTo: [], id, headers, payload), token))
+            {
+                throw new MqttException(ReasonCode.ServerBusy, PublishBacklog.IsFull);
+            }
+
+            _publisher.SendSoon();
+            return await write.Task.WaitAsync(PublishBacklog.Timeout, _services.Time) switch
+            {
+                (var sequence, null) => sequence,
+                (_, { Reason: PublishRefusal.Duplicate } first) => first.Sequence,
+                (_, { Reason: PublishRefusal.WrongLastSequence }) => null,
+                (_, { } verdict) => throw new MqttException(ReasonCode.ServerBusy, $"{Settings.Name} has refused: {PubAck.ErrorOf(verdict).Description}"),
+            };
+        }
+        finally
+        {
+            _writes.TryRemove(number, out _);
+        }
+    }
+
+    /// <summary>Reads one message; null if none matches.</summary>
+    public async ValueTask<StoredMessage?> ReadAsync(MessageQuery query) =>
+        (await _services.Channels.ReadAsync(_channel, query) ?? throw Gone()) is { Sequence: > 0 } found ? _stored.Open(found) : null;
+
+    /// <summary>Reads up to <paramref name="count"/> messages that match the filters, or all without one, after a sequence.</summary>
+    public async Task<ScanPage> ScanAsync(string[] filters, ulong after, long count)
+    {
+        var page = await AskAsync(() => Grain.ScanAsync(new MessageScan { Filters = filters, From = after + 1, Count = count })) ?? throw Gone();
+        return page with { Messages = Array.ConvertAll(page.Messages, _stored.Open) };
+    }
+
+    /// <summary>
+    /// As <see cref="ScanAsync"/>, for filters that may match few messages. A scan reads thousands of others before it asks the index, which many sessions
+    /// that come back at once cannot afford. So the index is asked for the first match, and for the number of the others.
+    /// </summary>
+    public async Task<ScanPage> ReadNextAsync(string[] filters, ulong after, int count)
+    {
+        if (filters.Length > MaxLookups)
+        {
+            return await ScanAsync(filters, after, count);
+        }
+
+        if (await FindFirstAsync(filters, after) is not { } found)
+        {
+            return new ScanPage([], 0);
+        }
+
+        // A filter that had no match may have got one before the match of another was stored. A second look sees all up to that.
+        var first = filters.Length == 1 ? found : Math.Min(found, await FindFirstAsync(filters, after) ?? found);
+        var page = await ScanAsync(filters, first - 1, count: 1);
+        if (page is not { PendingCount: > 0, Messages: [var only] })
+        {
+            return page;
+        }
+
+        var rest = await ScanAsync(filters, only.Sequence, (long)Math.Min(page.PendingCount, (ulong)count));
+        return rest with { Messages = [only, .. rest.Messages] };
+    }
+
+    /// <summary>Reads the messages after a sequence. If there are none, it waits some seconds for one.</summary>
+    public async Task<StreamExcerpt> FollowAsync(ulong after)
+    {
+        var excerpt = await AskAsync(() => Grain.CopyAsync(new ExcerptRequest(after, Since: 0, Filters: [], Copier: ""))) ?? throw Gone();
+        return excerpt with { Messages = Array.ConvertAll(excerpt.Messages, _stored.Open) };
+    }
+
+    public async Task<StreamStats> InspectAsync(StreamQuestion question) => await AskAsync(() => Grain.InspectAsync(question)) ?? throw Gone();
+
+    public async Task<ConsumerStats?> InspectConsumerAsync(string name) => (await AskAsync(() => Grain.InspectConsumersAsync(name)))?.FirstOrDefault();
+
+    public Task DeleteConsumerAsync(string name) => AskAsync(() => Grain.DeleteConsumerAsync(name));
+
+    public Task PurgeAsync(StreamPurge purge) => AskAsync(() => Grain.PurgeAsync(purge));
+
+    void IPubAckWriter.Write(
+        InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence, PublishVerdict? verdict)
+    {
+        if (_writes.TryGetValue(BinaryPrimitives.ReadInt64LittleEndian(ackInbox), out var write))
+        {
+            write.TrySetResult((sequence, verdict));
+        }
+    }
+
+    private async Task<ulong?> FindFirstAsync(string[] filters, ulong after) =>
+        (await Task.WhenAll(filters.Select(filter => _services.Channels.ReadAsync(_channel, new MessageQuery(after + 1, filter)).AsTask())))
+        .Min(message => (message ?? throw Gone()).Sequence is > 0 and var sequence ? sequence : (ulong?)null);
+
+    private bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> token)
+    {
+        sender.OnPublishIssued(message.Cost);
+        if (_publisher.TryAdd(sender, message, token))
+        {
+            return true;
+        }
+
+        _services.Backlog.CountRefused(_channel, 1, PublishBacklog.IsFull);
+        sender.OnPublishRefused(message.Cost);
+        return false;
+    }
+
+    private Task<T> AskAsync<T>(Func<Task<T>> ask) => _services.Channels.UnlessAbsentAsync(_channel, () => LeaderCalls.RetryAsync(_services.Time, ask));
+
+    private MqttException Gone() => new(ReasonCode.ServerUnavailable, $"the stream {Settings.Name} has been deleted");
+}

@@ -1,0 +1,62 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Bayou.Gateway.JetStream.Api;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.Mqtt.Stores;
+
+/// <summary>The three streams of an account.</summary>
+internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, StreamSettings Retained)
+{
+    private const string SessionsName = "$MQTT_sessions";
+    private const string LogName = "$MQTT_log";
+
+    /// <summary>Name and subjects are those of nats-server, whose stream goes on as it is.</summary>
+    private const string RetainedName = "$MQTT_rmsgs";
+
+    private const int UsualReplicas = 3;
+
+    /// <summary>How long the log recognises a message of QoS 2 that was stored in the moment of a crash.</summary>
+    private static readonly TimeSpan DuplicateWindow = TimeSpan.FromMinutes(10);
+
+    /// <summary>The streams, if this server knows them all.</summary>
+    public static MqttStreams? Find(JetStreamApi api) =>
+        api.Streams.Account is var account && account.FindInCatalog(LogName) is { } log && account.FindInCatalog(SessionsName) is { } sessions
+        && account.FindInCatalog(RetainedName) is { } retained
+            ? new(sessions, log, retained)
+            : null;
+
+    /// <summary>Creates those that are missing, by the rules and within the limits of any stream.</summary>
+    /// <param name="api">The JetStream of the account.</param>
+    /// <param name="replicas">0 for the usual number.</param>
+    /// <exception cref="MqttException">The account cannot have one of them.</exception>
+    public static async Task<MqttStreams> CreateAsync(JetStreamApi api, int replicas)
+    {
+        replicas = replicas > 0 ? replicas : Math.Min(UsualReplicas, api.Streams.Account.ServerCount);
+        var window = api.Streams.Limits.DuplicateWindow is { Ticks: > 0 } limit && limit < DuplicateWindow ? limit : DuplicateWindow;
+        var streams = await Task.WhenAll(
+            CreateAsync(SessionsName, "$MQTT.sessions", new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true }),
+            CreateAsync(LogName, "$MQTT.log", new() { ["duplicate_window"] = window.Ticks * TimeSpan.NanosecondsPerTick }),
+            CreateAsync(RetainedName, "$MQTT.rmsgs.>", new() { ["max_msgs_per_subject"] = 1, ["allow_msg_ttl"] = true, ["allow_direct"] = true }));
+        return new(streams[0], streams[1], streams[2]);
+
+        async Task<StreamSettings> CreateAsync(string name, string subject, JsonObject config)
+        {
+            if (await api.Streams.FindAsync(name) is { } known)
+            {
+                return known;
+            }
+
+            (config["name"], config["subjects"], config["num_replicas"]) = (name, new JsonArray(JsonValue.Create(subject)), replicas);
+            var answer = await api.RequestAsync($"STREAM.CREATE.{name}", Encoding.UTF8.GetBytes(config.ToJsonString()));
+            return await api.Streams.FindAsync(name) ?? throw new MqttException(
+                ReasonCode.ServerUnavailable, $"the stream {name} cannot be created: {JsonNode.Parse(answer)?["error"]?["description"]}");
+        }
+    }
+
+    /// <summary>Whether none of them has been deleted and created again since the others were found.</summary>
+    public bool AreSameAs(MqttStreams other) => IsSame(Sessions, other.Sessions) && IsSame(Log, other.Log) && IsSame(Retained, other.Retained);
+
+    private static bool IsSame(StreamSettings one, StreamSettings other) => (one.Channel, one.Created) == (other.Channel, other.Created);
+}

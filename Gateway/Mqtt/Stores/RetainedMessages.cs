@@ -1,0 +1,57 @@
+using System.Globalization;
+using System.Text;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
+
+namespace Bayou.Gateway.Mqtt.Stores;
+
+/// <summary>The retained message of each topic, under the subjects that nats-server has for them. An empty one stands for none. Any thread.</summary>
+internal sealed class RetainedMessages(MqttStream stream)
+{
+    private const string Prefix = "$MQTT.rmsgs.";
+    private const int PageLength = 256;
+
+    private static readonly byte[] PrefixBytes = Encoding.ASCII.GetBytes(Prefix);
+
+    /// <summary>Replaces the retained message of a subject. <see cref="MqttStream.Add"/> says when it leaves; null sends it for the server.</summary>
+    public void Add(StreamingConnection? sender, ReadOnlySpan<byte> subject, in PublishedMessage message)
+    {
+        var headers = MqttHeaders.ToStored(message.Headers, replyTo: []);
+        var life = message.Payload.IsEmpty ? 0 : MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry);
+        if (life is { } seconds && stream.Settings.AllowsTtl)
+        {
+            headers = HeaderBlock.Rewrite(headers, string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {Math.Max(1, seconds)}\r\n"));
+        }
+
+        byte[] stored = [.. PrefixBytes, .. subject];
+        stream.Add(sender ?? stream.Server, NewRecord.Of(stored, replyTo: [], messageId: [], headers, message.Payload));
+    }
+
+    /// <summary>Reads a page of the messages that match the patterns, with the sequence after which the next page begins; null after the last.</summary>
+    public async Task<(StoredMessage[] Messages, ulong? Next)> ReadAsync(string[] patterns, ulong after)
+    {
+        var filters = Array.ConvertAll(patterns, static pattern => Prefix + pattern);
+        var page = await stream.ReadNextAsync(filters, after, PageLength);
+        return (
+            [.. page.Messages.Where(static message => message.Payload.Length > 0).Select(Open)],
+            page is { PendingCount: > 0, Messages: [.., var last] } ? last.Sequence : null);
+    }
+
+    /// <summary>Reads a message again; null if it has been replaced.</summary>
+    public async Task<StoredMessage?> ReadAsync(ulong sequence) => await stream.ReadAsync(new MessageQuery(sequence)) is { } message ? Open(message) : null;
+
+    /// <summary>The message as it was published. nats-server has the QoS among the flags of the packet, as a hexadecimal digit.</summary>
+    private static StoredMessage Open(StoredMessage message)
+    {
+        var qos = int.TryParse(HeaderBlock.Find(message.Headers, "Nmqtt-RFlags"u8), NumberStyles.AllowHexSpecifier, null, out var flags) ? (flags >> 1) & 3 : 0;
+        return message with
+        {
+            Subject = message.Subject[Prefix.Length..],
+            RawSubject = message.RawSubject?[Prefix.Length..],
+            Headers = qos is 1 or 2 ? MqttHeaders.Plain(qos) : HeaderBlock.Rewrite(message.Headers, "", "Nats-TTL:"),
+        };
+    }
+}

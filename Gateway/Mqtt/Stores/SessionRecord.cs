@@ -1,0 +1,102 @@
+using System.Text.Json.Serialization;
+
+namespace Bayou.Gateway.Mqtt.Stores;
+
+/// <summary>All that is stored of a session, as JSON. Servers of later versions read it, so the names stay. Times are in Unix milliseconds.</summary>
+internal sealed record SessionRecord
+{
+    /// <summary>The <see cref="Expiry"/> of a session that never ends.</summary>
+    public const uint Forever = uint.MaxValue;
+
+    public required string ClientId { get; init; }
+
+    /// <summary>The id of the server that has the client's connection; null while the client is away.</summary>
+    public string? Server { get; init; }
+
+    /// <summary>Seconds that the session outlives a connection.</summary>
+    public uint Expiry { get; init; }
+
+    /// <summary>When the last connection ended.</summary>
+    public long Left { get; init; }
+
+    /// <summary>The will, until it is published or withdrawn.</summary>
+    public WillRecord? Will { get; init; }
+
+    public SubscriptionRecord[] Subscriptions { get; init => field = value ?? []; } = [];
+
+    /// <summary>The creation time of the log to which all sequences belong.</summary>
+    public long Log { get; init; }
+
+    /// <summary>Every message of the log up to this sequence is done with, or in <see cref="Sent"/>.</summary>
+    public ulong Position { get; init; }
+
+    /// <summary>Deliveries that the client has not completed, the oldest first.</summary>
+    public DeliveryRecord[] Sent { get; init => field = value ?? []; } = [];
+
+    /// <summary>The packet id of the newest delivery.</summary>
+    public ushort LastId { get; init; }
+
+    /// <summary>
+    /// The packet ids of the client's messages of QoS 2 that it has not released. Each has the id under which it is being stored, or 0 once it is stored.
+    /// </summary>
+    public Dictionary<ushort, long>? Received { get; init; }
+
+    /// <summary>When the will of a client that is away is published; null if there is none, or the client is connected.</summary>
+    [JsonIgnore]
+    public long? WillDue => Server is null && Will is not null ? Left + (1000L * Math.Min(Will.Delay, Expiry)) : null;
+
+    /// <summary>When the session ends; null while the client is connected, and for one that never does.</summary>
+    [JsonIgnore]
+    public long? End => Server is null && Expiry != Forever ? Left + (1000L * Expiry) : null;
+
+    /// <summary>The session as a reader of a log. If that is not the one that it has read, it begins there at the first message.</summary>
+    public SessionRecord In(long log) => Log == log ? this : this with
+    {
+        Log = log,
+        Position = 0,
+        Sent = [],
+        Subscriptions = Array.ConvertAll(Subscriptions, static subscription => subscription with { Since = 0 }),
+    };
+
+    /// <summary>The session once its connection has ended.</summary>
+    public SessionRecord Leave(long now) => Expiry == 0
+        ? new SessionRecord { ClientId = ClientId, Will = Will }
+        : this with { Server = null, Left = now };
+}
+
+/// <summary>A subscription, with the options that were granted.</summary>
+internal sealed record SubscriptionRecord
+{
+    public required string Filter { get; init; }
+
+    public byte Qos { get; init; }
+
+    public bool NoLocal { get; init; }
+
+    public bool RetainAsPublished { get; init; }
+
+    /// <summary>The number that deliveries carry; 0 for none.</summary>
+    public int Identifier { get; init; }
+
+    /// <summary>The end of the log when the subscription began.</summary>
+    public ulong Since { get; init; }
+}
+
+/// <summary>A message that was sent with QoS 1 or 2.</summary>
+/// <param name="Id">Its packet id.</param>
+/// <param name="Sequence">Its place in the log or, if <paramref name="IsRetained"/>, among the retained messages.</param>
+/// <param name="Qos">The QoS of the delivery.</param>
+/// <param name="IsRetained">Whether it was sent because a subscription began.</param>
+/// <param name="IsReleased">Whether the client has it, so that only PUBREL is sent again.</param>
+internal readonly record struct DeliveryRecord(ushort Id, ulong Sequence, byte Qos, bool IsRetained = false, bool IsReleased = false);
+
+/// <summary>A will, ready to be published.</summary>
+/// <param name="Subject">Its subject.</param>
+/// <param name="Headers">Its headers, which have its QoS and say whether it is retained.</param>
+/// <param name="Payload">Its payload.</param>
+/// <param name="Delay">Seconds for which the client may come back before it is published.</param>
+internal sealed record WillRecord(string Subject, byte[] Headers, byte[] Payload, uint Delay);
+
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault)]
+[JsonSerializable(typeof(SessionRecord))]
+internal sealed partial class SessionJson : JsonSerializerContext;

@@ -1,0 +1,57 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.Mqtt.Stores;
+
+/// <summary>One version of a session.</summary>
+/// <param name="Key">The session's key.</param>
+/// <param name="Version">The sequence of its record; 0 if there is none.</param>
+/// <param name="Record">Null if there is none.</param>
+internal readonly record struct StoredSession(string Key, ulong Version, SessionRecord? Record);
+
+/// <summary>
+/// The sessions of an account, one message for each. Every write names the version that it replaces, so a server that has lost a session cannot change it.
+/// The stream itself removes a session that has expired. Any thread.
+/// </summary>
+internal sealed class SessionStore(MqttStream stream, TimeProvider time)
+{
+    private const string Prefix = "session.";
+    private const int PageLength = 1024;
+
+    /// <summary>The time of the records.</summary>
+    public long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>A token that stands for a client id, which may be long and have any character.</summary>
+    public static string KeyOf(string clientId) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(clientId)).AsSpan(0, 16));
+
+    public async Task<StoredSession> ReadAsync(string key) =>
+        await stream.ReadAsync(new MessageQuery(Subject: Prefix + key)) is { } message ? Decode(message) : new StoredSession(key, 0, null);
+
+    public async Task<long> CountAsync() => (await stream.InspectAsync(new StreamQuestion())).Messages;
+
+    /// <summary>Reads a page of the sessions that have changed after a version, in the order of their versions.</summary>
+    public async Task<(StoredSession[] Changes, ulong Last, bool HasMore)> ReadChangesAsync(ulong after)
+    {
+        var page = await stream.ScanAsync([], after, PageLength);
+        var records = page.Messages.Where(static message => message.Subject.StartsWith(Prefix, StringComparison.Ordinal));
+        return ([.. records.Select(Decode)], page.Messages is [.., var last] ? last.Sequence : after, page.PendingCount > 0);
+    }
+
+    /// <summary>Replaces one version of a session, and returns the new one; null if that version is not the current one.</summary>
+    public Task<ulong?> TryWriteAsync(string key, ulong version, SessionRecord record)
+    {
+        var life = record is { Will: null, End: { } end }
+            ? string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {1 + (Math.Max(0, end - Now) / 1000)}\r\n")
+            : "";
+        var headers = string.Create(CultureInfo.InvariantCulture, $"NATS/1.0\r\nNats-Expected-Last-Subject-Sequence: {version}\r\n{life}\r\n");
+        return stream.WriteAsync(
+            Encoding.ASCII.GetBytes(Prefix + key), Encoding.ASCII.GetBytes(headers),
+            JsonSerializer.SerializeToUtf8Bytes(record, SessionJson.Default.SessionRecord));
+    }
+
+    private static StoredSession Decode(StoredMessage message) =>
+        new(message.Subject[Prefix.Length..], message.Sequence, JsonSerializer.Deserialize(message.Payload, SessionJson.Default.SessionRecord));
+}

@@ -1,0 +1,141 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using Bayou.MqttTests;
+using Bayou.TestKit;
+using NATS.Client.Core;
+using NATS.Net;
+using Xunit;
+
+[assembly: AssemblyFixture(typeof(SharedServer))]
+[assembly: AssemblyFixture(typeof(Mosquitto))]
+
+namespace Bayou.MqttTests;
+
+public enum Broker
+{
+    Bayou,
+
+    /// <summary>Passes the same test, which shows that the test reads the standard as others do.</summary>
+    Mosquitto,
+}
+
+/// <summary>A server with MQTT, JetStream and WebSockets.</summary>
+public class MqttServer : RunningServer
+{
+    public int Port { get; } = FreePort.Find();
+
+    public int WebSocketPort { get; } = FreePort.Find();
+
+    /// <summary>More settings at the top level.</summary>
+    public string More { get; init; } = "";
+
+    /// <summary>More settings in <c>mqtt</c>.</summary>
+    public string MoreMqtt { get; init; } = "";
+
+    protected override string Configuration => $$"""
+        jetstream {}
+        websocket { listen: "127.0.0.1:{{WebSocketPort}}", no_tls: true }
+        mqtt {
+          listen: "127.0.0.1:{{Port}}"
+          {{MoreMqtt}}
+        }
+        {{More}}
+        """;
+
+    /// <summary>The MQTT port, once the server runs.</summary>
+    public async Task<int> GetPortAsync()
+    {
+        await GetAsync();
+        return Port;
+    }
+
+    public async Task<NatsClient> ConnectNatsAsync(string login = "")
+    {
+        var url = $"nats://{login}127.0.0.1:{(await GetAsync()).Port}";
+        var client = new NatsClient(new NatsOpts { Url = url, RequestTimeout = Timeouts.Long, ConnectTimeout = Timeouts.Long });
+        await client.ConnectAsync();
+        return client;
+    }
+}
+
+/// <summary>The server of most tests. Clients without credentials are in the account HOME.</summary>
+public sealed class SharedServer : MqttServer
+{
+    public SharedServer()
+    {
+        MoreMqtt = "max_subscriptions: 20, max_waiting: 5000";
+        More = """
+            max_payload: 100000
+            no_auth_user: home
+            accounts {
+              HOME {
+                jetstream: enabled
+                exports: [ { stream: "exported.>" } ]
+                mappings { "old.*": "new.{{wildcard(1)}}" }
+                users: [
+                  { user: home }
+                  { user: sensor, password: s, permissions { publish: "open.>", subscribe { allow: "open.>", deny: "open.*.secret" } } }
+                  { user: service, password: s, allowed_connection_types: [ STANDARD ] }
+                  { user: browser, password: b, allowed_connection_types: [ MQTT_WS ] }
+                ]
+              }
+              OTHER { jetstream: enabled, users: [ { user: other, password: o } ], imports: [ { stream { account: HOME, subject: "exported.>" } } ] }
+              QUIET { jetstream: enabled, users: [ { user: quiet, password: q } ] }
+              FULL { jetstream: enabled, users: [ { user: full, password: f } ] }
+              BARE { users: [ { user: bare, password: b } ] }
+            }
+            """;
+    }
+}
+
+/// <summary>Debian's mosquitto, started for the first test that wants it.</summary>
+public sealed class Mosquitto : IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+    private readonly Lazy<Task<int>> _port;
+    private Process? _process;
+
+    public Mosquitto() => _port = new(StartAsync);
+
+    public Task<int> GetPortAsync()
+    {
+        Assert.SkipUnless(Programs.Have("mosquitto"), "mosquitto is not installed; the tests of the standard are not checked against it.");
+        return _port.Value;
+    }
+
+    public void Dispose()
+    {
+        _process?.Kill();
+        _process?.Dispose();
+        _directory.Dispose();
+    }
+
+    private async Task<int> StartAsync()
+    {
+        var (port, file) = (FreePort.Find(), _directory.File("mosquitto.conf"));
+        await File.WriteAllTextAsync(file, $"listener {port} 127.0.0.1\nallow_anonymous true\nlog_dest none\nmax_queued_messages 0\nset_tcp_nodelay true\n");
+        _process = Process.Start(Programs.Find("mosquitto")!, ["-c", file]);
+        await Eventually.HoldsAsync(async () =>
+        {
+            using var socket = new TcpClient();
+            var connecting = socket.ConnectAsync(IPAddress.Loopback, port);
+            await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            return connecting.IsCompletedSuccessfully;
+        });
+        return port;
+    }
+}
+
+/// <summary>Waits for a state that no event announces.</summary>
+internal static class Eventually
+{
+    public static async Task HoldsAsync(Func<Task<bool>> holds)
+    {
+        using var deadline = new CancellationTokenSource(Timeouts.Long);
+        while (!await holds())
+        {
+            await Task.Delay(50, deadline.Token);
+        }
+    }
+}

@@ -1,0 +1,85 @@
+using System.Threading.Channels;
+using Bayou.TestKit;
+using MQTTnet;
+using MQTTnet.Formatter;
+using MQTTnet.Protocol;
+using Xunit;
+
+namespace Bayou.MqttTests;
+
+/// <summary>Clients that others wrote.</summary>
+public sealed class ClientTests(SharedServer server)
+{
+    private readonly string _topic = UniqueName.Next("topic");
+
+    /// <summary>6.0.0-2, 6.0.0-4.</summary>
+    [Theory]
+    [InlineData(MqttProtocolVersion.V311, false), InlineData(MqttProtocolVersion.V500, false)]
+    [InlineData(MqttProtocolVersion.V311, true), InlineData(MqttProtocolVersion.V500, true)]
+    public async Task MqttNet_exchanges_messages_of_each_qos(MqttProtocolVersion version, bool isWebSocket)
+    {
+        var options = new MqttClientOptionsBuilder().WithProtocolVersion(version).WithTcpServer("127.0.0.1", await server.GetPortAsync());
+        await ExchangeAsync(!isWebSocket ? options : new MqttClientOptionsBuilder().WithProtocolVersion(version).WithCredentials("browser", "b")
+            .WithWebSocketServer(webSocket => webSocket.WithUri($"ws://127.0.0.1:{server.WebSocketPort}/mqtt")));
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task A_certificate_names_the_user_and_that_user_needs_it_on_every_port()
+    {
+        using var certificates = new TestCertificates();
+        await using var secure = new MqttServer
+        {
+            More = "authorization { users: [ { user: \"ann@bayou.test\" } ] }",
+            MoreMqtt = $$"""
+                tls {
+                  cert_file: "{{certificates.CertificateFile("server")}}", key_file: "{{certificates.KeyFile("server")}}"
+                  ca_file: "{{certificates.CaFile}}", verify_and_map: true, timeout: "8760h"
+                }
+                """,
+        };
+        using var own = certificates.Load("ann");
+        await ExchangeAsync(new MqttClientOptionsBuilder().WithTcpServer("127.0.0.1", await secure.GetPortAsync())
+            .WithTlsOptions(tls => tls.WithClientCertificates([own]).WithCertificateValidationHandler(static _ => true)));
+
+        using var impostor = new MqttClientFactory().CreateMqttClient();
+        var result = await impostor.ConnectAsync(new MqttClientOptionsBuilder().WithCredentials("ann@bayou.test", "")
+            .WithWebSocketServer(webSocket => webSocket.WithUri($"ws://127.0.0.1:{secure.WebSocketPort}/mqtt")).Build());
+        Assert.Equal(MqttClientConnectResultCode.NotAuthorized, result.ResultCode);
+    }
+
+    [Theory, InlineData("mqttv311"), InlineData("mqttv5")]
+    public async Task The_programs_of_mosquitto_leave_and_fetch_a_message(string version)
+    {
+        Assert.SkipUnless(Programs.Have("mosquitto_pub"), "mosquitto-clients is not installed.");
+        string[] common = ["-h", "127.0.0.1", "-p", $"{await server.GetPortAsync()}", "-V", version, "-q", "2", "-t", _topic];
+        await Programs.RunAsync(["mosquitto_sub", .. common, "-c", "-i", _topic, "-E"]);
+        await Programs.RunAsync(["mosquitto_pub", .. common, "-m", "waited"]);
+        Assert.Equal("waited\n", await Programs.RunAsync(["mosquitto_sub", .. common, "-c", "-i", _topic, "-C", "1"]));
+    }
+
+    [Fact]
+    public async Task The_client_from_npm_speaks_both_versions_by_tcp_and_websocket()
+    {
+        await NodePackages.EnsureAsync();
+        string[] urls = [$"mqtt://127.0.0.1:{await server.GetPortAsync()}", $"ws://127.0.0.1:{server.WebSocketPort}"];
+        Assert.Equal("4 conversations\n", await Programs.RunAsync(["node", "mqtt.mjs", _topic, .. urls], NodePackages.Folder));
+    }
+
+    private async Task ExchangeAsync(MqttClientOptionsBuilder options)
+    {
+        using var client = new MqttClientFactory().CreateMqttClient();
+        var received = Channel.CreateUnbounded<(MqttQualityOfServiceLevel, string)>();
+        client.ApplicationMessageReceivedAsync += async arrival =>
+            await received.Writer.WriteAsync((arrival.ApplicationMessage.QualityOfServiceLevel, arrival.ApplicationMessage.ConvertPayloadToString()));
+        Assert.Equal(MqttClientConnectResultCode.Success, (await client.ConnectAsync(options.Build())).ResultCode);
+        await client.SubscribeAsync($"{_topic}/#", MqttQualityOfServiceLevel.ExactlyOnce);
+        foreach (var qos in Enum.GetValues<MqttQualityOfServiceLevel>())
+        {
+            var payload = new string('x', 90_000) + qos;
+            await client.PublishStringAsync($"{_topic}/a b", payload, qos);
+            Assert.Equal((qos, payload), await received.Reader.ReadAsync().AsTask().WaitAsync(Timeouts.Long));
+        }
+
+        await client.DisconnectAsync();
+    }
+}

@@ -1,0 +1,75 @@
+using Bayou.TestKit;
+using NATS.Net;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>Nothing that a session holds grows without end, and nothing stays that no session needs.</summary>
+public sealed class LimitTests(SharedServer server)
+{
+    [Fact]
+    public async Task Subscriptions_beyond_the_limit_are_refused_and_logged()
+    {
+        var topic = UniqueName.Next("many");
+        using var client = await ConnectAsync(await server.GetPortAsync(), 5);
+        Assert.Equal([.. new byte[20], 0x97], await client.SubscribeAsync([.. Enumerable.Range(0, 21).Select(number => ($"{topic}/{number}", 0))]));
+        await (await server.GetAsync()).WaitForLogAsync($"MQTT subscription to \"{topic}/20\" is refused");
+    }
+
+    [Fact]
+    public async Task A_session_that_is_away_keeps_its_newest_messages()
+    {
+        var hello = Hello.Lasting() with { Login = ("full", "f") };
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        await first.SubscribeAsync("a", 1);
+        await first.DisconnectAsync();
+        using var publisher = await ConnectAsync(server.Port, new Hello { Login = hello.Login });
+        await PublishManyAsync(publisher, "a", 5001);
+
+        await (await server.GetAsync()).WaitForLogAsync($"\"{hello.Id}\" in account FULL has more than 5000 messages waiting: dropped the oldest 501");
+        using var second = await ConnectAsync(server.Port, hello);
+        Assert.Equal("502", await second.TakeAsync());
+    }
+
+    [Fact]
+    public async Task The_log_keeps_only_what_a_session_waits_for_and_a_clean_session_leaves_nothing()
+    {
+        await using var nats = await server.ConnectNatsAsync("quiet:q@");
+        var hello = Hello.Lasting() with { Login = ("quiet", "q") };
+        using var first = await ConnectAsync(server.Port, hello);
+        await first.SubscribeAsync("command", 1);
+        await first.DisconnectAsync();
+        using var publisher = await ConnectAsync(server.Port, new Hello { Login = hello.Login });
+        await PublishManyAsync(publisher, "reading", 100);
+        await publisher.PublishAsync("command", "open");
+        await PublishManyAsync(publisher, "reading", 100);
+        await publisher.DisconnectAsync();
+
+        await Eventually.HoldsAsync(async () => await CountAsync("$MQTT_log") == 1 && await CountAsync("$MQTT_sessions") == 1);
+        using var second = await ConnectAsync(server.Port, hello);
+        Assert.Equal("open", await second.TakeAsync());
+        await second.DisconnectAsync();
+        await Eventually.HoldsAsync(async () => await CountAsync("$MQTT_log") == 0);
+
+        // An operator may delete the streams. Clients are closed, and come back to new ones.
+        using var third = await ConnectAsync(server.Port, hello);
+        await nats.CreateJetStreamContext().DeleteStreamAsync("$MQTT_log");
+        await third.ExpectEndAsync();
+        using var fourth = await ConnectAsync(server.Port, hello);
+        using var again = await ConnectAsync(server.Port, new Hello { Login = hello.Login });
+        await again.PublishAsync("command", "in the new log");
+        Assert.Equal("in the new log", await fourth.TakeAsync());
+
+        async Task<long> CountAsync(string stream) => (await nats.CreateJetStreamContext().GetStreamAsync(stream)).Info.State.Messages;
+    }
+
+    private static async Task PublishManyAsync(Wire publisher, string topic, int count)
+    {
+        await publisher.SendAsync([.. Enumerable.Range(1, count).SelectMany(number => publisher.EncodePublish(topic, $"{number}", qos: 1, number))]);
+        for (var number = 1; number <= count; number++)
+        {
+            await publisher.ExpectAckAsync(PubAck, number);
+        }
+    }
+}

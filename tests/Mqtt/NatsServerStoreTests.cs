@@ -1,0 +1,44 @@
+using Bayou.TestKit;
+using NATS.Client.Core;
+using NATS.Client.JetStream.Models;
+using NATS.Net;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+public sealed class NatsServerStoreTests
+{
+    /// <summary>The streams, the consumer and the messages are as nats-server 2.14 leaves them.</summary>
+    [Fact, Trait("Stage", "long")]
+    public async Task Sessions_go_on_with_their_waiting_and_retained_messages()
+    {
+        using var directory = new TemporaryDirectory();
+        var (launch, port) = (new ServerLaunch { Directory = directory.File("data"), Flags = ["-js"] }, FreePort.Find());
+        await using var first = await ServerProcess.StartAsync(launch);
+        await using var nats = new NatsClient(new NatsOpts { Url = $"nats://127.0.0.1:{launch.Port}", RequestTimeout = Timeouts.Long });
+        var streams = nats.CreateJetStreamContext();
+        await streams.CreateStreamAsync(new StreamConfig("$MQTT_msgs", ["$MQTT.msgs.>"]) { Retention = StreamConfigRetention.Interest });
+        await streams.CreateOrUpdateConsumerAsync(
+            "$MQTT_msgs", new ConsumerConfig("hash_one") { FilterSubject = "$MQTT.msgs.v1//0.*", DeliverSubject = "$MQTT.sub.one" });
+        await streams.PublishAsync("$MQTT.msgs.v1//0.a", "waiting", headers: new NatsHeaders { ["Nmqtt-Pub"] = "1" });
+        await streams.CreateStreamAsync(new StreamConfig("$MQTT_rmsgs", ["$MQTT.rmsgs.>"]) { MaxMsgsPerSubject = 1 });
+        await streams.PublishAsync("$MQTT.rmsgs.state", "retained", headers: new NatsHeaders { ["Nmqtt-RTopic"] = "state", ["Nmqtt-RFlags"] = "3" });
+
+        await streams.CreateStreamAsync(new StreamConfig("$MQTT_sess", ["$MQTT.sess.>"]) { MaxMsgsPerSubject = 1 });
+        await streams.PublishAsync(
+            "$MQTT.sess.hash", """{"origin":"x","id":"device","subs":{"v1//0.*":1,"live":0},"cons":{"v1//0.*":{"durable_name":"hash_one"}}}""");
+        await first.StopAsync();
+        await File.WriteAllTextAsync(directory.File("mqtt.conf"), $"mqtt {{ listen: \"127.0.0.1:{port}\" }}");
+        await using var second = await ServerProcess.StartAsync(launch with { Flags = ["-js", "-c", directory.File("mqtt.conf")] });
+
+        using var device = await ConnectAsync(port, Hello.Lasting() with { Id = "device" });
+        using var publisher = await ConnectAsync(port);
+        await publisher.PublishAsync("v1.0/b", "new");
+        var waiting = await device.ReceiveAsync();
+        Assert.Equal((true, "v1.0/a", "waiting", 1, "new"), (device.HasSession, waiting.Topic, waiting.Payload, waiting.Qos, await device.TakeAsync()));
+        await device.SubscribeAsync("state", 2);
+        var retained = await device.ReceiveAsync();
+        Assert.Equal(("retained", 1), (retained.Payload, retained.Qos));
+    }
+}

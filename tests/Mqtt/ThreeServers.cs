@@ -1,0 +1,70 @@
+using Bayou.TestKit;
+
+namespace Bayou.MqttTests;
+
+/// <summary>A JetStream cluster from the files of nats-server, with an MQTT port at each server.</summary>
+internal sealed class ThreeServers : IAsyncDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+
+    public int[] Ports { get; } = [FreePort.Find(), FreePort.Find(), FreePort.Find()];
+
+    public List<ServerProcess> Servers { get; } = [];
+
+    public async Task StartAsync()
+    {
+        int[] routes = [FreePort.Find(), FreePort.Find(), FreePort.Find()];
+        var urls = string.Join(", ", routes.Select(static port => $"\"nats://127.0.0.1:{port}\""));
+        for (var index = 0; index < Ports.Length; index++)
+        {
+            var launch = new ServerLaunch { Directory = _directory.Path, ConfigurationFile = _directory.File($"{index}.conf") };
+            await File.WriteAllTextAsync(launch.ConfigurationFile, $$"""
+                server_name: s{{index}}
+                listen: "127.0.0.1:{{launch.Port}}"
+                http: "127.0.0.1:{{launch.MonitoringPort}}"
+                jetstream { store_dir: "{{_directory.File($"store{index}")}}" }
+                cluster { name: three, listen: "127.0.0.1:{{routes[index]}}", routes: [ {{urls}} ] }
+                mqtt { listen: "127.0.0.1:{{Ports[index]}}", authorization { timeout: "8760h" } }
+                """);
+            Servers.Add(ServerProcess.Begin(launch));
+        }
+
+        await Task.WhenAll(Servers.Select(static server => server.ReadyAsync()));
+    }
+
+    public async Task StartAgainAsync(int index)
+    {
+        await Servers[index].DisposeAsync();
+        Servers[index] = await Servers[index].StartAgainAsync();
+    }
+
+    /// <summary>Connects to one server, or with null to any, as soon as that succeeds.</summary>
+    public async Task<Wire> ConnectAsync(int? index, Hello hello)
+    {
+        Wire? wire = null;
+        await Eventually.HoldsAsync(async () =>
+        {
+            try
+            {
+                wire?.Dispose();
+                wire = await Wire.ConnectAsync(Ports[index ?? Random.Shared.Next(Ports.Length)], hello, code: null);
+                return wire.ConnAck[1] == 0;
+            }
+            catch (Exception exception) when (exception is IOException or System.Net.Sockets.SocketException)
+            {
+                return false;
+            }
+        });
+        return wire!;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var server in Servers)
+        {
+            await server.DisposeAsync();
+        }
+
+        _directory.Dispose();
+    }
+}

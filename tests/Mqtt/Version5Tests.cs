@@ -1,0 +1,186 @@
+using Bayou.TestKit;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+/// <summary>The statements that only version 5 makes, by their numbers.</summary>
+public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
+{
+    private readonly string _topic = UniqueName.Next("topic");
+
+    public static TheoryData<Broker> All => [Broker.Bayou, Broker.Mosquitto];
+
+    /// <summary>3.3.2-4, 3.3.2-15 to 3.3.2-18, 3.3.2-20, 3.1.3-10.</summary>
+    [Theory, MemberData(nameof(All))]
+    public async Task Properties_arrive_unaltered_by_every_way(Broker broker)
+    {
+        (string, string)[] pairs =
+            [("b", "1"), ("a", "2"), ("b", "3"), ("", ""), ("with space", " x "), ("Content-Type", "own"), ("Nats-Rollup", "all"), ("Nmqtt-Pub", "0")];
+        byte[] properties =
+        [
+            0x01, 1, 0x03, .. Text("text/plain"), 0x08, .. Text("answer to/me.now"), 0x09, .. Binary([0, 13, 10, 255]),
+            .. pairs.SelectMany(static pair => (byte[])[0x26, .. Text(pair.Item1), .. Text(pair.Item2)]),
+        ];
+        using var subscriber = await ConnectAsync(await PortAsync(broker), 5);
+        using var publisher = await ConnectAsync(await PortAsync(broker), new Hello(5) { WillTopic = _topic, WillProperties = properties });
+        await publisher.PublishAsync(_topic, "retained", retain: true, properties: properties);
+        await subscriber.SubscribeAsync(_topic, 1);
+        Assert.Equal(properties, (await subscriber.ReceiveAsync()).Properties);
+        for (var qos = 0; qos <= 2; qos++)
+        {
+            await publisher.PublishAsync(_topic, "live", qos, properties: properties);
+            Assert.Equal(properties, (await subscriber.ReceiveAsync()).Properties);
+        }
+
+        await publisher.DisconnectAsync(0x04);
+        Assert.Equal(properties, (await subscriber.ReceiveAsync()).Properties);
+    }
+
+    /// <summary>3.3.2-5, 3.3.2-6, 4.1.0-2, 3.1.2-8, 3.1.3-9.</summary>
+    [Fact]
+    public async Task Messages_and_sessions_expire_and_wills_wait()
+    {
+        var (lasting, brief) = (Hello.Lasting(5), Hello.Lasting(5) with { Properties = [0x11, .. Four(1)] });
+        using var watcher = await ConnectAsync(await bayou.GetPortAsync(), 5);
+        await watcher.SubscribeAsync($"{_topic}/will/+");
+        foreach (var hello in (Hello[])[lasting, brief])
+        {
+            using var client = await ConnectAsync(bayou.Port, hello);
+            await client.SubscribeAsync(_topic, 1);
+            await client.DisconnectAsync();
+        }
+
+        await watcher.PublishAsync(_topic, "short", retain: true, properties: [0x02, .. Four(1)]);
+        await watcher.PublishAsync(_topic, "long", properties: [0x02, .. Four(1000)]);
+        var returning = Hello.Lasting(5) with { WillTopic = $"{_topic}/will/withdrawn", WillProperties = [0x18, .. Four(1000)] };
+        (await ConnectAsync(bayou.Port, returning)).Dispose();
+        using var back = await ConnectAsync(bayou.Port, returning);
+        (await ConnectAsync(bayou.Port, Hello.Lasting(5) with { WillTopic = $"{_topic}/will/late", WillProperties = [0x18, .. Four(2)] })).Dispose();
+
+        // The delayed will is the clock of this test.
+        Assert.Equal($"{_topic}/will/late", (await watcher.ReceiveAsync()).Topic);
+        using var expired = await ConnectAsync(bayou.Port, brief);
+        using var resumed = await ConnectAsync(bayou.Port, lasting);
+        var message = await resumed.ReceiveAsync();
+        Assert.Equal((false, "long"), (expired.HasSession, message.Payload));
+        Assert.InRange((message.Properties[3] << 8) + message.Properties[4], 1, 998);
+        await resumed.SubscribeAsync(_topic, 1);
+        await watcher.PublishAsync(_topic, "nothing is retained");
+        Assert.Equal("nothing is retained", await resumed.TakeAsync());
+
+        // The end of its session is the end of a will's delay.
+        using var clean = await ConnectAsync(bayou.Port, new Hello(5) { Id = returning.Id });
+        Assert.Equal($"{_topic}/will/withdrawn", (await watcher.ReceiveAsync()).Topic);
+    }
+
+    /// <summary>3.3.1-10 to 3.3.1-13, 3.8.3-3, 3.3.4-3 to 3.3.4-5.</summary>
+    [Theory, InlineData(Broker.Bayou, 0), InlineData(Broker.Bayou, 1), InlineData(Broker.Mosquitto, 1)]
+    public async Task Options_of_a_subscription_hold(Broker broker, int qos)
+    {
+        const int NoLocal = 4, AsPublished = 8, IfNew = 0x10, Never = 0x20;
+        using var client = await ConnectAsync(await PortAsync(broker), 5);
+        using var other = await ConnectAsync(await PortAsync(broker), 5);
+        await other.PublishAsync(_topic, "retained", retain: true);
+        await client.SubscribeAsync(_topic, qos | IfNew);
+        Assert.Equal("retained", await client.TakeAsync());
+        await client.SubscribeAsync(_topic, qos | IfNew);
+        await client.UnsubscribeAsync(_topic);
+        await client.SubscribeAsync(_topic, qos | Never | NoLocal | AsPublished, [0x0B, .. VarInt(268_435_455)]);
+        await client.PublishAsync(_topic, "own");
+        await other.PublishAsync(_topic, "of the other", retain: true);
+        var message = await client.ReceiveAsync();
+        Assert.Equal(("of the other", true), (message.Payload, message.IsRetained));
+        Assert.Equal([0x0B, .. VarInt(268_435_455)], message.Properties);
+    }
+
+    /// <summary>3.3.4-9, 3.3.4-10, 4.9.0-1 to 4.9.0-3, 4.4.0-2, 3.1.2-24, 3.1.2-25.</summary>
+    [Fact]
+    public async Task A_client_gets_no_more_and_nothing_larger_than_it_takes()
+    {
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), 5);
+        using var client = await ConnectAsync(bayou.Port, new Hello(5) { Properties = [0x21, .. Two(1), 0x27, .. Four(100)] });
+        await client.SubscribeAsync(_topic, 2);
+        foreach (var payload in (string[])[new('x', 100), "first", "second"])
+        {
+            await publisher.PublishAsync(_topic, payload, qos: 2);
+        }
+
+        var first = await client.ReceiveAsync();
+        await Task.Delay(Timeouts.Silence);
+        await client.PingAsync();
+        await client.SendAsync(Packet(PubRec, [.. Two(first.Id), 0x80]));
+        Assert.Equal(("first", "second"), (first.Payload, await client.TakeAsync()));
+    }
+
+    /// <summary>3.1.2-26, 3.1.2-27, 3.3.2-7, 3.3.2-11, 3.3.2-12.</summary>
+    [Fact]
+    public async Task Aliases_stand_for_topics_both_ways()
+    {
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), 5);
+        using var client = await ConnectAsync(bayou.Port, new Hello(5) { Properties = [0x22, .. Two(1)] });
+        await client.SubscribeAsync($"{_topic}/+");
+        List<(string, string)> received = [];
+        foreach (var topic in (string[])[$"{_topic}/a", "", $"{_topic}/b", ""])
+        {
+            await publisher.PublishAsync(topic, "", qos: 0, properties: [0x23, .. Two(64)]);
+            var message = await client.ReceiveAsync();
+            received.Add((message.Topic, Convert.ToHexString(message.Properties)));
+        }
+
+        Assert.Equal([($"{_topic}/a", "230001"), ("", "230001"), ($"{_topic}/b", ""), ($"{_topic}/b", "")], received);
+    }
+
+    /// <summary>3.1.3-6, 3.1.3-7, 3.2.2-16, 4.12.0-1, 3.14.2-2.</summary>
+    [Fact]
+    public async Task Connect_names_a_nameless_client_and_refuses_other_authentication()
+    {
+        using var nameless = await ConnectAsync(await bayou.GetPortAsync(), Hello.Lasting(5) with { Id = "" });
+        Assert.Equal([0x12, 0, 32], nameless.ConnAck[^35..^32]);
+        var named = Hello.Lasting(5) with { Id = System.Text.Encoding.UTF8.GetString(nameless.ConnAck[^32..]) };
+        using var again = await ConnectAsync(bayou.Port, named);
+        await again.DisconnectAsync([0, .. Sized([0x11, .. Four(0)])]);
+        using var third = await ConnectAsync(bayou.Port, named);
+        Assert.Equal((true, false), (again.HasSession, third.HasSession));
+        using var refused = await ConnectAsync(bayou.Port, new Hello(5) { Properties = [0x15, .. Text("SCRAM-SHA-1")] }, code: 0x8C);
+    }
+
+    /// <summary>4.8.2-3 to 4.8.2-5, which hold in version 3.1.1 too.</summary>
+    [Theory, InlineData(4, 0), InlineData(4, 1), InlineData(5, 1)]
+    public async Task Members_of_a_shared_subscription_get_each_message_once(int version, int qos)
+    {
+        Hello[] hellos = [Hello.Lasting(version), Hello.Lasting(version)];
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), version);
+        await publisher.PublishAsync($"{_topic}/a", "retained", retain: true);
+        var members = await Task.WhenAll(hellos.Select(hello => ConnectAsync(bayou.Port, hello)));
+        foreach (var member in members)
+        {
+            await member.SubscribeAsync([($"$share/workers/{_topic}/+", qos), (_topic, qos)]);
+        }
+
+        for (var number = 0; number < 40; number++)
+        {
+            await publisher.PublishAsync($"{_topic}/a", $"{number}", qos: 2);
+        }
+
+        await publisher.PublishAsync(_topic, "end");
+        List<int>[] shares = [[], []];
+        foreach (var (index, member) in members.Index())
+        {
+            // Nothing is acknowledged, so with QoS 1 all comes again on the next connection.
+            using var reader = qos == 0 ? member : await ConnectAsync(bayou.Port, hellos[index]);
+            while (await reader.ReceiveAsync() is { Payload: not "end" } message)
+            {
+                Assert.Equal(($"{_topic}/a", qos), (message.Topic, message.Qos));
+                shares[index].Add(int.Parse(message.Payload));
+            }
+
+            member.Dispose();
+        }
+
+        Assert.Equal(Enumerable.Range(0, 40), shares.SelectMany(static share => share).Order());
+        Assert.All(shares, Assert.NotEmpty);
+    }
+
+    private Task<int> PortAsync(Broker broker) => broker == Broker.Bayou ? bayou.GetPortAsync() : mosquitto.GetPortAsync();
+}

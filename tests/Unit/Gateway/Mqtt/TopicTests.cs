@@ -1,0 +1,55 @@
+using System.Text;
+using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Gateway.Protocol;
+using Bayou.TestKit;
+using Xunit;
+
+namespace Bayou.Unit.Gateway.Mqtt;
+
+public sealed class TopicTests
+{
+    private static readonly string[] Pieces = ["/", "/", ".", " ", "\t", "\n", "\x7F", "*", ">", "2", "0", "A", "$", "ü"];
+
+    [Theory]
+    [InlineData("a/b", "a.b"), InlineData("/a", "/.a"), InlineData("a/", "a./"), InlineData("a//b", "a./.b"), InlineData("/", "/./")]
+    [InlineData("a.b/c", "a//b.c"), InlineData("a b", "a/20b"), InlineData("*/>/a*", "/2A./3E.a*")]
+    public void Topic_HasTheSubjectThatNatsServerGivesItOrAnEscapedOne(string topic, string subject) =>
+        Assert.Equal(subject, Encoding.UTF8.GetString(TopicNames.ToSubject(Encoding.UTF8.GetBytes(topic))!));
+
+    [Fact]
+    public void AnyTopic_IsALiteralSubjectAndComesBackUnchanged()
+    {
+        var random = new Random(TestSeed.Value);
+        for (var round = 0; round < 20_000; round++)
+        {
+            var topic = Encoding.UTF8.GetBytes(string.Concat(random.GetItems(Pieces, random.Next(1, 7))));
+            var subject = TopicNames.ToSubject(topic)!;
+            var back = new byte[subject.Length];
+
+            Assert.True(SubjectRules.IsValidLiteral(subject), Encoding.UTF8.GetString(subject));
+            Assert.Equal(topic, back[..TopicNames.WriteTopic(subject, back)]);
+        }
+    }
+
+    [Fact]
+    public void Index_FindsThePatternsThatMatch_AndIsEmptyOnceAllAreRemoved()
+    {
+        var (random, index) = (new Random(TestSeed.Value), new FilterIndex<string>());
+        string[] patterns = [.. Enumerable.Range(0, 200).Select(_ => Draw("a", "$b", "*") + (random.Next(3) == 0 ? ".>" : "")).Append(">").Distinct()];
+        Array.ForEach(patterns, pattern => index.Add(pattern, pattern));
+        for (var round = 0; round < 500; round++)
+        {
+            var (subject, found) = (Draw("a", "$b", "c"), new List<string>());
+            index.Find(subject, found);
+
+            Assert.Equal(
+                patterns.Where(pattern => TopicFilter.Matches(Encoding.UTF8.GetBytes(pattern), Encoding.UTF8.GetBytes(subject))).Order(StringComparer.Ordinal),
+                found.Order(StringComparer.Ordinal));
+        }
+
+        Array.ForEach(patterns, pattern => index.Remove(pattern, pattern));
+        Assert.True(index.IsEmpty);
+
+        string Draw(params string[] tokens) => string.Join('.', random.GetItems(tokens, random.Next(1, 5)));
+    }
+}
