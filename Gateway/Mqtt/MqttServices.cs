@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.JetStream;
@@ -8,6 +7,8 @@ using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -20,9 +21,22 @@ public static class MqttServices
     public static IServiceCollection AddMqtt(this IServiceCollection services, GatewayOptions options) => options.Mqtt.Port is null
         ? services
         : services
-            .AddSingleton(CreateGateway)
+            .AddSingleton(CreateAccounts)
+            .AddSingleton<SessionsPage>()
+            .AddSingleton(static provider => ActivatorUtilities.CreateInstance<MqttGateway>(provider, provider.GetRequiredService<ILogger<MqttGateway>>()))
             .AddSingleton<IClientDialects>(static provider => provider.GetRequiredService<MqttGateway>())
             .AddHostedService(static provider => provider.GetRequiredService<MqttGateway>());
+
+    /// <summary>Maps the page of the sessions, if MQTT is served.</summary>
+    public static IEndpointRouteBuilder MapMqttMonitoring(this IEndpointRouteBuilder endpoints)
+    {
+        if (endpoints.ServiceProvider.GetService<SessionsPage>() is { } page)
+        {
+            endpoints.MapGet("/mqttz", page.AnswerAsync);
+        }
+
+        return endpoints;
+    }
 
     /// <summary>Creates the metrics, which are read only when a collector asks for them. docs/reference/metrics.md lists them.</summary>
     internal static void Measure(IMeterFactory meters, Func<IEnumerable<MqttAccount>> accounts)
@@ -38,7 +52,7 @@ public static class MqttServices
             "Messages of QoS 1 and 2 that the cluster keeps for sessions.");
     }
 
-    private static MqttGateway CreateGateway(IServiceProvider provider)
+    private static MqttAccounts CreateAccounts(IServiceProvider provider)
     {
         var (jetStream, time) = (provider.GetRequiredService<JetStreamGateway>(), provider.GetRequiredService<TimeProvider>());
         var logger = provider.GetRequiredService<ILogger<MqttGateway>>();
@@ -47,6 +61,6 @@ public static class MqttServices
             jetStream.Encryption, time, logger);
         var accounts = new MqttAccounts(jetStream, streams, provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<ServerIdentity>().Id);
         Measure(provider.GetRequiredService<IMeterFactory>(), () => accounts.All);
-        return new MqttGateway(accounts, provider.GetRequiredService<AccountTable>(), time, logger);
+        return accounts;
     }
 }

@@ -104,6 +104,7 @@ internal static class CommonServices
     {
         app.MapMonitoring();
         app.MapStreamingMonitoring();
+        app.MapMqttMonitoring();
         app.MapHealthPages();
         app.Services.GetRequiredService<GatewayMetrics>();
         app.Services.GetRequiredService<StanMetrics>();

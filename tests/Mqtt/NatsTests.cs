@@ -42,7 +42,9 @@ public sealed class NatsTests(SharedServer server)
         await using var nats = await server.ConnectNatsAsync();
         await nats.PublishAsync(_name, "lost");
         await nats.PublishAsync(_name, "kept", new NatsHeaders { ["Nmqtt-Qos"] = "1", ["Nats-Expected-Last-Sequence"] = "999999999" });
-        await nats.PingAsync();
+        var page = await (await server.GetAsync()).WaitForPageAsync(
+            $"/mqttz?acc=HOME&mqtt_client={hello.Id}", static page => page.GetProperty("sessions")[0].GetProperty("waiting").GetInt32() == 1);
+        Assert.Equal(_name, page.GetProperty("sessions")[0].GetProperty("subscriptions")[0].GetProperty("topic").GetString());
 
         using var second = await ConnectAsync(server.Port, hello);
         var command = await second.ReceiveAsync();

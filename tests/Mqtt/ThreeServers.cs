@@ -6,31 +6,23 @@ namespace Bayou.MqttTests;
 internal sealed class ThreeServers : IAsyncDisposable
 {
     private readonly TemporaryDirectory _directory = new();
+    private readonly int[] _routes = [FreePort.Find(), FreePort.Find(), FreePort.Find()];
 
-    public int[] Ports { get; } = [FreePort.Find(), FreePort.Find(), FreePort.Find()];
+    public List<int> Ports { get; } = [];
 
     public List<ServerProcess> Servers { get; } = [];
 
     public async Task StartAsync()
     {
-        int[] routes = [FreePort.Find(), FreePort.Find(), FreePort.Find()];
-        var urls = string.Join(", ", routes.Select(static port => $"\"nats://127.0.0.1:{port}\""));
-        for (var index = 0; index < Ports.Length; index++)
+        foreach (var (index, route) in _routes.Index())
         {
-            var launch = new ServerLaunch { Directory = _directory.Path, ConfigurationFile = _directory.File($"{index}.conf") };
-            await File.WriteAllTextAsync(launch.ConfigurationFile, $$"""
-                server_name: s{{index}}
-                listen: "127.0.0.1:{{launch.Port}}"
-                http: "127.0.0.1:{{launch.MonitoringPort}}"
-                jetstream { store_dir: "{{_directory.File($"store{index}")}}" }
-                cluster { name: three, listen: "127.0.0.1:{{routes[index]}}", routes: [ {{urls}} ] }
-                mqtt { listen: "127.0.0.1:{{Ports[index]}}", authorization { timeout: "8760h" } }
-                """);
-            Servers.Add(ServerProcess.Begin(launch));
+            await BeginAsync(route, $"jetstream {{ store_dir: \"{_directory.File($"store{index}")}\" }}");
         }
 
         await Task.WhenAll(Servers.Select(static server => server.ReadyAsync()));
     }
+
+    public async Task AddGatewayAsync() => await (await BeginAsync(FreePort.Find(), "jetstream: true, bayou { role: gateway }")).ReadyAsync();
 
     public async Task StartAgainAsync(int index)
     {
@@ -47,7 +39,7 @@ internal sealed class ThreeServers : IAsyncDisposable
             try
             {
                 wire?.Dispose();
-                wire = await Wire.ConnectAsync(Ports[index ?? Random.Shared.Next(Ports.Length)], hello, code: null);
+                wire = await Wire.ConnectAsync(Ports[index ?? Random.Shared.Next(Ports.Count)], hello, code: null);
                 return wire.ConnAck[1] == 0;
             }
             catch (Exception exception) when (exception is IOException or System.Net.Sockets.SocketException)
@@ -66,5 +58,22 @@ internal sealed class ThreeServers : IAsyncDisposable
         }
 
         _directory.Dispose();
+    }
+
+    private async Task<ServerProcess> BeginAsync(int route, string role)
+    {
+        Ports.Add(FreePort.Find());
+        var urls = string.Join(", ", _routes.Select(static port => $"\"nats://127.0.0.1:{port}\""));
+        var launch = new ServerLaunch { Directory = _directory.Path, ConfigurationFile = _directory.File($"{Servers.Count}.conf") };
+        await File.WriteAllTextAsync(launch.ConfigurationFile, $$"""
+            server_name: s{{Servers.Count}}
+            listen: "127.0.0.1:{{launch.Port}}"
+            http: "127.0.0.1:{{launch.MonitoringPort}}"
+            cluster { name: three, listen: "127.0.0.1:{{route}}", routes: [ {{urls}} ] }
+            mqtt { listen: "127.0.0.1:{{Ports[^1]}}", authorization { timeout: "8760h" } }
+            {{role}}
+            """);
+        Servers.Add(ServerProcess.Begin(launch));
+        return Servers[^1];
     }
 }

@@ -95,11 +95,13 @@ internal sealed class AccountStores : IInternalSubscriber
         return outcome with { ReceiverCount = outcome.ReceiverCount + 1 };
     }
 
-    public void Publish(WillRecord will)
+    /// <summary>Completes when the stores have answered, so that neither a stop nor the client's next retained message overtakes the will.</summary>
+    public Task PublishAsync(WillRecord will)
     {
         var (dispatcher, subject) = (Account.Router.CreateDispatcher(isOfClient: true), Encoding.UTF8.GetBytes(will.Subject));
         Publish(dispatcher, new PublishedMessage { Subject = subject, Headers = will.Headers, Payload = will.Payload }, MqttHeaders.IsRetained(will.Headers));
         dispatcher.Flush();
+        return Task.WhenAll(Log.Stream.Server.WhenPublishesCompletedAsync(), Retained.WhenAnsweredAsync()).WaitAsync(PublishBacklog.Timeout, Time);
     }
 
     /// <summary>Puts a message for which a shared subscription has chosen a session into the inbox of that session. On the thread of its publisher.</summary>

@@ -103,7 +103,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
             {
                 if (earlier?.Will is { } will && (!isPresent || earlier.WillDue <= now))
                 {
-                    stores.Publish(will);
+                    await stores.PublishAsync(will);
                 }
 
                 return (new StoredSession(key, version, record), isPresent);
@@ -137,7 +137,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
 
         if (delay <= 0)
         {
-            stores.Publish(record.Will!);
+            await stores.PublishAsync(record.Will!);
         }
         else if (delay <= LongestTimerMilliseconds)
         {
@@ -150,7 +150,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
     {
         if (await stores.Sessions.TryWriteAsync(session.Key, session.Version, session.Record! with { Will = null }) is not null)
         {
-            stores.Publish(session.Record.Will!);
+            await stores.PublishAsync(session.Record.Will!);
         }
     }
 

@@ -31,8 +31,15 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
 
     public static byte[] InboxSubjectOf(string key) => TopicNames.ToSubject(Encoding.ASCII.GetBytes(InboxFilter + key))!;
 
-    /// <inheritdoc cref="LogPatterns"/>
-    public static string[] LogPatternsOf(SubscriptionRecord record, TopicFilter? filter) => record.Qos > 0 && filter is { Group: null } ? filter.Patterns : [];
+    /// <summary>The patterns by which a stored session reads the log, and the sequence after which it goes on.</summary>
+    public static (string[] Patterns, ulong Position) ReadingOf(SessionRecord session)
+    {
+        var reading = session.Subscriptions.Select(static one => (one.Since, Patterns: LogPatternsOf(one, TopicFilter.Parse(one.Filter))))
+            .Where(static one => one.Patterns.Length > 0).ToList();
+        return (
+            [.. reading.SelectMany(static one => one.Patterns).Distinct(StringComparer.Ordinal)],
+            Math.Max(session.Position, reading.Min(static one => (ulong?)one.Since) ?? 0));
+    }
 
     public bool Matches(ReadOnlySpan<byte> subject)
     {
@@ -46,4 +53,6 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
 
         return false;
     }
+
+    private static string[] LogPatternsOf(SubscriptionRecord record, TopicFilter? filter) => record.Qos > 0 && filter is { Group: null } ? filter.Patterns : [];
 }

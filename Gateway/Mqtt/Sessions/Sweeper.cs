@@ -168,7 +168,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
         if (will is not null)
         {
-            stores.Publish(will);
+            await stores.PublishAsync(will);
         }
 
         return true;
@@ -275,12 +275,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         public Entry(StoredSession session)
         {
             Session = session;
-            var reading = Record.Subscriptions
-                .Select(static one => (one.Since, Patterns: SessionSubscription.LogPatternsOf(one, TopicFilter.Parse(one.Filter))))
-                .Where(static one => one.Patterns.Length > 0).ToList();
-            Patterns = [.. reading.SelectMany(static one => one.Patterns).Distinct(StringComparer.Ordinal)];
+            (Patterns, var position) = SessionSubscription.ReadingOf(Record);
             Floor = Record.Sent.Where(static sent => sent is { IsRetained: false, IsReleased: false }).Select(static sent => sent.Sequence - 1)
-                .Append(Math.Max(Record.Position, reading.Min(static one => (ulong?)one.Since) ?? 0)).Min();
+                .Append(position).Min();
         }
 
         public StoredSession Session { get; }

@@ -30,6 +30,9 @@ internal sealed class RetainedMessages(MqttStream stream)
         stream.Add(sender ?? stream.Server, NewRecord.Of(stored, replyTo: [], messageId: [], headers, message.Payload));
     }
 
+    /// <summary>Completes when the stream has answered all that was added for the server.</summary>
+    public Task WhenAnsweredAsync() => stream.Server.WhenPublishesCompletedAsync();
+
     /// <summary>Reads a page of the messages that match the patterns, with the sequence after which the next page begins; null after the last.</summary>
     public async Task<(StoredMessage[] Messages, ulong? Next)> ReadAsync(string[] patterns, ulong after)
     {

@@ -33,9 +33,9 @@ internal sealed class SessionStore(MqttStream stream, TimeProvider time)
     public async Task<long> CountAsync() => (await stream.InspectAsync(new StreamQuestion())).Messages;
 
     /// <summary>Reads a page of the sessions that have changed after a version, in the order of their versions.</summary>
-    public async Task<(StoredSession[] Changes, ulong Last, bool HasMore)> ReadChangesAsync(ulong after)
+    public async Task<(StoredSession[] Changes, ulong Last, bool HasMore)> ReadChangesAsync(ulong after, int count = PageLength)
     {
-        var page = await stream.ScanAsync([], after, PageLength);
+        var page = await stream.ScanAsync([], after, count);
         var records = page.Messages.Where(static message => message.Subject.StartsWith(Prefix, StringComparison.Ordinal));
         return ([.. records.Select(Decode)], page.Messages is [.., var last] ? last.Sequence : after, page.PendingCount > 0);
     }

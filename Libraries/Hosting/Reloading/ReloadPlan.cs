@@ -85,6 +85,11 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
             changes = changes.Append("websocket tls = enabled");
         }
 
+        if (options.Gateway.Mqtt.Tls is not null)
+        {
+            changes = changes.Append("mqtt tls = enabled");
+        }
+
         if (options.Gateway.Cluster?.Tls is not null)
         {
             changes = changes.Append("cluster tls = enabled");

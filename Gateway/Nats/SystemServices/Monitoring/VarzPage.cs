@@ -92,6 +92,7 @@ internal sealed class VarzPage(
             MaxPending = options.MaxPendingBytes,
             Cluster = DescribeCluster(),
             Websocket = WebSocketReport.Of(options.WebSocket, endpoints.WebSocket?.Port),
+            Mqtt = MqttReport.Of(options.Mqtt, endpoints.Mqtt?.Port),
             WriteDeadline = GoFormat.Nanoseconds(options.WriteDeadline),
             Start = GoFormat.Time(identity.Start.Utc),
             Now = GoFormat.Time(now.Utc),

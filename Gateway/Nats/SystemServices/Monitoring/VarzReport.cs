@@ -33,7 +33,7 @@ internal sealed record VarzReport
     public VarzCluster Cluster { get; init; } = new();
     public EmptySection Gateway { get; init; } = EmptySection.Instance;
     public EmptySection Leaf { get; init; } = EmptySection.Instance;
-    public EmptySection Mqtt { get; init; } = EmptySection.Instance;
+    public MqttReport Mqtt { get; init; } = new();
     public WebSocketReport Websocket { get; init; } = new();
     public object Jetstream { get; init; } = EmptySection.Instance;
     public double TlsTimeout { get; init; }

@@ -1,0 +1,81 @@
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Mqtt.Sessions;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.SystemServices.Monitoring;
+using Microsoft.AspNetCore.Http;
+
+namespace Bayou.Gateway.Mqtt;
+
+/// <summary>
+/// <c>/mqttz</c>: the stored sessions of an account, also of clients that are away or at other servers, in the order of their last changes. Like all pages
+/// that need no login, it shows names and figures, and no message.
+/// </summary>
+internal sealed class SessionsPage(MqttAccounts accounts, AccountTable table)
+{
+    private const int DefaultLimit = 100;
+    private const int MaxLimit = 1024;
+
+    public async Task AnswerAsync(HttpContext context)
+    {
+        IResult answer;
+        try
+        {
+            answer = MonitoringAnswer.Json(context, await BuildAsync(context.Request.Query));
+        }
+        catch (MonitoringQueryException exception)
+        {
+            answer = MonitoringAnswer.BadRequest(exception.Message);
+        }
+        catch (Exception exception) when (exception is MqttException or OrleansException or TimeoutException)
+        {
+            answer = Results.Text($"The sessions cannot be read: {exception.Message}", statusCode: StatusCodes.Status503ServiceUnavailable);
+        }
+
+        await answer.ExecuteAsync(context);
+    }
+
+    private static async Task<SessionReport> DescribeAsync(AccountStores stores, SessionRecord record)
+    {
+        record = record.In(stores.Log.Id);
+        var (patterns, position) = SessionSubscription.ReadingOf(record);
+        var page = patterns.Length == 0 ? null : await stores.Log.Stream.ReadNextAsync(patterns, position, count: 1);
+        return new SessionReport(
+            record.ClientId,
+            record.Server,
+            record.Server is null ? TimeOf(record.Left) : null,
+            record.End is { } end ? TimeOf(end) : null,
+            [.. record.Subscriptions.Where(static one => !SessionSubscription.IsInboxFilter(one.Filter)).Select(static one => new Filter(one.Filter, one.Qos))],
+            record.Sent.Length,
+            page is null ? 0 : page.PendingCount + (ulong)page.Messages.Length);
+    }
+
+    private static string TimeOf(long milliseconds) => GoFormat.Time(DateTimeOffset.FromUnixTimeMilliseconds(milliseconds));
+
+    private async Task<Report> BuildAsync(IQueryCollection query)
+    {
+        var account = query["acc"].ToString() is { Length: > 0 } name
+            ? table.Find(name) ?? throw new MonitoringQueryException($"account {name} does not exist")
+            : table.Global;
+        var (after, limit) = (query.GetUlong("after"), Math.Clamp(query.GetInt("limit", DefaultLimit), 1, MaxLimit));
+        if (accounts.Find(account)?.Stores is not { } stores)
+        {
+            return new Report(account.Name, [], Next: null);
+        }
+
+        var (sessions, last, hasMore) = query["mqtt_client"].ToString() is { Length: > 0 } clientId
+            ? ([await stores.Sessions.ReadAsync(SessionStore.KeyOf(clientId))], 0, false)
+            : await stores.Sessions.ReadChangesAsync(Math.Min(after, long.MaxValue), limit);
+        var records = sessions.Select(static session => session.Record).OfType<SessionRecord>().Where(record => !(record.End <= stores.Sessions.Now));
+        return new Report(account.Name, await Task.WhenAll(records.Select(record => DescribeAsync(stores, record))), hasMore ? last : null);
+    }
+
+    /// <summary>A page of sessions, with the <c>after</c> of the next page if there is one.</summary>
+    private sealed record Report(string Account, SessionReport[] Sessions, ulong? Next);
+
+    private sealed record SessionReport(
+        string ClientId, string? ServerId, string? Left, string? Expires, Filter[] Subscriptions, int Unacknowledged, ulong Waiting);
+
+    private sealed record Filter(string Topic, byte Qos);
+}
