@@ -9,7 +9,7 @@ namespace Bayou.MqttTests;
 
 public sealed class NatsServerStoreTests
 {
-    /// <summary>The streams, the consumer and the messages are as nats-server 2.14 leaves them.</summary>
+    /// <summary>The streams, the consumer and the messages are as nats-server 2.14 leaves them; one has the JSON of its earlier versions.</summary>
     [Fact, Trait("Stage", "long")]
     public async Task Sessions_go_on_with_their_waiting_and_retained_messages()
     {
@@ -24,6 +24,7 @@ public sealed class NatsServerStoreTests
         await streams.PublishAsync("$MQTT.msgs.v1//0.a", "waiting", headers: new NatsHeaders { ["Nmqtt-Pub"] = "1" });
         await streams.CreateStreamAsync(new StreamConfig("$MQTT_rmsgs", ["$MQTT.rmsgs.>"]) { MaxMsgsPerSubject = 1 });
         await streams.PublishAsync("$MQTT.rmsgs.state", "retained", headers: new NatsHeaders { ["Nmqtt-RTopic"] = "state", ["Nmqtt-RFlags"] = "3" });
+        await streams.PublishAsync("$MQTT.rmsgs.state.older", """{"origin":"x","subject":"state.older","msg":"b2xk","flags":1}""");
 
         await streams.CreateStreamAsync(new StreamConfig("$MQTT_sess", ["$MQTT.sess.>"]) { MaxMsgsPerSubject = 1 });
         await streams.PublishAsync(
@@ -37,8 +38,8 @@ public sealed class NatsServerStoreTests
         await publisher.PublishAsync("v1.0/b", "new");
         var waiting = await device.ReceiveAsync();
         Assert.Equal((true, "v1.0/a", "waiting", 1, "new"), (device.HasSession, waiting.Topic, waiting.Payload, waiting.Qos, await device.TakeAsync()));
-        await device.SubscribeAsync("state", 2);
+        await device.SubscribeAsync("state/#", 2);
         var retained = await device.ReceiveAsync();
-        Assert.Equal(("retained", 1), (retained.Payload, retained.Qos));
+        Assert.Equal(("retained", 1, "old"), (retained.Payload, retained.Qos, await device.TakeAsync()));
     }
 }

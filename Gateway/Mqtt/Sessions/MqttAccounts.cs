@@ -62,6 +62,12 @@ internal sealed class MqttAccounts(JetStreamGateway jetStream, StreamServices se
             found = Find(account) ?? throw new MqttException(ReasonCode.ServerUnavailable, "the streams of MQTT are not known here yet");
         }
 
+        if (found.Stores.Streams.Retained is { MaxMessagesPerSubject: not 1 } retained)
+        {
+            throw new MqttException(
+                ReasonCode.ServerUnavailable, $"the stream {retained.Name} keeps more than one message a subject, as before nats-server 2.10: delete it");
+        }
+
         await found.PrepareAsync();
         return found;
     }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using System.Text.Json;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
@@ -39,22 +40,42 @@ internal sealed class RetainedMessages(MqttStream stream)
         var filters = Array.ConvertAll(patterns, static pattern => Prefix + pattern);
         var page = await stream.ReadNextAsync(filters, after, PageLength);
         return (
-            [.. page.Messages.Where(static message => message.Payload.Length > 0).Select(Open)],
+            [.. page.Messages.Select(Open).Where(static message => message.Payload.Length > 0)],
             page is { PendingCount: > 0, Messages: [.., var last] } ? last.Sequence : null);
     }
 
     /// <summary>Reads a message again; null if it has been replaced.</summary>
     public async Task<StoredMessage?> ReadAsync(ulong sequence) => await stream.ReadAsync(new MessageQuery(sequence)) is { } message ? Open(message) : null;
 
-    /// <summary>The message as it was published. nats-server has the QoS among the flags of the packet, as a hexadecimal digit.</summary>
+    /// <summary>The message as it was published. nats-server has the QoS among the flags of the packet: in a header, or in JSON with the payload.</summary>
     private static StoredMessage Open(StoredMessage message)
     {
-        var qos = int.TryParse(HeaderBlock.Find(message.Headers, "Nmqtt-RFlags"u8), NumberStyles.AllowHexSpecifier, null, out var flags) ? (flags >> 1) & 3 : 0;
+        var flags = int.TryParse(HeaderBlock.Find(message.Headers, "Nmqtt-RFlags"u8), NumberStyles.AllowHexSpecifier, null, out var read) ? read : 0;
+        if (message.Headers.Length == 0 && message.Payload.AsSpan().StartsWith("{\"origin\":"u8) && TryReadJson(message.Payload) is { } former)
+        {
+            (message, flags) = (message with { Payload = former.Msg ?? [] }, former.Flags);
+        }
+
         return message with
         {
             Subject = message.Subject[Prefix.Length..],
             RawSubject = message.RawSubject?[Prefix.Length..],
-            Headers = qos is 1 or 2 ? MqttHeaders.Plain(qos) : HeaderBlock.Rewrite(message.Headers, "", "Nats-TTL:"),
+            Headers = ((flags >> 1) & 3) is (1 or 2) and var qos ? MqttHeaders.Plain(qos) : HeaderBlock.Rewrite(message.Headers, "", "Nats-TTL:"),
         };
     }
+
+    private static JsonMessage? TryReadJson(byte[] payload)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<JsonMessage>(payload, JsonSerializerOptions.Web);
+        }
+        catch (JsonException)
+        {
+            // A NATS client has stored a payload that only begins like that.
+            return null;
+        }
+    }
+
+    private sealed record JsonMessage(byte[]? Msg, int Flags);
 }
