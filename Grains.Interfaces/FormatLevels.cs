@@ -35,6 +35,9 @@ public static class FormatLevels
     /// <summary>Increments and totals of counters that are encrypted wherever they are stored.</summary>
     public const int EncryptedCounters = 4;
 
+    /// <summary>Mirrors and sources of streams in other accounts, in other domains, and on a server that is being replaced.</summary>
+    public const int RemoteOrigins = 4;
+
     /// <summary>The level from which a part of messages is encrypted.</summary>
     public static int Of(HiddenPart part) => part == HiddenPart.Counters ? EncryptedCounters : EncryptedHeaders;
 }

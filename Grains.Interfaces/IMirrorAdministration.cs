@@ -9,8 +9,11 @@ public interface IMirrorAdministration
     Task<MirrorSummary> DescribeAsync();
 
     /// <summary>
-    /// Finishes mirroring for one channel or for all: clients publish here from now on, and the other server's durables are taken over. Without
+    /// Finishes mirroring for one channel, or for all channels and streams: clients publish here from now on, and durables are taken over. Without
     /// <paramref name="force"/> it is refused while something is missing here, or clients are still connected to the other server. It may be repeated.
     /// </summary>
     Task<AdminResult> FinishAsync(string? channel, bool force, bool dryRun);
+
+    /// <summary>The same for one stream, with its account in front: it gets its subjects, its limits and the other server's consumers.</summary>
+    Task<AdminResult> FinishStreamAsync(string stream, bool force, bool dryRun);
 }

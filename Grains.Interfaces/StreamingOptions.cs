@@ -162,6 +162,21 @@ public sealed record MirrorOptions
     /// </summary>
     public Uri? Monitoring { get; init; }
 
+    /// <summary>Whether the streams of JetStream are copied (<c>jetstream</c>). Default false.</summary>
+    public bool CopiesStreams { get; init; }
+
+    /// <summary>
+    /// The accounts whose streams are copied, each with a login at the other server (<c>accounts</c>). Default empty: the global account, with the login in
+    /// <see cref="Servers"/>.
+    /// </summary>
+    public IReadOnlyDictionary<string, MirrorLogin> Accounts { get; init; } = new Dictionary<string, MirrorLogin>(StringComparer.Ordinal);
+
+    /// <summary>File with the roots of the other server's certificate, for streams (<c>ca_file</c>); null for those that the system trusts.</summary>
+    public string? CaFile { get; init; }
+
+    /// <summary>Whether channels of NATS Streaming are copied: beside streams only if there is a way to find them.</summary>
+    public bool CopiesChannels => !CopiesStreams || Monitoring is not null || Channels is not [ChannelPattern.All];
+
     /// <summary>
     /// Whether a channel is to be copied. Another Bayou also lists streams (<c>*ORDERS</c>) and channels of accounts (<c>A/name</c>), to which no streaming
     /// client can subscribe under these names.
@@ -170,4 +185,29 @@ public sealed record MirrorOptions
 
     /// <summary>Only the type's name, since the options contain secrets.</summary>
     public override string ToString() => nameof(MirrorOptions);
+}
+
+/// <summary>The login of one account at the server whose streams are copied. Null for what is not given.</summary>
+public sealed record MirrorLogin
+{
+    public string? User { get; init; }
+
+    public string? Password { get; init; }
+
+    public string? Token { get; init; }
+
+    /// <summary>File with a JWT and its key (<c>credentials</c>).</summary>
+    public string? CredentialsFile { get; init; }
+
+    /// <summary>File with the private key of a user (<c>nkey_seed_file</c>).</summary>
+    public string? KeySeedFile { get; init; }
+
+    /// <summary>File with a client certificate (<c>cert_file</c>).</summary>
+    public string? CertificateFile { get; init; }
+
+    /// <summary>File with the key of that certificate (<c>key_file</c>).</summary>
+    public string? KeyFile { get; init; }
+
+    /// <summary>Only the type's name, since the login contains secrets.</summary>
+    public override string ToString() => nameof(MirrorLogin);
 }

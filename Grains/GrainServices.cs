@@ -96,6 +96,8 @@ public static class GrainServices
         services.AddSingleton<IMessageAdministration, MessageAdministration>();
         services.AddSingleton<IBucketAdministration, BucketAdministration>();
         services.AddSingleton<IObjectAdministration, ObjectAdministration>();
+        services.AddSingleton<OldServer>();
+        services.AddSingleton<StreamTakeover>();
         services.AddSingleton<IMirrorAdministration, MirrorAdministration>();
         return services.AddSingleton<IBackupAdministration, BackupAdministration>();
     }

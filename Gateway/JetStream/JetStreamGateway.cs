@@ -62,6 +62,7 @@ public sealed class JetStreamGateway : IDisposable
         var health = new JetStreamHealth(accounts, replicas, () => service.IsServing && _catalog.Known.IsCompleted, () => _needsCluster || isAlone);
         Page = new JetStreamPage(Find, _catalog, grains, replicas, health, settings, streaming, counts, identity, time);
         Administration = new StreamAdministration(accounts, Find, time);
+        RemoteStreams = new RemoteStreams(Find, grains, stored, options.JetStream.Domain, time);
         _advisories = replicas is null ? null : new ReplicaAdvisories(replicas, accounts, options, identity, time, logger);
         _openClusterRequests = () => new ClusterRequests(Find(accounts.System.Name), Find, grains, replicas);
 
@@ -95,6 +96,8 @@ public sealed class JetStreamGateway : IDisposable
     internal RecordEncryption Encryption { get; }
 
     internal IStreamAdministration Administration { get; }
+
+    internal IRemoteStreams RemoteStreams { get; }
 
     public void Dispose()
     {

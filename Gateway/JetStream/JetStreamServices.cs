@@ -36,5 +36,6 @@ public static class JetStreamServices
             provider.GetService<IServerReplicas>()))
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Receivers)
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Administration)
+        .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().RemoteStreams)
         .AddSingleton<IJetStreamReports>(static provider => provider.GetRequiredService<JetStreamGateway>().Page);
 }

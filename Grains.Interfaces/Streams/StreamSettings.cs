@@ -112,6 +112,12 @@ public sealed record StreamSettings
 
     /// <summary>Whether a backup is being restored into the stream, which gets its subjects and sources only at the end.</summary>
     public bool IsBeingRestored => this is { Subjects: [], Mirror: null, Sources: [], IsPromoted: false };
+
+    /// <summary>
+    /// Whether the stream follows its namesake on the server that this one is to replace. Until that is finished only <see cref="Config"/> has its subjects,
+    /// limits and origins, so that it holds just what the other one holds.
+    /// </summary>
+    public bool IsMovingIn => Mirror is { IsOnOldServer: true };
 }
 
 /// <summary>How long messages stay in a stream, beside its limits.</summary>

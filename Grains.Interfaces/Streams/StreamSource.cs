@@ -7,7 +7,7 @@ namespace Bayou.Grains.Interfaces.Streams;
 [GenerateSerializer, Immutable, Alias("Bayou.StreamOrigin")]
 public sealed record StreamSource
 {
-    /// <summary>The origin's name, in the account of the copying stream.</summary>
+    /// <summary>The origin's name, in the account of the copying stream if it <see cref="IsLocal"/>.</summary>
     [Id(0)] public required string Name { get; init; }
 
     /// <summary>Selects the messages to copy and maps their subjects; an empty destination keeps the subject. Default empty: all messages.</summary>
@@ -22,13 +22,25 @@ public sealed record StreamSource
     /// <summary>A consumer of the origin that selects the messages, and keeps them there until they are copied; empty for none.</summary>
     [Id(4)] public string Consumer { get; init; } = string.Empty;
 
+    /// <summary>The way to a stream of another account or domain; null for none.</summary>
+    [Id(5)] public ExternalOrigin? External { get; init; }
+
+    /// <summary>Whether the origin is on the server that this one is to replace: see <see cref="StreamSettings.IsMovingIn"/>.</summary>
+    [Id(6)] public bool IsOnOldServer { get; init; }
+
+    /// <summary>Whether the origin is a stream of the same cluster and account.</summary>
+    public bool IsLocal => External is null && !IsOnOldServer;
+
+    /// <summary>The name in headers, which tells streams of different accounts and domains apart.</summary>
+    public string FullName => External is null ? Name : $"{Name}:{External.Id}";
+
     /// <summary>
     /// Distinguishes this origin from others of the same name, in the form that nats-server writes into headers. Blanks separate the parts of that header,
     /// so the key ends at one in a function, as in <c>{{partition(3, 1)}}</c>.
     /// </summary>
     public string Key => Mappings.Length == 0
-        ? $"{Name} {(Consumer.Length > 0 ? $"C={Consumer}" : ">")} >"
-        : $"{Name} {Join(static mapping => mapping.Source)} {Join(static mapping => mapping.Destination).Split(' ')[0]}";
+        ? $"{FullName} {(Consumer.Length > 0 && External is null ? $"C={Consumer}" : ">")} >"
+        : $"{FullName} {Join(static mapping => mapping.Source)} {Join(static mapping => mapping.Destination).Split(' ')[0]}";
 
     /// <summary>Subjects or patterns of the messages to copy.</summary>
     public string[] Filters => [.. Mappings.Select(static mapping => mapping.Source is { Length: > 0 } source ? source : ">")];
@@ -41,6 +53,13 @@ public sealed record StreamSource
 
     private string Join(Func<SubjectMapping, string> part) => string.Join('\f', Mappings.Select(mapping => part(mapping) is { Length: > 0 } text ? text : ">"));
 }
+
+/// <summary>The subjects by which an origin is read that only NATS messages can reach.</summary>
+/// <param name="Api">Stands in for <c>$JS.API</c> in requests.</param>
+/// <param name="Deliver">The prefix of the subjects to which messages come, or the subject of a prepared consumer; empty for the default.</param>
+/// <param name="Id">Stands for the prefix and the consumer in headers.</param>
+[GenerateSerializer, Immutable, Alias("Bayou.ExternalOrigin")]
+public sealed record ExternalOrigin([property: Id(0)] string Api, [property: Id(1)] string Deliver, [property: Id(2)] string Id);
 
 /// <summary>Subjects under which a stream publishes its messages, once they are stored.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.StreamRepublish")]
@@ -58,6 +77,9 @@ public sealed record SourceStats([property: Id(0)] ulong Lag = 0, [property: Id(
 
     /// <summary>Whether that consumer is not made for copying: see <see cref="IReceiverProtocol.SuitsCopies"/>.</summary>
     [Id(4)] public bool HasWrongConsumer { get; init; }
+
+    /// <summary>Why copying stands for another reason; null if it does not.</summary>
+    [Id(5)] public string? Trouble { get; init; }
 }
 
 /// <summary>Selects the messages that a copying stream wants next.</summary>
@@ -113,4 +135,7 @@ public sealed record StreamExcerpt([property: Id(0)] StoredMessage[] Messages, [
 
     /// <summary>Whether the messages are jobs, which go once they are reported as stored.</summary>
     [Id(5)] public bool IsOfWorkQueue { get; init; }
+
+    /// <summary>From an external origin: it has new messages under sequences that were copied. They follow <see cref="Last"/>.</summary>
+    [Id(6)] public bool IsReplaced { get; init; }
 }

@@ -162,5 +162,5 @@ internal sealed record BackedUpChannel(string Name, ChannelPlacement Placement)
 
     /// <summary>The streams whose messages this one copies.</summary>
     public IEnumerable<string> Origins => Placement.Stream is not { } stream ? []
-        : (stream.Mirror is { } mirror ? [mirror] : stream.Sources).Select(origin => origin.KeyBeside(stream.Name));
+        : (stream.Mirror is { } mirror ? [mirror] : stream.Sources).Where(static origin => origin.IsLocal).Select(origin => origin.KeyBeside(stream.Name));
 }

@@ -15,7 +15,10 @@ internal sealed class CopyStep(ulong last)
     public ulong After { get; private set; } = last;
 
     /// <summary>Whether the stream has refused a message that it may take later, as for lack of room.</summary>
-    public bool IsHeldUp { get; private set; }
+    public bool IsHeldUp => Obstacle is not null;
+
+    /// <summary>The reason why the copy is held up; null if it is not.</summary>
+    public string? Obstacle { get; private set; }
 
     /// <summary>The messages that cannot be stored, each with the reason.</summary>
     public IReadOnlyList<(ulong Sequence, string Reason)> Aside => _aside;
@@ -30,6 +33,9 @@ internal sealed class CopyStep(ulong last)
     public void Take(StoredMessage message) => _taken.Add(message);
 
     public void SetAside(ulong sequence, string reason) => _aside.Add((sequence, reason));
+
+    /// <summary>Ends the step before a message that must not be passed over.</summary>
+    public void HoldAt(ulong sequence, string reason) => (After, Obstacle) = (sequence - 1, $"message {sequence} of the origin cannot be stored: {reason}");
 
     /// <summary>Notes the stream's verdicts on the offered messages that it has not stored.</summary>
     public void Settle(PublishVerdict[] verdicts)
@@ -71,10 +77,14 @@ internal sealed class CopyStep(ulong last)
             After = refused;
             SetAside(refused, "the counter of its subject is broken");
         }
-        else
+        else if (reason == PublishRefusal.SourceRemoved)
         {
             // A source that was removed ends, and need not wait for anything.
-            (After, IsHeldUp) = (refused - 1, reason != PublishRefusal.SourceRemoved);
+            After = refused - 1;
+        }
+        else
+        {
+            HoldAt(refused, reason == PublishRefusal.Sealed ? "the stream is sealed" : "the stream is full");
         }
     }
 }

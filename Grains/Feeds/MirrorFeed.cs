@@ -12,6 +12,12 @@ namespace Bayou.Grains.Feeds;
 internal sealed class MirrorFeed(ChannelReplica channel, StreamSettings stream, UpstreamReader reader, TimeProvider time)
     : UpstreamFeed(channel, stream, reader, time)
 {
+    /// <summary>The longest gap that an external origin may leave, as with a purge. Gaps are written too, and no limit of bytes counts them.</summary>
+    private const ulong MaxSkipped = 1UL << 36;
+
+    /// <summary>As for the first sequence of a new stream.</summary>
+    private const ulong MaxSequence = 1UL << 62;
+
     private readonly StreamCopy _copy = new(channel);
 
     /// <summary>The distance from the origin's sequences to the mirror's.</summary>
@@ -33,6 +39,14 @@ internal sealed class MirrorFeed(ChannelReplica channel, StreamSettings stream, 
 
     protected override async Task<PublishVerdict[]> AppendAsync(StoredMessage[] messages)
     {
+        var first = Channel.MessageCount == 0 ? messages[0].Sequence : _copy.Last;
+        if (Reader.External is not null && (messages[^1].Sequence > MaxSequence || messages[^1].Sequence - first > MaxSkipped))
+        {
+            const string Obstacle = "the origin skips more sequences than a mirror can";
+            Reader.ShowObstacle(Obstacle);
+            throw new InvalidDataException(Obstacle);
+        }
+
         await _copy.AppendAsync(messages);
         return [];
     }

@@ -11,8 +11,8 @@ internal sealed class StreamCopy(ChannelReplica channel)
 {
     private const int TargetBytes = 64 * 1024;
 
-    /// <summary>So many batches are under way at most.</summary>
-    private const int MaxUnderWay = 64;
+    /// <summary>So many batches are under way at most. Messages of nats-server each have a time, and so a batch, of their own.</summary>
+    private const int MaxUnderWay = 1024;
 
     private bool _isEmpty;
 

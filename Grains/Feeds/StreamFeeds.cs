@@ -18,9 +18,12 @@ namespace Bayou.Grains.Feeds;
 /// </summary>
 public sealed partial class StreamFeeds(
     ReplicaHost host, IGrainFactory grains, IEnumerable<IReceiverProtocol> protocols, IHostApplicationLifetime application, TimeProvider time,
-    ILogger<StreamFeeds> logger) : BackgroundService
+    IRemoteStreams remote, ILogger<StreamFeeds> logger) : BackgroundService
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    /// <summary>The pause after a failure with an external origin, of whose return nothing tells this server.</summary>
+    private static readonly TimeSpan ExternalPause = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Shortest pause between two checks, since many channels may be created at once.</summary>
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(20);
@@ -90,7 +93,7 @@ public sealed partial class StreamFeeds(
             }
         }
 
-        foreach (var newest in host.Registry.Streams.WithFeeds)
+        foreach (var newest in host.Registry.Streams.WithFeeds.Where(static stream => !stream.IsMovingIn))
         {
             if (host.FindChannel(new ChannelName(StreamChannels.ChannelOf(newest))) is not { IsLeading: true, IsEnded: false } channel)
             {
@@ -121,11 +124,16 @@ public sealed partial class StreamFeeds(
         var feeds = new List<Task>();
         foreach (var (place, origin) in origins.Index())
         {
-            var reader = new UpstreamReader(stream.Name, origin, grains, time, SuitsCopies, news => stats[place] = news);
+            var reader = new UpstreamReader(stream.Name, origin, grains, time, SuitsCopies, news => stats[place] = news)
+            {
+                External = origin.External is null ? null : remote.OpenExternal(stream, origin),
+            };
             UpstreamFeed feed = stream.Mirror is null
                 ? new SourceFeed(channel, stream, reader, time, deduplicates)
                 : new MirrorFeed(channel, stream, reader, time);
-            feeds.Add(RunAsync(stream.Name, origin.KeyBeside(stream.Name), feed, end.Token));
+            feeds.Add(reader.External is null
+                ? RunAsync(stream.Name, origin.KeyBeside(stream.Name), feed, reader, end.Token)
+                : RunExternalAsync(channel, stream, feed, reader, end.Token));
         }
 
         return new Running(channel, stream.Version, end, listening, Task.WhenAll(feeds));
@@ -153,13 +161,29 @@ public sealed partial class StreamFeeds(
         }
     }
 
+    /// <summary>Runs the feed of an external origin. If the stream has ceased to copy that origin, the origin is told so.</summary>
+    private async Task RunExternalAsync(ChannelReplica channel, StreamSettings stream, UpstreamFeed feed, UpstreamReader reader, CancellationToken end)
+    {
+        await using var external = reader.External!;
+        await RunAsync(stream.Name, origin: null, feed, reader, end);
+        var (now, name) = (channel.Stream ?? stream, reader.Origin.FullName);
+        try
+        {
+            await (channel.IsEnded || !now.Sources.Append(now.Mirror).Any(origin => origin?.FullName == name) ? external.LeaveAsync() : Task.CompletedTask);
+        }
+        catch (IOException exception)
+        {
+            LogTrouble(stream.Name, exception.Message);
+        }
+    }
+
     /// <summary>Runs a feed until it is cancelled or outdated, and retries after every failure. A repeated failure is logged once.</summary>
-    private async Task RunAsync(string stream, string origin, UpstreamFeed feed, CancellationToken end)
+    private async Task RunAsync(string stream, string? origin, UpstreamFeed feed, UpstreamReader reader, CancellationToken end)
     {
         var trouble = "";
         while (!end.IsCancellationRequested && !feed.IsOutdated)
         {
-            var known = host.Registry.Streams.Find(origin);
+            var known = origin is null ? null : host.Registry.Streams.Find(origin);
             try
             {
                 await feed.RunAsync(end);
@@ -173,10 +197,15 @@ public sealed partial class StreamFeeds(
                 if (exception is not (ReplicaUnavailableException or LeaderMovedException) && exception.Message != trouble)
                 {
                     trouble = exception.Message;
-                    LogTrouble(stream, trouble);
+                    LogTrouble(stream, origin is null ? $"origin {reader.Origin.Name}: {trouble}" : trouble);
                 }
 
-                await PauseAsync(origin, known, end);
+                if (exception is ReplicaUnavailableException { Reason: ReplicaUnavailability.DiskNearlyFull or ReplicaUnavailability.AccountFull })
+                {
+                    reader.ShowObstacle(exception.Message);
+                }
+
+                await (origin is null ? Task.WhenAny(Task.Delay(ExternalPause, time, end)) : PauseAsync(origin, known, end));
             }
         }
     }

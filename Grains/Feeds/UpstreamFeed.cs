@@ -50,11 +50,17 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         while (!end.IsCancellationRequested)
         {
             // A new copy names no incarnation, so that the origin first tells where the start lies.
-            var report = new CopyReport(isNew ? default : _marks.Origin, _lastTimestamp, _marks.PassedTo, stored ?? []);
+            var report = new CopyReport(isNew ? default : _marks.Origin, origin.IsLocal ? _lastTimestamp : _marks.Newest, _marks.PassedTo, stored ?? []);
             var excerpt = await reader.ReadAsync(after, since, report, isResumed: stored is null, end);
             if (IsOutdated)
             {
                 // A change holds from its answer on, and the messages may be newer than that.
+                return;
+            }
+
+            if (excerpt.IsReplaced)
+            {
+                await BeginAgainAsync(_marks.Origin, excerpt.Last);
                 return;
             }
 
@@ -71,8 +77,9 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
             else
             {
                 // The consumer's filter may be changed, so a later run must not report again what the origin has been told by now.
-                await PassAsync(origin.Consumer.Length > 0 ? after : 0);
+                await PassAsync(origin is { Consumer.Length: > 0, IsLocal: true } ? after : 0);
                 var step = await CopyAsync(excerpt);
+                reader.ShowObstacle(step.Obstacle);
                 (after, stored) = (step.After, step.StoredUpTo(origin.Consumer.Length > 0 ? ulong.MaxValue : _marks.PassedTo));
                 await Task.Delay(step.IsHeldUp ? FullPause : TimeSpan.Zero, time, end);
             }
@@ -125,11 +132,16 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         }
 
         // Where neither side knows where the earlier state ends and new messages begin, copies that come twice are better than none.
-        var resume = isAnother || (_lastTimestamp == 0 && !answer.IsRestored) ? 0 : common;
-        await MarkAsync(tail => new CopyMarks(found, resume, From: tail.Messages.NextSequence), resume);
+        await BeginAgainAsync(found, isAnother || (_lastTimestamp == 0 && !answer.IsRestored) ? 0 : common);
+        return false;
+    }
+
+    /// <summary>Goes on behind a sequence of an origin that was replaced, and says so.</summary>
+    private async Task BeginAgainAsync(StreamIncarnation found, ulong resume)
+    {
+        await MarkAsync(tail => _marks with { Origin = found, PassedTo = resume, From = tail.Messages.NextSequence }, resume);
         _lastTimestamp = 0;
         channel.Report(new StreamEvent(stream.Name, StreamEventKind.OriginReplaced, reader.Origin.Name, resume + 1));
-        return false;
     }
 
     /// <summary>Stores an excerpt, and has the log note what it passes over.</summary>
@@ -138,6 +150,12 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         var step = new CopyStep(excerpt.Last);
         var offered = await SortAsync(excerpt, step);
         await PassAsync(step.PassedTo);
+        if (reader.External is not null && excerpt.Messages.Length > 0)
+        {
+            // Before the messages: a time that is too late only costs a second request, while one too early would show a replaced origin.
+            await MarkAsync(_marks with { Newest = Math.Max(_marks.Newest, excerpt.Messages.Max(static message => message.Timestamp)) });
+        }
+
         step.Settle(offered.Length == 0 ? [] : await AppendAsync(offered));
         _lastTimestamp = step.LastStored?.Timestamp ?? _lastTimestamp;
 
@@ -165,6 +183,13 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
         {
             if ((areWanted?[place] == false ? "no consumer wants it" : FindObstacle(message, converted[place])) is { } reason)
             {
+                if (excerpt.IsOfWorkQueue && reader.External is not null)
+                {
+                    // The ack of a later message would remove this one from the origin.
+                    step.HoldAt(message.Sequence, reason);
+                    break;
+                }
+
                 step.SetAside(message.Sequence, reason);
             }
             else

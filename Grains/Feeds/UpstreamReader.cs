@@ -14,10 +14,22 @@ internal sealed class UpstreamReader(
     private readonly SubjectTransform[] _transforms =
         [.. origin.Mappings.Where(static mapping => mapping.Destination.Length > 0).Select(static mapping => SubjectTransform.Of(mapping))];
 
+    private SourceStats _stats = new();
+    private string? _obstacle;
     private string? _channel;
     private bool _hasWrongConsumer;
 
     public StreamSource Origin => origin;
+
+    /// <summary>Reads the origin if it is in another account or domain.</summary>
+    public IExternalReader? External { get; init; }
+
+    /// <summary>Shows why the copying stream does not take the next message, or with null that it does.</summary>
+    public void ShowObstacle(string? obstacle)
+    {
+        _obstacle = obstacle;
+        Show(_stats);
+    }
 
     /// <summary>Reads the next messages; empty after some seconds without a message.</summary>
     /// <param name="after">The position in the origin.</param>
@@ -28,9 +40,22 @@ internal sealed class UpstreamReader(
     /// <exception cref="InvalidOperationException">There is no such stream, or no consumer that suits.</exception>
     public async Task<StreamExcerpt> ReadAsync(ulong after, long since, CopyReport report, bool isResumed, CancellationToken end)
     {
+        if (External is { } external)
+        {
+            try
+            {
+                await (isResumed ? external.RewindAsync() : Task.CompletedTask);
+                return await external.ReadAsync(after, since, report.LastTimestamp, end);
+            }
+            finally
+            {
+                Show(external.Stats);
+            }
+        }
+
         // A new origin has no leader for a moment, and an old one gets another now and then.
         var excerpt = await LeaderCalls.RetryAsync(time, TryReadAsync, end) ?? throw Fail(new(IsMissing: true), $"There is no stream {origin.Name}.");
-        show(new SourceStats(excerpt.PendingCount, UnixTime.ToNanoseconds(time.GetUtcNow())) { HasWrongConsumer = _hasWrongConsumer });
+        Show(new SourceStats(excerpt.PendingCount, UnixTime.ToNanoseconds(time.GetUtcNow())) { HasWrongConsumer = _hasWrongConsumer });
         return excerpt;
 
         async Task<StreamExcerpt?> TryReadAsync()
@@ -92,7 +117,9 @@ internal sealed class UpstreamReader(
     private InvalidOperationException Fail(SourceStats stats, string reason)
     {
         _channel = null;
-        show(stats);
+        Show(stats);
         return new InvalidOperationException(reason);
     }
+
+    private void Show(SourceStats stats) => show((_stats = stats) with { Trouble = stats.Trouble ?? _obstacle });
 }

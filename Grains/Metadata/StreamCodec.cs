@@ -20,6 +20,7 @@ internal static partial class StreamCodec
     [MapperIgnoreSource(nameof(StreamSettings.Replicas))]
     [MapperIgnoreSource(nameof(StreamSettings.IsCapturing))]
     [MapperIgnoreSource(nameof(StreamSettings.IsBeingRestored))]
+    [MapperIgnoreSource(nameof(StreamSettings.IsMovingIn))]
     public static partial StreamRecord ToRecord(StreamSettings stream);
 
     [MapPropertyFromSource(nameof(StreamSettings.Republish), Use = nameof(RepublishOf))]
@@ -29,6 +30,8 @@ internal static partial class StreamCodec
 
     [MapperIgnoreSource(nameof(StreamSource.Key))]
     [MapperIgnoreSource(nameof(StreamSource.Filters))]
+    [MapperIgnoreSource(nameof(StreamSource.IsLocal))]
+    [MapperIgnoreSource(nameof(StreamSource.FullName))]
     private static partial OriginRecord ToRecord(StreamSource source);
 
     private static partial StreamSource ToSource(OriginRecord record);

@@ -44,6 +44,7 @@ internal static class FinishCheck
         ? null
         : $"Clients are connected to the other server, and what they publish there from now on is lost: {Name(source.Clients)}.";
 
-    private static string Name(IReadOnlyList<string> all) =>
+    /// <summary>Names some of a list, and counts the rest.</summary>
+    public static string Name(IReadOnlyList<string> all) =>
         string.Join(", ", all.Take(MaxNamed)) + (all.Count > MaxNamed ? $" and {all.Count - MaxNamed} more" : "");
 }

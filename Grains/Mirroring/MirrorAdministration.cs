@@ -8,9 +8,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Mirroring;
 
-/// <summary>Compares the mirrors with the other server, and finishes them one channel at a time, each on its leader.</summary>
+/// <summary>Compares the mirrors with the other server, and finishes them: channels one at a time, each on its leader, and streams.</summary>
 public sealed partial class MirrorAdministration(
-    ReplicaHost host, IGrainFactory grains, StreamingOptions streaming, TimeProvider time, ILogger<MirrorAdministration> logger) : IMirrorAdministration
+    ReplicaHost host, IGrainFactory grains, StreamingOptions streaming, StreamTakeover streams, TimeProvider time, ILogger<MirrorAdministration> logger)
+    : IMirrorAdministration
 {
     private readonly DurableHandover _durables = new(streaming, time);
 
@@ -28,11 +29,50 @@ public sealed partial class MirrorAdministration(
                     .Select(
                         static channel => new MirroredChannel { Name = channel.Name, Stage = MirrorStage.None, LastSeq = 0, SourceLastSeq = channel.LastSeq }),
             ],
+            Streams = await streams.DescribeAsync(),
             Problem = source.Problem,
         };
     }
 
     public async Task<AdminResult> FinishAsync(string? channel, bool force, bool dryRun)
+    {
+        if (channel is not null)
+        {
+            return await FinishChannelsAsync(channel, force, dryRun);
+        }
+
+        // No stream is opened while something stands against the channels.
+        var checkedChannels = await FinishChannelsAsync(channel: null, force, dryRun: true);
+        var ofStreams = checkedChannels.Outcome is AdminOutcome.Done or AdminOutcome.Unchanged ? await TryFinishStreamsAsync(null, force, dryRun) : null;
+        if (checkedChannels.Outcome != AdminOutcome.Done || ofStreams is { Outcome: not AdminOutcome.Done })
+        {
+            return ofStreams ?? (checkedChannels.Outcome == AdminOutcome.Unchanged && streaming.Mirror is { CopiesStreams: true }
+                ? checkedChannels with { Message = "No stream or channel is a copy." }
+                : checkedChannels);
+        }
+
+        var ofChannels = dryRun ? checkedChannels : await FinishChannelsAsync(channel: null, force, dryRun: false);
+        return ofStreams is null
+            ? ofChannels
+            : ofChannels with { Message = $"{ofStreams.Message} {ofChannels.Message}", Warnings = [.. ofStreams.Warnings, .. ofChannels.Warnings] };
+    }
+
+    public async Task<AdminResult> FinishStreamAsync(string stream, bool force, bool dryRun) =>
+        await TryFinishStreamsAsync(stream, force, dryRun) ?? new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Stream {stream} is no copy." };
+
+    private async Task<AdminResult?> TryFinishStreamsAsync(string? stream, bool force, bool dryRun)
+    {
+        try
+        {
+            return await streams.FinishAsync(stream, force, dryRun);
+        }
+        catch (Exception exception) when (exception is OrleansException or TimeoutException)
+        {
+            return new AdminResult { Outcome = AdminOutcome.Unavailable, Message = $"{exception.Message} Ask again; streams that are finished stay so." };
+        }
+    }
+
+    private async Task<AdminResult> FinishChannelsAsync(string? channel, bool force, bool dryRun)
     {
         try
         {
@@ -86,8 +126,12 @@ public sealed partial class MirrorAdministration(
     private static AdminResult Unavailable(string reason) =>
         new() { Outcome = AdminOutcome.Unavailable, Message = $"{reason} Ask again; channels that are finished stay so." };
 
+    /// <summary>The channels without the streams: a mirror of JetStream is a copy too, and must stay one.</summary>
     private async Task<IReadOnlyList<ChannelStats>> ListAsync() =>
-        (await grains.GetGrain<IMonitoringGrain>(0).FindChannelsAsync(ChannelPattern.All, offset: 0, limit: int.MaxValue)).Items;
+    [
+        .. (await grains.GetGrain<IMonitoringGrain>(0).FindChannelsAsync(ChannelPattern.All, offset: 0, limit: int.MaxValue)).Items
+            .Where(channel => host.Registry.PlacementOf(new ChannelName(channel.Name))?.Stream is not ({ Mirror: not null } or { IsPromoted: true })),
+    ];
 
     private async Task<AdminResult> FinishAsync(List<ChannelStats> copies, SourceState source, List<string> warnings, bool force, bool dryRun)
     {

@@ -17,6 +17,11 @@ internal sealed record SourceState
 
     public static async Task<SourceState> ReadAsync(Interfaces.MirrorOptions? options)
     {
+        if (options is { CopiesChannels: false })
+        {
+            return new SourceState();
+        }
+
         if (options?.Monitoring is not { } address)
         {
             return new SourceState

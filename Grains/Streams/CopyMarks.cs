@@ -12,12 +12,18 @@ namespace Bayou.Grains.Streams;
 /// <param name="From">The first sequence of the copy since the origin was replaced; 0 if it never was.</param>
 internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong PassedTo, ulong From)
 {
+    /// <summary>For an external origin: no message that was copied is newer than this, by the origin's clock; 0 before the first.</summary>
+    public long Newest { get; init; }
+
     public static bool IsMark(string key) => key.Contains('\n', StringComparison.Ordinal);
 
     public static CopyMarks Read(IReadOnlyDictionary<string, ulong> logged, string key) => new(
         new StreamIncarnation(logged.GetValueOrDefault($"{key}\ngroup"), (long)logged.GetValueOrDefault($"{key}\ncreated")),
         logged.GetValueOrDefault($"{key}\npassed"),
-        logged.GetValueOrDefault($"{key}\nfrom"));
+        logged.GetValueOrDefault($"{key}\nfrom"))
+    {
+        Newest = (long)logged.GetValueOrDefault($"{key}\nnewest"),
+    };
 
     public SourcePosition[] ToRecords(string key) =>
     [
@@ -25,6 +31,7 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
         new() { Source = $"{key}\ncreated", Sequence = (ulong)Origin.Created },
         new() { Source = $"{key}\npassed", Sequence = PassedTo },
         new() { Source = $"{key}\nfrom", Sequence = From },
+        .. Newest == 0 ? [] : (SourcePosition[])[new() { Source = $"{key}\nnewest", Sequence = (ulong)Newest }],
     ];
 }
 

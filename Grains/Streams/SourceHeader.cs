@@ -37,9 +37,10 @@ internal static class SourceHeader
     /// </summary>
     public static byte[] Write(ReadOnlySpan<byte> headers, StreamSource origin, ulong sequence, string subject)
     {
+        var name = origin.FullName;
         var line = string.Create(
             CultureInfo.InvariantCulture,
-            $"Nats-Stream-Source: {origin.Name} {sequence}{origin.Key.AsSpan(origin.Name.Length)} {subject}\r\n");
+            $"Nats-Stream-Source: {name} {sequence}{origin.Key.AsSpan(name.Length)} {subject}\r\n");
         return HeaderBlock.Rewrite(headers, line, "Nats-Stream-Source:", "Nats-Expected-", "Nats-Batch-");
     }
 }

@@ -22,7 +22,7 @@ internal sealed class SourcePositions
 
     /// <summary>The position in a source. Streams that nats-server 2.9 wrote know a source by its name alone.</summary>
     public (ulong Origin, ulong Own) Find(StreamSource origin) =>
-        _newest.TryGetValue(origin.Key, out var position) ? position : _newest.GetValueOrDefault(origin.Name);
+        _newest.TryGetValue(origin.Key, out var position) ? position : _newest.GetValueOrDefault(origin.FullName);
 
     /// <summary>Notes the position that a stored message shows.</summary>
     public void Note(string key, ulong origin, ulong own) => _newest[key] = (origin, own);

@@ -28,7 +28,7 @@ internal sealed class StreamCopiers
     [
         .. from stream in _copying
            from origin in stream.Mirror is { } mirror ? [mirror] : stream.Sources
-           where origin.KeyBeside(stream.Name) == name && origin.Consumer.Length == 0
+           where origin.IsLocal && origin.KeyBeside(stream.Name) == name && origin.Consumer.Length == 0
            select new StreamCopier(origin.CopierOf(stream.Name), origin.Filters),
     ];
 }

@@ -106,9 +106,14 @@ internal static class ServerHost
             services.AddHostedService<StreamFeeds>();
         }
 
-        if (options.Streaming.Mirror is not null)
+        if (options.Streaming.Mirror is { CopiesChannels: true })
         {
             services.AddHostedService<Mirror>();
+        }
+
+        if (options.Streaming.Mirror is { CopiesStreams: true })
+        {
+            services.AddHostedService<StreamMirror>();
         }
 
         if (options.Streaming.IsPartitioned)

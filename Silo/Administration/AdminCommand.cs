@@ -13,7 +13,8 @@ internal static class AdminCommand
     public static bool Handles(IReadOnlyList<string> args) => args is
     [
         ClusterCommand.Name or ChannelCommand.Name or MirrorCommand.Name or BackupCommand.Name or PubCommand.Name or SubCommand.Name or ReqCommand.Name
-            or KeyValueCommand.Name or ObjectCommand.Name or StreamCommand.Name or ConsumerCommand.Name or ClientCommand.Name or CompletionCommand.Name, ..
+            or KeyValueCommand.Name or ObjectCommand.Name or StreamCommand.Name or ConsumerCommand.Name or ClientCommand.Name or CompletionCommand.Name
+            or CopyCommand.Name, ..
     ];
 
     /// <summary>Runs a command line that it handles; returns an <see cref="AdminExitCode"/>.</summary>
@@ -44,6 +45,7 @@ internal static class AdminCommand
             new ReqCommand(messaging).Create(),
             new KeyValueCommand(messaging).Create(),
             new ObjectCommand(messaging).Create(),
+            new CopyCommand(messaging).Create(),
             new CompletionCommand(output).Create(),
         };
     }

@@ -4,27 +4,30 @@ using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 
-/// <summary><c>bayou mirror</c>: shows the channels that are copied from another server, and takes them over for clients.</summary>
+/// <summary><c>bayou mirror</c>: shows the channels and streams that are copied from another server, and takes them over for clients.</summary>
 internal sealed class MirrorCommand(AdminConsole console)
 {
     public const string Name = "mirror";
 
     public Command Create() =>
-        console.Extend(new Command(Name, "Show channels that are copied from another server, and take them over") { Status(), Finish() });
+        console.Extend(new Command(Name, "Show channels and streams that are copied from another server, and take them over") { Status(), Finish() });
 
     private Command Status()
     {
-        var command = new Command("status", "Show the progress of each channel");
+        var command = new Command("status", "Show the progress of each channel and stream");
         command.SetAction((parse, cancellation) => console.ExecuteAsync(parse, client => client.GetAsync("mirror", cancellation), Channels));
         return command;
     }
 
     private Command Finish()
     {
-        var channel = new Option<string?>("--channel") { Description = "Only this channel (default: all copied channels)" };
+        var channel = new Option<string?>("--channel") { Description = "Only this channel (default: all copied channels and streams)" };
+        var stream = new Option<string?>("--stream") { Description = "Only this stream; ACCOUNT/NAME in an account" };
         var force = new Option<bool>("--force") { Description = "Take over although messages may be missing, or clients are connected to the other server" };
-        var command =
-            new Command("finish", "Accept publishes here from now on, and take over the durables of the other server") { channel, force, console.DryRun };
+        var command = new Command("finish", "Accept publishes here from now on, and take over the durables and consumers of the other server")
+        {
+            channel, stream, force, console.DryRun,
+        };
         command.SetAction((parse, cancellation) => console.ExecuteAsync(
             parse,
             client => client.ActAsync(
@@ -32,6 +35,7 @@ internal sealed class MirrorCommand(AdminConsole console)
                 new Dictionary<string, object?>
                 {
                     ["channel"] = parse.GetValue(channel),
+                    ["stream"] = parse.GetValue(stream),
                     ["force"] = parse.GetValue(force),
                     ["dry_run"] = parse.GetValue(console.DryRun),
                 },
@@ -50,6 +54,21 @@ internal sealed class MirrorCommand(AdminConsole console)
                 AdminTables.Text(channel, "source_last_seq"), AdminTables.Text(channel, "lag"));
         }
 
-        return page.TryGetProperty("problem", out var problem) ? $"{table}\n{problem}\n" : table.ToString();
+        var text = !page.TryGetProperty("streams", out var streams) || streams.GetArrayLength() == 0 ? table.ToString()
+            : page.GetProperty("channels").GetArrayLength() == 0 ? Streams(streams)
+            : $"{table}\n{Streams(streams)}";
+        return page.TryGetProperty("problem", out var problem) ? $"{text}\n{problem}\n" : text;
+    }
+
+    private static string Streams(JsonElement streams)
+    {
+        string[] fields = ["name", "stage", "last_seq", "source_last_seq", "lag", "messages", "source_messages", "problem"];
+        var table = new TextTable("STREAM", "STAGE", "LAST HERE", "LAST THERE", "LAG", "MESSAGES HERE", "MESSAGES THERE", "PROBLEM");
+        foreach (var stream in streams.EnumerateArray())
+        {
+            table.Add([.. fields.Select(field => AdminTables.Text(stream, field))]);
+        }
+
+        return table.ToString();
     }
 }

@@ -53,6 +53,15 @@ internal static class StreamTables
             table.Add("Replica", $"{Text(replica, "name")}, {(replica.GetProperty("current").GetBoolean() ? "current" : "not current")}");
         }
 
+        List<JsonElement> origins = info.TryGetProperty("mirror", out var mirror) ? [mirror]
+            : info.TryGetProperty("sources", out var sources) ? [.. sources.EnumerateArray()]
+            : [];
+        foreach (var origin in origins)
+        {
+            var trouble = origin.TryGetProperty("error", out var error) ? $", stands: {Text(error, "description")}" : "";
+            table.Add("Copies from", $"{Text(origin, "name")}, {Text(origin, "lag")} behind{trouble}");
+        }
+
         return $"{table}\n{Settings(info)}";
     }
 

@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using System.Text;
 using System.Threading.Channels;
 using NATS.Client.Core;
 
@@ -9,25 +11,36 @@ namespace Bayou.Import.Live;
 /// A connection to a NATS server whose failures are <see cref="SourceException"/>s. It is not reused after an interruption, since the other server may have
 /// forgotten the session: once the link has <see cref="Ended"/>, its owner opens a new one.
 /// </summary>
-internal sealed class NatsLink : IAsyncDisposable
+public sealed class NatsLink : IAsyncDisposable
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private readonly NatsConnection _connection;
     private readonly CancellationTokenSource _ended = new();
+    private string? _refusal;
 
-    private NatsLink(Uri server, TlsMode tls)
+    private NatsLink(Uri server, TlsMode tls, LinkSecurity security)
     {
         _connection = new NatsConnection(new NatsOpts
         {
             Url = $"nats://{server.Host}:{server.Port}",
             AuthOpts = server.UserInfo.Split(':', 2).Select(Uri.UnescapeDataString).ToArray() switch
             {
+                _ when security.User is not null || security.Token is not null || security.CredentialsFile is not null || security.KeySeedFile is not null =>
+                    new NatsAuthOpts
+                    {
+                        Username = security.User,
+                        Password = security.Password,
+                        Token = security.Token,
+                        CredsFile = security.CredentialsFile,
+                        NKeyFile = security.KeySeedFile,
+                    },
                 [var user, var password] => new NatsAuthOpts { Username = user, Password = password },
                 [{ Length: > 0 } token] => new NatsAuthOpts { Token = token },
                 _ => NatsAuthOpts.Default,
             },
-            TlsOpts = new NatsTlsOpts { Mode = tls },
+            TlsOpts = new NatsTlsOpts { Mode = tls, CaFile = security.CaFile, CertFile = security.CertificateFile, KeyFile = security.KeyFile },
+            SubjectEncoding = Encoding.UTF8,
             ConnectTimeout = Timeout,
             RequestTimeout = Timeout,
             CommandTimeout = Timeout,
@@ -36,7 +49,11 @@ internal sealed class NatsLink : IAsyncDisposable
         _connection.ConnectionDisconnected += async (_, _) => await _ended.CancelAsync();
 
         // After a refused publish the connection would stay, and acks would vanish unnoticed.
-        _connection.ServerError += async (_, _) => await _ended.CancelAsync();
+        _connection.ServerError += async (_, error) =>
+        {
+            _refusal = error.Message;
+            await _ended.CancelAsync();
+        };
     }
 
     /// <summary>Cancelled when the connection ends, whichever side ended it.</summary>
@@ -50,12 +67,15 @@ internal sealed class NatsLink : IAsyncDisposable
     /// <c>user:password@</c> or <c>token@</c>.
     /// </summary>
     /// <exception cref="SourceException">The server cannot be reached, or refuses the connection.</exception>
-    public static async Task<NatsLink> ConnectAsync(Uri server, CancellationToken cancellation)
+    public static async Task<NatsLink> ConnectAsync(Uri server, CancellationToken cancellation, LinkSecurity? security = null)
     {
+        security ??= new LinkSecurity();
+
         // By itself the library would also encrypt where a server only offers it, and fail there on a certificate that this machine does not trust.
-        for (var tls = server.Scheme == "tls" ? TlsMode.Require : TlsMode.Disable; ; tls = TlsMode.Require)
+        for (var tls = server.Scheme == "tls" || (security.CaFile ?? security.CertificateFile) is not null ? TlsMode.Require : TlsMode.Disable; ;
+            tls = TlsMode.Require)
         {
-            var link = new NatsLink(server, tls);
+            var link = new NatsLink(server, tls, security);
             var connecting = link._connection.ConnectAsync().AsTask();
             try
             {
@@ -79,11 +99,33 @@ internal sealed class NatsLink : IAsyncDisposable
     }
 
     /// <summary>Subscribes to a subject until the result is disposed. The handler gets one message at a time.</summary>
-    public Task<IAsyncDisposable> SubscribeAsync(string subject, Func<NatsMsg<byte[]>, Task> handler) => UseAsync<IAsyncDisposable>(async () =>
+    internal Task<IAsyncDisposable> SubscribeAsync(string subject, Func<NatsMsg<byte[]>, Task> handler) => UseAsync<IAsyncDisposable>(async () =>
     {
         var subscription = await _connection.SubscribeCoreAsync<byte[]>(subject, cancellationToken: Ended);
         _ = ReceiveAsync(subscription, handler);
         return subscription;
+    });
+
+    /// <summary>Subscribes with a handler that gets header blocks as they were sent. It runs on the reading thread.</summary>
+    public Task<IAsyncDisposable> ListenAsync(string subject, RawHandler handler) => UseAsync<IAsyncDisposable>(async () =>
+    {
+        var listener = new Listener(_connection, subject, handler);
+        await _connection.AddSubAsync(listener, Ended);
+        return listener;
+    });
+
+    /// <summary>Publishes one message.</summary>
+    /// <exception cref="SourceException">The connection is over.</exception>
+    public Task PublishAsync(string subject, string? replyTo, byte[] payload, IReadOnlyList<(string Name, string Value)> headers) => UseAsync(async () =>
+    {
+        var block = headers.Count == 0 ? null : new NatsHeaders();
+        foreach (var (name, value) in headers)
+        {
+            block![name] = value;
+        }
+
+        await _connection.PublishAsync(subject, payload, block, replyTo, cancellationToken: Ended);
+        return true;
     });
 
     /// <exception cref="SourceException">The connection is over.</exception>
@@ -147,7 +189,7 @@ internal sealed class NatsLink : IAsyncDisposable
         }
         catch (Exception exception) when (exception is NatsException or OperationCanceledException or ObjectDisposedException)
         {
-            throw new SourceException("The connection to the other server is over.", exception);
+            throw new SourceException($"The connection to the other server is over{(_refusal is null ? "" : $": {_refusal}")}.", exception);
         }
     }
 
@@ -166,4 +208,43 @@ internal sealed class NatsLink : IAsyncDisposable
             await _ended.CancelAsync();
         }
     }
+
+    private sealed class Listener(INatsConnection connection, string subject, RawHandler handler)
+        : NatsSubBase(connection, connection.SubscriptionManager, subject, queueGroup: null, opts: null), IAsyncDisposable
+    {
+        protected override ValueTask ReceiveInternalAsync(
+            string subject, string? replyTo, ReadOnlySequence<byte>? headersBuffer, ReadOnlySequence<byte> payloadBuffer)
+        {
+            handler(subject, replyTo ?? "", headersBuffer?.ToArray() ?? [], payloadBuffer.ToArray());
+            return ValueTask.CompletedTask;
+        }
+
+        protected override void TryComplete()
+        {
+            // There is no queue to complete.
+        }
+    }
+}
+
+/// <summary>Takes a message of a <see cref="NatsLink"/>, with its header block; an empty reply subject stands for none.</summary>
+public delegate void RawHandler(string subject, string replyTo, byte[] headers, byte[] payload);
+
+/// <summary>A login that replaces the one in a server's address, and the files for TLS. Null for what is not given.</summary>
+public sealed class LinkSecurity
+{
+    public string? User { get; init; }
+
+    public string? Password { get; init; }
+
+    public string? Token { get; init; }
+
+    public string? CredentialsFile { get; init; }
+
+    public string? KeySeedFile { get; init; }
+
+    public string? CaFile { get; init; }
+
+    public string? CertificateFile { get; init; }
+
+    public string? KeyFile { get; init; }
 }

@@ -81,6 +81,8 @@ internal sealed partial class JetStreamApi
     /// <summary>Delivers the messages of consumers to the account's clients.</summary>
     public JetStreamReceivers Receivers { get; }
 
+    public SubjectRouter Router => _router;
+
     public InternalPublishers Replies { get; }
 
     public Advisories Advisories { get; }

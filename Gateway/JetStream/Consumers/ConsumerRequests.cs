@@ -143,7 +143,46 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
     private async Task<object> PutAsync(ApiSubject subject, ReadOnlyMemory<byte> body) =>
         ConsumerCreateRequest.Read(subject, body.Span, out var request)
         ?? (request.Config.Replicas > 1 && streams.Account.ServerCount == 1 ? ApiErrors.StreamReplicasNotSupported : null)
-        ?? await OnStreamAsync(subject.Stream, stream => PutAsync(request, stream));
+        ?? await OnStreamAsync(subject.Stream, stream => request.Config switch
+        {
+            // The consumers of the old server are yet to come, and nothing may be done twice meanwhile.
+            not { DurableName: null, AckPolicy: AckPolicy.None, Direct: false } when stream.IsMovingIn => Task.FromResult<object>(ApiErrors.StreamMovingIn),
+            { Direct: true, Sourcing: true, Name: { } name } => PutSourcingAsync(request, name, stream),
+            _ => PutAsync(request, stream),
+        });
+
+    /// <summary>
+    /// Serves a server that copies the stream, and that names the same consumer after each interruption. Where acks remove messages the consumer lasts, and
+    /// starts again behind what that server has stored.
+    /// </summary>
+    private async Task<object> PutSourcingAsync(ConsumerCreateRequest request, string name, StreamSettings stream)
+    {
+        if (stream.Retention == StreamRetention.Limits)
+        {
+            var unique = $"{name}-{RandomNumberGenerator.GetString(NameCharacters, NameLength)}";
+            return await PutAsync(request with { Config = request.Config with { Name = unique, MemoryStorage = true } }, stream);
+        }
+
+        var known = await streams.ReadConsumersAsync(stream, name);
+        var start = known.GetValueOrDefault(name) ?? request.Config;
+        var config = request.Config with
+        {
+            Direct = false,
+            DurableName = name,
+            AckPolicy = AckPolicy.FlowControl,
+            AckWait = default,
+            MaxDeliveries = 0,
+            InactiveThreshold = default,
+            DeliverPolicy = start.DeliverPolicy,
+            StartSequence = start.StartSequence,
+            StartTime = start.StartTime,
+        };
+        var answer = await PutAsync(request with { Config = config }, stream, known);
+        return answer is ApiError || known.Count == 0 ? answer
+            : await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).ResetConsumerAsync(name, 0)) is { Consumer: { } reset }
+                ? Describe(reset)
+            : ApiErrors.ConsumerNotFound;
+    }
 
     private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream)
     {

@@ -27,7 +27,7 @@ internal static class ApiErrors
     public static readonly ApiError MirrorWithSources = new(400, 10031, "stream mirrors can not also contain other sources");
     public static readonly ApiError MirrorWithSubjects = new(400, 10034, "stream mirrors can not contain subjects");
     public static readonly ApiError ClusterUnSupportFeature = new(503, 10036, "not currently supported in clustered mode");
-    public static readonly ApiError ExternalNotSupported = new(503, 10036, "mirrors and sources with \"external\" are not supported");
+    public static readonly ApiError StreamMovingIn = new(503, 10008, "stream is a copy of another server's until the mirror is finished");
     public static readonly ApiError StreamMirrorNotUpdatable = new(400, 10055, "stream mirror configuration can not be updated");
     public static readonly ApiError SourceDuplicateDetected = new(400, 10140, "duplicate source configuration detected");
     public static readonly ApiError MirrorMaxMessageSizeTooBig = new(400, 10030, "stream mirror must have max message size >= source");
@@ -162,6 +162,15 @@ internal static class ApiErrors
     public static readonly ApiError MessageSchedulesTimeZoneInvalid = new(400, 10223, "message schedules time zone is invalid");
 
     public static ApiError InvalidJsonBecause(string reason) => new(400, 10025, $"invalid JSON: {reason}");
+
+    public static ApiError MirrorConsumerSetupFailed(string reason) => new(500, 10029, reason);
+
+    public static ApiError SourceConsumerSetupFailed(string reason) => new(500, 10045, reason);
+
+    public static ApiError StreamExternalApiOverlap(string prefix) => new(400, 10021, $"stream external api prefix {prefix} must not overlap with $JS.API");
+
+    public static ApiError StreamInvalidExternalDeliverySubj(string prefix) =>
+        new(400, 10024, $"stream external delivery prefix {prefix} must not contain wildcards");
 
     public static ApiError SourceInvalidSubjectFilter(string reason) => new(400, 10145, $"source transform source: {reason}");
 

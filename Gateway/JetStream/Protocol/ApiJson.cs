@@ -64,6 +64,10 @@ namespace Bayou.Gateway.JetStream.Protocol;
 [JsonSerializable(typeof(MaxDeliveriesAdvisory))]
 [JsonSerializable(typeof(Advisory))]
 [JsonSerializable(typeof(JetStreamReport))]
+[JsonSerializable(typeof(RemoteStream))]
+[JsonSerializable(typeof(RemoteConsumer))]
+[JsonSerializable(typeof(RemotePage))]
+[JsonSerializable(typeof(RemoteGet))]
 internal sealed partial class ApiJson : JsonSerializerContext
 {
     private static ReadOnlySpan<byte> Blanks => " \t\r\n"u8;

@@ -19,6 +19,9 @@ internal static class ChannelMetadataKeys
     /// <summary>Set on a new consumer: it starts at the position of the named durable.</summary>
     public const string TakesOver = "bayou.takes_over";
 
+    /// <summary>Shown on a stream while it follows the server that this one is to replace.</summary>
+    public const string Copying = "bayou.copying";
+
     public static bool Captures(StreamConfig config) => IsOn(config, Capture);
 
     /// <summary>The channel's name for NATS Streaming clients; empty if the stream is not shared with them.</summary>

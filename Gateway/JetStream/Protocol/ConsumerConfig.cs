@@ -102,6 +102,10 @@ internal sealed record ConsumerConfig
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Direct { get; init; }
 
+    /// <summary>Whether that server can acknowledge by flow control, which it has to where acks remove messages.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Sourcing { get; init; }
+
     [JsonIgnore]
     public IReadOnlyDictionary<string, string>? Metadata { get; init => field = ApiLevels.Hide(value); }
 

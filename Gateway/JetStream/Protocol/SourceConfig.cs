@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
@@ -21,8 +20,8 @@ internal sealed record SourceConfig
     /// <summary>An alternative to <see cref="FilterSubject"/>: several filters, each with the subject that its messages get.</summary>
     public IReadOnlyList<TransformConfig>? SubjectTransforms { get; init => field = Optional.ObjectsOf(value); }
 
-    /// <summary>Refused: streams of other accounts and domains are out of reach.</summary>
-    public JsonElement? External { get; init; }
+    /// <summary>The way to an origin in another account or domain.</summary>
+    public ExternalConfig? External { get; init; }
 
     /// <summary>A consumer that the user has made on the origin, and that selects the messages.</summary>
     public SourceConsumer? Consumer { get; init; }
@@ -36,14 +35,25 @@ internal sealed record SourceConfig
             : [.. (SubjectTransforms ?? []).Select(static transform => new SubjectMapping(transform.Source, transform.Destination))],
         StartSequence = StartSequence,
         StartTime = StartTime is { } time ? UnixTime.ToNanoseconds(time) : 0,
+        External = External is null ? null : new(
+            External.Api, Consumer?.DeliverSubject ?? External.Deliver,
+            SubjectNames.Hash(External.Api) + (Consumer is null ? "" : $":C={SubjectNames.Hash(Consumer.Name)}")),
     };
+}
+
+/// <summary>The prefix that stands in for <c>$JS.API</c>, and that of the subjects to which messages come.</summary>
+internal sealed record ExternalConfig
+{
+    public string Api { get; init => field = value ?? ""; } = "";
+
+    public string Deliver { get; init => field = value ?? ""; } = "";
 }
 
 internal sealed record SourceConsumer
 {
     public string Name { get; init => field = value ?? ""; } = "";
 
-    /// <summary>Checked and kept, but not used: streams of one cluster read each other directly.</summary>
+    /// <summary>Used for an external origin only: streams of one account read each other directly.</summary>
     public string DeliverSubject { get; init => field = value ?? ""; } = "";
 }
 
@@ -65,6 +75,8 @@ internal sealed record SourceInfo
 {
     public required string Name { get; init; }
 
+    public ExternalConfig? External { get; init; }
+
     /// <summary>Messages that are still to be copied.</summary>
     public ulong Lag { get; init; }
 
@@ -80,6 +92,7 @@ internal sealed record SourceInfo
     public static SourceInfo Of(SourceConfig origin, SourceStats? stats, DateTimeOffset now, bool isMirror = false) => new()
     {
         Name = origin.Name,
+        External = origin.External,
         Lag = stats?.Lag ?? 0,
         Active = stats is { LastActive: > 0 and var last } ? Math.Max(0, UnixTime.ToNanoseconds(now) - last) : -1,
         Error = stats switch
@@ -87,6 +100,7 @@ internal sealed record SourceInfo
             { LacksConsumer: true } => ApiErrors.ConsumerNotFound,
             { IsMissing: true } => ApiErrors.StreamNotFound,
             { HasWrongConsumer: true } => isMirror ? ApiErrors.MirrorConsumerRequiresAckFC : ApiErrors.SourceConsumerRequiresAckFC,
+            { Trouble: { } trouble } => isMirror ? ApiErrors.MirrorConsumerSetupFailed(trouble) : ApiErrors.SourceConsumerSetupFailed(trouble),
             _ => null,
         },
         FilterSubject = origin.FilterSubject,

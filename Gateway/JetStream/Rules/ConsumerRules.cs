@@ -264,7 +264,7 @@ internal static class ConsumerRules
     /// <summary>In a work queue each message has one consumer, which acknowledges it.</summary>
     private static ApiError? CheckWorkQueue(ConsumerConfig config, StreamConfig stream, IReadOnlyDictionary<string, ConsumerConfig> consumers) => config switch
     {
-        _ when stream.Retention != RetentionPolicy.WorkQueue || config.Direct => null,
+        _ when stream.Retention != RetentionPolicy.WorkQueue || config.Direct || config is { Sourcing: true, AckPolicy: AckPolicy.FlowControl } => null,
         { AckPolicy: AckPolicy.None or AckPolicy.All } => ConsumerWQRequiresExplicitAck,
         { DeliverPolicy: not DeliverPolicy.All } => ConsumerWQConsumerNotDeliverAll,
         { Filters: [] } when consumers.Count > 0 => ConsumerWQMultipleUnfiltered,

@@ -8,14 +8,21 @@ namespace Bayou.Gateway.JetStream.Rules;
 /// <summary>Rules for mirrors and sources, in the order and the words of nats-server.</summary>
 internal static class SourceRules
 {
+    /// <summary>Longest prefix of an external origin. With names and a filter behind it, a subject must still fit into another server's control line.</summary>
+    private const int MaxPrefixLength = 1024;
+
     /// <summary>Checks the origins of a request, also against the configurations of those that exist.</summary>
     public static ApiError? Check(StreamConfig config, StreamLookup find)
     {
         var stored = find(config.Name);
         HashSet<TransformConfig> known = [.. (stored?.Origins ?? []).SelectMany(static origin => origin.SubjectTransforms ?? [])];
-        return (config.Mirror is { } mirror ? CheckMirror(config, mirror, find(mirror.Name), known) : CheckSources(config, find, known))
+        return (config.Mirror is { } mirror ? CheckMirror(config, mirror, find.Origin(mirror), known) : CheckSources(config, find, known))
+            ?? config.Origins.Select(static origin => CheckExternal(origin.External)).FirstOrDefault(static error => error is not null)
             ?? CheckCycle(config, find);
     }
+
+    /// <summary>The configuration of an origin; null if there is none, or if it is in another account or domain.</summary>
+    public static StreamConfig? Origin(this StreamLookup find, SourceConfig origin) => origin.External is null ? find(origin.Name) : null;
 
     /// <summary>The first filter that is no subject, which nats-server notices only when it sets the stream up; null for none.</summary>
     public static string? FindWrongFilter(StreamConfig config) =>
@@ -36,7 +43,6 @@ internal static class SourceRules
         { Mirror: { FilterSubject: not null, SubjectTransforms: not null } } => MirrorMultipleFiltersNotAllowed,
         { MarkerTtl.Ticks: > 0 } => StreamInvalidConfig("subject delete markers forbidden on mirrors"),
         _ when CheckMirrorTransforms(mirror.SubjectTransforms ?? [], known) is { } error => error,
-        { Mirror.External: not null } => ExternalNotSupported,
         _ when !IsStream(mirror.Name) => MirrorInvalidStreamName,
         _ when IsTooSmallFor(config, origin) => MirrorMaxMessageSizeTooBig,
         { Pedantic: true } when origin is not null && config.MirrorDirect != origin.AllowDirect =>
@@ -57,13 +63,12 @@ internal static class SourceRules
         {
             _ when config.AllowSchedules => SourceWithMsgSchedules,
             _ when !IsStream(source.Name) => SourceInvalidStreamName,
-            { External: null } when !keys.Add(source.ToSource().Key) => SourceDuplicateDetected,
+            _ when !keys.Add(source.ToSource().Key) => SourceDuplicateDetected,
             { FilterSubject: not null, SubjectTransforms: not null } => SourceMultipleFiltersNotAllowed,
             _ when CheckSourceTransforms(source.SubjectTransforms ?? [], known) is { } error => error,
             _ when HasWrongConsumer(source) => SourceDurableConsumerCfgInvalid,
-            { External: not null } => ExternalNotSupported,
-            { Consumer.Name: var consumer } when !consumers.Add((source.Name, consumer)) => SourceDurableConsumerDuplicateDetected,
-            _ => IsTooSmallFor(config, find(source.Name)) ? SourceMaxMessageSizeTooBig : null,
+            { Consumer.Name: var consumer } when !consumers.Add((source.ToSource().FullName, consumer)) => SourceDurableConsumerDuplicateDetected,
+            _ => IsTooSmallFor(config, find.Origin(source)) ? SourceMaxMessageSizeTooBig : null,
         }).FirstOrDefault(static error => error is not null);
     }
 
@@ -77,6 +82,18 @@ internal static class SourceRules
             ?? (filters.Where((_, index) => SubjectNames.IsCovered(filters, index)).Any() ? SourceOverlappingSubjectFilters : null);
     }
 
+    private static ApiError? CheckExternal(ExternalConfig? external) => external switch
+    {
+        { Deliver: not "" and var prefix } when !IsPrefix(prefix) => StreamInvalidExternalDeliverySubj(prefix),
+        { Api: not "" and var prefix } when !IsPrefix(prefix) =>
+            StreamInvalidConfig($"stream external api prefix \"{prefix}\" must be a valid subject without wildcards"),
+        { Api: "$JS.API" } => StreamExternalApiOverlap(external.Api),
+        _ => null,
+    };
+
+    private static bool IsPrefix(string prefix) =>
+        prefix.Length <= MaxPrefixLength && SubjectNames.IsSubject(prefix) && SubjectNames.IsLiteral(prefix) && !prefix.AsSpan().ContainsAny(" \t\r\n");
+
     private static bool IsTooSmallFor(StreamConfig config, StreamConfig? origin) =>
         config.MaxMessageBytes > 0 && config.MaxMessageBytes < origin?.MaxMessageBytes;
 
@@ -88,7 +105,7 @@ internal static class SourceRules
         while (due.TryDequeue(out var next))
         {
             visited.Add(next.Name);
-            foreach (var origin in next.Origins)
+            foreach (var origin in next.Origins.Where(static origin => origin.External is null))
             {
                 if (!visited.Contains(origin.Name))
                 {

@@ -109,7 +109,7 @@ internal static class StreamRules
     {
         find ??= static _ => null;
         config = WithDefaults(requested, limits);
-        config = config.Mirror is { } mirror && find(mirror.Name) is { } origin ? config with { MirrorDirect = origin.AllowDirect } : config;
+        config = config.Mirror is { } mirror && find.Origin(mirror) is { } origin ? config with { MirrorDirect = origin.AllowDirect } : config;
         return CheckTexts(config)
             ?? CheckNumbers(requested, limits)
             ?? Invalid(FindWrongWindow(config, limits) ?? FeatureRules.FindConflict(requested))

@@ -81,8 +81,11 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     public Task<StreamChange> DeleteAsync(string name) => LeaderCalls.RetryAsync(time, () => Streams.DeleteAsync(KeyOf(name)));
 
     /// <summary>Makes sure that every server knows the features of current clients; returns the error if one does not.</summary>
-    public async Task<ApiError?> RequireCurrentLevelAsync() => catalog.Level < FormatLevels.CurrentJetStream
-        && await LeaderCalls.RetryAsync(time, () => Streams.RequireLevelAsync(FormatLevels.CurrentJetStream)) is { } obstacle
+    public Task<ApiError?> RequireCurrentLevelAsync() => RequireLevelAsync(FormatLevels.CurrentJetStream);
+
+    /// <summary>Puts a format level into force; returns the error if a server does not know it.</summary>
+    public async Task<ApiError?> RequireLevelAsync(int level) => catalog.Level < level
+        && await LeaderCalls.RetryAsync(time, () => Streams.RequireLevelAsync(level)) is { } obstacle
         ? ApiErrors.ClusterNotAvail with { Description = obstacle }
         : null;
 

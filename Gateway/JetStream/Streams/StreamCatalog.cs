@@ -138,6 +138,8 @@ internal sealed partial class StreamCatalog(
         _stopping.Dispose();
     }
 
+    private static bool IsLocalMirror(StreamSettings stream) => stream.Mirror is { IsLocal: true };
+
     private void Take(CatalogUpdate news)
     {
         (_level, _knownLevel) = (Math.Max(_level, news.Level), news.KnownLevel);
@@ -159,7 +161,7 @@ internal sealed partial class StreamCatalog(
 
         if (concernsMirrors)
         {
-            Volatile.Write(ref _mirrors, _streams.Select(static entry => entry.Value.Stream).Where(static stream => stream.Mirror is not null).ToLookup(
+            Volatile.Write(ref _mirrors, _streams.Select(static entry => entry.Value.Stream).Where(IsLocalMirror).ToLookup(
                 static stream => ChannelKey.PrefixOf(ChannelKey.Parse(stream.Name).Account) + stream.Mirror!.Name,
                 static stream => ChannelKey.Parse(stream.Name).Name,
                 StringComparer.Ordinal));

@@ -55,6 +55,8 @@ internal sealed class StreamRequests(
     private Task<object> HandleAsync(ApiOperation operation, StreamSettings stream, ReadOnlyMemory<byte> body) => operation switch
     {
         ApiOperation.StreamDelete => DeleteAsync(stream),
+        ApiOperation.StreamUpdate or ApiOperation.StreamPurge or ApiOperation.StreamMsgDelete when stream.IsMovingIn =>
+            Task.FromResult<object>(ApiErrors.StreamMovingIn),
         ApiOperation.StreamRemovePeer or ApiOperation.StreamEvacuatePeer => RemovePeerAsync(stream, body),
         _ => UnlessAbsentAsync(stream, () => AskLeaderAsync(operation, stream, body)),
     };
@@ -114,7 +116,8 @@ internal sealed class StreamRequests(
         var change = await account.CreateAsync(OwnWindow.Write(settings, isOwn: true));
         if (change is { Outcome: StreamOutcome.Exists, Stream: { } existing })
         {
-            return StreamRules.Repeats(config, SettingsCodec.ConfigOf(existing))
+            return existing.IsMovingIn ? ApiErrors.StreamMovingIn
+                : StreamRules.Repeats(config, SettingsCodec.ConfigOf(existing))
                     ? await UnlessAbsentAsync(existing, () => DescribeAsync(existing)) with { DidCreate = true }
                 : existing.IsCapturing && StreamRules.Repeats(config, ConfigOf(existing, config)) ? await UpdateAsync(existing, body)
                 : ApiErrors.StreamNameExist;
@@ -142,8 +145,13 @@ internal sealed class StreamRequests(
         var error = StreamRules.Create(name, requested, Limits, out var config, other => (other == name ? former : null) ?? find(other))
             ?? await CheckStorageAsync(config);
         error ??= ChannelMetadataKeys.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null;
-        return (config, error ?? (FeatureRules.NeedsCurrentLevel(config) ? await account.RequireCurrentLevelAsync() : null));
+        return (config, error ?? await RequireLevelAsync(config));
     }
+
+    private async Task<ApiError?> RequireLevelAsync(StreamConfig config, bool isPromoted = false) =>
+        config.Origins.Any(static origin => origin.External is not null) ? await account.RequireLevelAsync(FormatLevels.RemoteOrigins)
+        : isPromoted || FeatureRules.NeedsCurrentLevel(config) ? await account.RequireCurrentLevelAsync()
+        : null;
 
     /// <summary>A stream's configuration, to be compared with a requested one. Features that an earlier version has dropped count as requested.</summary>
     private static StreamConfig ConfigOf(StreamSettings stream, StreamConfig requested) =>
@@ -199,7 +207,7 @@ internal sealed class StreamRequests(
         }
 
         var isPromoted = stream.IsPromoted || (current.Mirror is not null && config.Mirror is null);
-        if ((isPromoted || FeatureRules.NeedsCurrentLevel(config)) && await account.RequireCurrentLevelAsync() is { } obstacle)
+        if (await RequireLevelAsync(config, isPromoted) is { } obstacle)
         {
             return obstacle;
         }
@@ -332,7 +340,7 @@ internal sealed class StreamRequests(
     {
         var request = ApiJson.Read<StreamInfoRequest>(body.Span);
         var info = await DescribeAsync(stream, new StreamQuestion(request.SubjectsFilter, request.Offset, request.DeletedDetails));
-        var origin = stream.Mirror?.Name ?? stream.Name;
+        var origin = stream.Mirror is { IsLocal: true } mirror ? mirror.Name : stream.Name;
         if (account.ServerCount > 1 && account.FindMirrors(origin).Any())
         {
             var names = account.FindMirrors(origin).Order(StringComparer.Ordinal).Prepend(origin);

@@ -15,12 +15,14 @@ internal sealed class StreamImport(SubjectRouter exporter, ImportOptions options
     public SubjectRouter Router => exporter;
 
     /// <summary>The shadow of a subscription; null where none of its subjects is imported.</summary>
-    public ClientSubscription? Shadow(ClientSubscription subscription)
+    public ClientSubscription? Shadow(ClientSubscription subscription) =>
+        FindThere(subscription.Subject) is { } there ? new ClientSubscription(subscription, this, there) : null;
+
+    /// <summary>The exporter's pattern for the imported part of a local one; null where none of its subjects is imported.</summary>
+    public byte[]? FindThere(byte[] here)
     {
-        var common = Wildcards.Intersect(Encoding.UTF8.GetString(subscription.Subject), Encoding.UTF8.GetString(_renaming.Here));
-        return common is not null && _renaming.TrySend(Encoding.UTF8.GetBytes(common), out var there)
-            ? new ClientSubscription(subscription, this, there.ToArray())
-            : null;
+        var common = Wildcards.Intersect(Encoding.UTF8.GetString(here), Encoding.UTF8.GetString(_renaming.Here));
+        return common is not null && _renaming.TrySend(Encoding.UTF8.GetBytes(common), out var there) ? there.ToArray() : null;
     }
 
     /// <summary>Translates a subject of the exporting account into the local subject.</summary>

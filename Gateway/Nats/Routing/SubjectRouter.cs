@@ -74,6 +74,24 @@ public sealed class SubjectRouter
         return subscription;
     }
 
+    /// <summary>
+    /// Subscribes a part of this server like a client: for the whole cluster, and in the accounts from which the subject is imported now. Imported messages
+    /// keep the subjects that they have there.
+    /// </summary>
+    public IDisposable SubscribeWithImports(byte[] subject, IInternalSubscriber subscriber)
+    {
+        var subscriptions = new OwnedSubscriptions { (this, Subscribe(subject, subscriber, scope: InterestScope.Cluster)) };
+        foreach (var import in StreamImports)
+        {
+            if (import.FindThere(subject) is { } there)
+            {
+                subscriptions.Add((import.Router, import.Router.Subscribe(there, subscriber, scope: InterestScope.Cluster)));
+            }
+        }
+
+        return subscriptions;
+    }
+
     /// <summary>Subscribes a forwarder, which passes messages to another subject or account.</summary>
     internal InternalSubscription Subscribe(byte[] subject, IForwarder forwarder, InterestScope scope)
     {
@@ -169,6 +187,11 @@ public sealed class SubjectRouter
         {
             _uplink?.Remove(own);
         }
+    }
+
+    private sealed class OwnedSubscriptions : List<(SubjectRouter Router, InternalSubscription Subscription)>, IDisposable
+    {
+        public void Dispose() => ForEach(static owned => owned.Router.Unsubscribe(owned.Subscription));
     }
 }
 

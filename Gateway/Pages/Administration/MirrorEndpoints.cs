@@ -12,8 +12,13 @@ internal sealed class MirrorEndpoints(IMirrorAdministration administration)
     public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
     {
         AdministrationResponder.MapPage(endpoints, "/bayou/mirror", _ => ReadAsync());
-        responder.MapAction<FinishMirrorRequest>(endpoints, "/bayou/mirror/finish", request =>
-            administration.FinishAsync(request.Channel, request.Force, request.DryRun));
+        responder.MapAction<FinishMirrorRequest>(endpoints, "/bayou/mirror/finish", request => request switch
+        {
+            { Stream: not null, Channel: not null } =>
+                Task.FromResult(new AdminResult { Outcome = AdminOutcome.Incomplete, Message = "Name a stream or a channel, not both." }),
+            { Stream: { } stream } => administration.FinishStreamAsync(stream, request.Force, request.DryRun),
+            _ => administration.FinishAsync(request.Channel, request.Force, request.DryRun),
+        });
     }
 
     private async Task<MirrorReport> ReadAsync()
@@ -22,6 +27,7 @@ internal sealed class MirrorEndpoints(IMirrorAdministration administration)
         return new MirrorReport
         {
             Channels = mirror.Channels,
+            Streams = mirror.Streams,
             Problem = mirror.Problem,
         };
     }
@@ -31,8 +37,11 @@ internal sealed class MirrorEndpoints(IMirrorAdministration administration)
 [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 internal sealed record FinishMirrorRequest : IActionRequest
 {
-    /// <summary>The channel whose mirroring ends; if missing, all mirrored channels.</summary>
+    /// <summary>The channel whose mirroring ends; without this and a stream, all mirrored channels and streams.</summary>
     public string? Channel { get; init; }
+
+    /// <summary>The stream whose mirroring ends; ACCOUNT/NAME in an account.</summary>
+    public string? Stream { get; init; }
 
     /// <summary>Finish even if the mirror lacks something, or that cannot be checked.</summary>
     public bool Force { get; init; }
@@ -44,6 +53,8 @@ internal sealed record FinishMirrorRequest : IActionRequest
 internal sealed record MirrorReport : Report
 {
     public required IReadOnlyList<MirroredChannel> Channels { get; init; }
+
+    public required IReadOnlyList<MirroredStream> Streams { get; init; }
 
     /// <summary>Why the other server's position is unknown; null if it is known.</summary>
     public string? Problem { get; init; }

@@ -131,6 +131,12 @@ export const consumers = {
   load: () => list.load({ path: "/bayou/consumers", field: "consumers", columns: consumerColumns, about: 2, none: "There are no consumers." }),
 };
 
+const progressOf = origin => `${origin.name}${origin.external ? ` by ${origin.external.api}` : ""}: ${[
+  `${number(origin.lag)} behind`,
+  origin.active < 0 ? "never heard" : `heard ${number(Math.round(origin.active / 1e9))} s ago`,
+  origin.error && `stands: ${origin.error.description}`,
+].filter(Boolean).join(", ")}`;
+
 export const stream = name => ({
   order: consumers.order,
   create: ["New consumer…", () => createConsumer(name)],
@@ -156,7 +162,7 @@ export const stream = name => ({
       ], [
         ["Description", config.description],
         ["Subjects", config.subjects?.join(", ")],
-        ["Copies from", [config.mirror ?? [], config.sources ?? []].flat().map(origin => origin.name).join(", ")],
+        ...[page.info.mirror ?? [], page.info.sources ?? []].flat().map(origin => ["Copies from", progressOf(origin)]),
         ["Messages", number(state.messages)],
         ["Size", size(state.bytes)],
         ["Sequences", state.messages > 0 && `${number(state.first_seq)} to ${number(state.last_seq)}`],

@@ -37,7 +37,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         ValidateLimits(options.Streaming);
         ValidateDeadLetters(options.Streaming);
         ValidatePartitioning(options);
-        ValidateMirror(options.Streaming);
+        ValidateMirror(options.Streaming, options.Gateway.JetStream.IsEnabled);
         ValidateTelemetry(options.Telemetry);
     }
 
@@ -743,7 +743,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         }
     }
 
-    private void ValidateMirror(StreamingOptions streaming)
+    private void ValidateMirror(StreamingOptions streaming, bool hasJetStream)
     {
         if (streaming.Mirror is not { } mirror)
         {
@@ -755,7 +755,14 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             Add("bayou.mirror", "mirror.servers is missing");
         }
 
-        if (mirror.Monitoring is null && mirror.Channels.Any(static channel => channel.AsSpan().ContainsAny('*', '>')))
+        if (mirror.CopiesStreams ? !hasJetStream : mirror.Accounts.Count > 0 || mirror.CaFile is not null)
+        {
+            Add("bayou.mirror", mirror.CopiesStreams
+                ? "mirror.jetstream needs JetStream on this server"
+                : "mirror.accounts and mirror.ca_file are for streams: add \"jetstream: true\" to the block");
+        }
+
+        if (mirror is { CopiesChannels: true, Monitoring: null } && mirror.Channels.Any(static channel => channel.AsSpan().ContainsAny('*', '>')))
         {
             Add("bayou.mirror", "mirror.monitoring is missing: the mirror finds channels for a pattern there");
         }

@@ -64,7 +64,7 @@ internal static class RootSchema
                     + "Not in streams that delete single messages: work queues, interest, limits per subject, rollups, TTLs. The leader's setting counts.",
                 "true"),
         Option.Block<ServerOptions>("mirror", MirrorSchema.Keys, MirrorSchema.Read)
-            .Means("[Copy the channels](../migrate/live-copy.md) of a running streaming server."),
+            .Means("Copy the [channels](../migrate/live-copy.md) or [streams](../migrate/live-streams.md) of a running server."),
         Option.Block("telemetry", TelemetrySchema.Keys)
             .Means("Export of [metrics, logs and traces](../operate/monitoring.md). The environment variables of OpenTelemetry override it."),
         Option.Boolean<ServerOptions>(

@@ -13,6 +13,8 @@ internal sealed class FakeMirrorAdministration : IMirrorAdministration
         Channels = [new MirroredChannel { Name = "orders", Stage = MirrorStage.Copying, LastSeq = 3, SourceLastSeq = 5, Lag = 2 }],
     });
 
+    public Task<AdminResult> FinishStreamAsync(string stream, bool force, bool dryRun) => FinishAsync($"stream {stream}", force, dryRun);
+
     public Task<AdminResult> FinishAsync(string? channel, bool force, bool dryRun)
     {
         Asked.Add($"{channel ?? "all"} {force} {dryRun}");

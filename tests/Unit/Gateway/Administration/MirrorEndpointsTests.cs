@@ -19,6 +19,7 @@ public sealed class MirrorEndpointsTests
     [Theory]
     [InlineData("{}", "all False False")]
     [InlineData("""{"channel": "orders", "force": true, "dry_run": true}""", "orders True True")]
+    [InlineData("""{"stream": "A/ORDERS"}""", "stream A/ORDERS False False")]
     public async Task Finish_IsPassedOnAsItWasMeant(string body, string asked)
     {
         var (status, answer) = await _port.SendAsync("POST", "/bayou/mirror/finish", body: body);

@@ -142,14 +142,14 @@ internal static class OpenApiTexts
             Offset,
             Limit),
         ["/bayou/clients/close"] = new("Close a connection, or end a session"),
-        ["/bayou/mirror"] = new("The channels that are copied from another server"),
+        ["/bayou/mirror"] = new("The channels and streams that are copied from another server"),
         ["/bayou/backup"] = new(
             "Messages and durables, for bayou restore",
             new QueryParameter("channel", "A channel, or a pattern such as orders.>; all channels if missing."))
         {
             Remark = "The file is whole if the answer is. Its last bytes are those of the part that ends it.",
         },
-        ["/bayou/mirror/finish"] = new("Have clients publish here from now on, and take over the durables of the other server"),
+        ["/bayou/mirror/finish"] = new("Have clients publish here from now on, and take over the durables and consumers of the other server"),
     };
 }
 

@@ -1,0 +1,27 @@
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Remote;
+using Bayou.Gateway.JetStream.Streams;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.JetStream.Api;
+
+/// <summary>Gives the streams that copy from other JetStreams the client, and the rules, of their account.</summary>
+internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFactory grains, StoredMessages stored, string? domain, TimeProvider time)
+    : IRemoteStreams
+{
+    public IExternalReader OpenExternal(StreamSettings stream, StreamSource origin)
+    {
+        var account = ChannelKey.Parse(stream.Name).Account;
+        var api = new RemoteApi(new AccountLine(() => (find(account).Router, find(account).Replies)), origin.External!.Api, "$JSC.R", time);
+        return new ExternalReader(api, new ExternalConsumers(api, stream, origin, domain), stored);
+    }
+
+    public IOldAccount OpenOld(string account, INatsLine line) =>
+        new OldAccount(account, new RemoteApi(line, "$JS.API", "_INBOX", time), MovingTo(account), stored);
+
+    public Task<string?> FinishMoveAsync(StreamSettings stream, StreamHandover handover, bool dryRun) =>
+        MovingTo(ChannelKey.Parse(stream.Name).Account).FinishAsync(AccountStreams.Shown(stream), handover, dryRun);
+
+    private MovingStreams MovingTo(string account) => new(find(account).Streams, grains, time);
+}

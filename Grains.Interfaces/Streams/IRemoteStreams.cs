@@ -1,0 +1,111 @@
+using Bayou.Grains.Interfaces.Messages;
+
+namespace Bayou.Grains.Interfaces.Streams;
+
+/// <summary>The gateway in this process as a client of other JetStreams, for the streams that copy from there.</summary>
+public interface IRemoteStreams
+{
+    /// <summary>Makes the reader of an origin with <see cref="StreamSource.External"/>.</summary>
+    IExternalReader OpenExternal(StreamSettings stream, StreamSource origin);
+
+    /// <summary>An account's streams on the server that this one is to replace, as a connection to that server shows them.</summary>
+    IOldAccount OpenOld(string account, INatsLine line);
+
+    /// <summary>Gives a stream that is moving in its subjects, limits and consumers. Returns the reason if it cannot; it may be repeated.</summary>
+    Task<string?> FinishMoveAsync(StreamSettings stream, StreamHandover handover, bool dryRun);
+}
+
+/// <summary>Reads a stream of another account or domain. One caller at a time.</summary>
+public interface IExternalReader : IAsyncDisposable
+{
+    /// <summary>The progress so far, or the reason why there is none.</summary>
+    SourceStats Stats { get; }
+
+    /// <summary>Reads the next messages; empty after a second without a message.</summary>
+    /// <param name="after">The position in the origin. Everything up to there is stored, so the origin may remove it.</param>
+    /// <param name="since">The time from which to read, in place of the position; 0 for none.</param>
+    /// <param name="newest">No message up to the position is newer than this, by the origin's clock; 0 if that is not known.</param>
+    /// <param name="end">Ends the wait for the origin.</param>
+    /// <exception cref="IOException">The origin cannot be read now.</exception>
+    Task<StreamExcerpt> ReadAsync(ulong after, long since, long newest, CancellationToken end);
+
+    /// <summary>Drops what was read ahead, so that the next read may begin at any position.</summary>
+    Task RewindAsync();
+
+    /// <summary>Tells the origin that it need not keep messages for this reader any more. One try, without an answer.</summary>
+    Task LeaveAsync();
+}
+
+/// <summary>Core NATS, in one account of this server or on a connection to another.</summary>
+public interface INatsLine
+{
+    /// <summary>Subscribes until the result is disposed of. The handler may run on any thread, and must neither block nor throw.</summary>
+    Task<IAsyncDisposable> SubscribeAsync(string subject, Action<LineMessage> handler);
+
+    /// <summary>Publishes; false if it is certain that no subscriber gets the message.</summary>
+    Task<bool> PublishAsync(string subject, string? replyTo, byte[] payload, params (string Name, string Value)[] headers);
+}
+
+/// <summary>A message of a <see cref="INatsLine"/>, with its header block as it was sent.</summary>
+public readonly record struct LineMessage(byte[] Subject, byte[] ReplyTo, byte[] Headers, byte[] Payload);
+
+/// <summary>
+/// An account on the server that this one is to replace. Nothing there is changed. Calls fail with an <see cref="IOException"/> if it does not answer.
+/// </summary>
+public interface IOldAccount : IAsyncDisposable
+{
+    /// <summary>The streams by name; null for one that exists and does not answer.</summary>
+    Task<Dictionary<string, OldStream?>> ListAsync(CancellationToken end);
+
+    /// <summary>Null only if the server says that there is no such stream.</summary>
+    Task<OldStream?> FindAsync(string name, CancellationToken end);
+
+    /// <summary>Reads all messages from behind a sequence up to the given state's last one, and perhaps some more.</summary>
+    IAsyncEnumerable<StoredMessage[]> ReadAsync(OldStream stream, ulong after, CancellationToken end);
+
+    /// <summary>The sequences that have no message any more, in order.</summary>
+    IAsyncEnumerable<SequenceRange> ListRemovedAsync(OldStream stream, CancellationToken end);
+
+    /// <summary>Creates the stream that moves in, or gives it the present configuration. Returns the reason if it cannot.</summary>
+    Task<string?> PutCopyAsync(OldStream stream, bool dryRun);
+
+    /// <summary>Reads the consumers of a stream, and its positions in the other streams of the account.</summary>
+    Task<StreamHandover> ReadHandoverAsync(OldStream stream, IReadOnlyDictionary<string, OldStream?> all, CancellationToken end);
+}
+
+/// <summary>A stream on the server that this one is to replace.</summary>
+/// <param name="Name">Its name within the account.</param>
+/// <param name="Created">Its creation time in Unix nanoseconds.</param>
+/// <param name="Config">Its configuration, in JSON.</param>
+/// <param name="State">What it holds.</param>
+public sealed record OldStream(string Name, long Created, string Config, OldState State)
+{
+    /// <summary>The streams of the same account that it copies.</summary>
+    public string[] Origins { get; init; } = [];
+
+    /// <summary>Those of them that it has not caught up with.</summary>
+    public string[] OriginsAhead { get; init; } = [];
+
+    /// <summary>Whether acks remove its messages.</summary>
+    public bool RemovesAcknowledged { get; init; }
+
+    public int ConsumerCount { get; init; }
+}
+
+/// <summary>The messages of an <see cref="OldStream"/>: their number, their range, and the time of the last one in Unix nanoseconds.</summary>
+public readonly record struct OldState(ulong Messages, ulong First, ulong Last, long LastTimestamp);
+
+/// <summary>The state that a stream takes over beside its messages.</summary>
+/// <param name="Consumers">The consumers, each starting behind what it has acknowledged.</param>
+/// <param name="Sources">The positions in its sources.</param>
+public sealed record StreamHandover(ConsumerSettings[] Consumers, SourceOffset[] Sources)
+{
+    /// <summary>The stream's newest configuration, in JSON; null for the one that it has here.</summary>
+    public string? Config { get; init; }
+
+    /// <summary>The consumers from which clients are still reading.</summary>
+    public string[] InUse { get; init; } = [];
+
+    /// <summary>The consumers that will get acknowledged messages once more.</summary>
+    public string[] Repeating { get; init; } = [];
+}

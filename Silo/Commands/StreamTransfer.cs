@@ -1,0 +1,87 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using NATS.Client.Core;
+
+namespace Bayou.Silo.Commands;
+
+/// <summary>Takes backups of streams from a server, and restores them there, by the API of JetStream. Refusals are <see cref="IOException"/>s.</summary>
+internal sealed class StreamTransfer(NatsConnection nats, TimeSpan? timeout)
+{
+    private const int ChunkBytes = 128 * 1024;
+
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>A server answers the last chunk only when it has unpacked the whole backup.</summary>
+    private static readonly TimeSpan UnpackTimeout = TimeSpan.FromHours(1);
+
+    private TimeSpan Timeout => timeout ?? DefaultTimeout;
+
+    public async Task<string[]> ListAsync(CancellationToken cancellation)
+    {
+        List<string> names = [];
+        while ((await AskAsync("STREAM.NAMES", new JsonObject { ["offset"] = names.Count }, cancellation))["streams"] is JsonArray { Count: > 0 } page)
+        {
+            names.AddRange(page.Select(static name => (string)name!));
+        }
+
+        return [.. names];
+    }
+
+    public Task<JsonNode> AskAsync(string request, JsonNode? body, CancellationToken cancellation) =>
+        RequestAsync($"$JS.API.{request}", body is null ? [] : Encoding.UTF8.GetBytes(body.ToJsonString()), Timeout, cancellation);
+
+    /// <summary>Writes a backup to a file, and returns the stream's configuration and state.</summary>
+    public async Task<JsonNode> SaveAsync(string stream, Stream backup, CancellationToken cancellation)
+    {
+        var inbox = nats.NewInbox();
+        await using var chunks = await nats.SubscribeCoreAsync<byte[]>(
+            inbox, opts: new NatsSubOpts { StartUpTimeout = Timeout, IdleTimeout = Timeout }, cancellationToken: cancellation);
+        var saved = await AskAsync($"STREAM.SNAPSHOT.{stream}", new JsonObject { ["deliver_subject"] = inbox, ["chunk_size"] = ChunkBytes }, cancellation);
+        await foreach (var chunk in chunks.Msgs.ReadAllAsync(cancellation))
+        {
+            if (chunk.Data is not { Length: > 0 } bytes)
+            {
+                return chunk.Headers?.Code is null or 0 or 204 ? saved : throw new IOException($"the backup broke off: {chunk.Headers.MessageText}");
+            }
+
+            await backup.WriteAsync(bytes, cancellation);
+            if (chunk.ReplyTo is { } ack)
+            {
+                await nats.PublishAsync(ack, cancellationToken: cancellation);
+            }
+        }
+
+        throw new IOException("the backup broke off: no chunk came in time");
+    }
+
+    public async Task RestoreAsync(string stream, JsonNode config, JsonNode state, Stream backup, CancellationToken cancellation)
+    {
+        var begun = await AskAsync($"STREAM.RESTORE.{stream}", new JsonObject { ["config"] = config, ["state"] = state.DeepClone() }, cancellation);
+        var chunk = new byte[Math.Min(ChunkBytes, nats.ServerInfo?.MaxPayload ?? ChunkBytes)];
+        for (var length = 1; length > 0;)
+        {
+            length = await backup.ReadAsync(chunk, cancellation);
+            await RequestAsync((string)begun["deliver_subject"]!, chunk[..length], length > 0 ? Timeout : timeout ?? UnpackTimeout, cancellation);
+        }
+    }
+
+    /// <summary>An answer without a body, as for a chunk, is an empty object.</summary>
+    private async Task<JsonNode> RequestAsync(string subject, byte[] body, TimeSpan limit, CancellationToken cancellation)
+    {
+        try
+        {
+            var reply = await nats.RequestAsync<byte[], byte[]>(subject, body, replyOpts: new NatsSubOpts { Timeout = limit }, cancellationToken: cancellation);
+            var answer = reply.Data switch
+            {
+                null or [] => new JsonObject(),
+                [(byte)'{', ..] => JsonNode.Parse(reply.Data)!,
+                _ => throw new IOException(Encoding.UTF8.GetString(reply.Data)),
+            };
+            return answer["error"] is { } error ? throw new IOException($"{nats.Opts.Url} refused: {error["description"]}") : answer;
+        }
+        catch (Exception exception) when (exception is NatsNoRespondersException or NatsNoReplyException)
+        {
+            throw new IOException($"JetStream of {nats.Opts.Url} does not answer on {subject}", exception);
+        }
+    }
+}

@@ -1,0 +1,268 @@
+using System.Text.Json;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Xunit;
+using static Bayou.ProcessTests.Streams.ConfiguredServers;
+
+namespace Bayou.ProcessTests.Streams;
+
+/// <summary>Streams move from a running nats-server to Bayou, and back.</summary>
+public sealed class LiveMigrationTests : IAsyncDisposable
+{
+    private const string Accounts = """
+        accounts {
+          A { jetstream: enabled, users: [ { user: a, password: a } ] }
+          B { jetstream: enabled, users: [ { user: b, password: b } ] }
+        }
+        """;
+
+    private const string Logins = "accounts { A { user: a, password: a }, B { user: b, password: b } }";
+    private const string Queue = "\"retention\":\"workqueue\",";
+
+    private readonly ConfiguredServers _servers = new();
+
+    public ValueTask DisposeAsync() => _servers.DisposeAsync();
+
+    [Fact]
+    public async Task Streams_follow_the_old_server_are_opened_with_their_consumers_and_go_back()
+    {
+        var old = await _servers.StartAsync(NatsServer, Accounts);
+        var (there, thereB) = (await _servers.ConnectAsync(old, "a"), await _servers.ConnectAsync(old, "b"));
+        await FillAsync(there, "ORDERS", "", 1, 5);
+        await there.PublishAsync("ORDERS.\u00c3\u00bc", "6", "NATS/1.0\r\nNats-Msg-Id: six\r\nb: 1\r\na:2\r\nb: 3\r\n\r\n");
+        await FillAsync(there, "JOBS", Queue, 1, 4);
+        await FillAsync(there, "LAST", "\"max_msgs_per_subject\":2,\"storage\":\"memory\",", 1, 3);
+        await FillAsync(there, "GONE", "", 1, 1);
+        await FillAsync(thereB, "ORDERS", "", 7, 7);
+        await there.PutCopyAsync("ALL", "\"sources\":[{\"name\":\"ORDERS\"}],");
+        await there.PutCopyAsync("COPY", "\"mirror\":{\"name\":\"ORDERS\"},");
+        await there.PutConsumerAsync("ORDERS");
+        await there.PutConsumerAsync("JOBS");
+        var server = await _servers.StartAsync(BayouServer, Accounts + MirrorOf(Logins, old), "key: \"a key for the new store\"");
+        var (here, hereB) = (await _servers.ConnectAsync(server, "a"), await _servers.ConnectAsync(server, "b"));
+        await ExpectEqualAsync(there, here, "ORDERS", "JOBS", "LAST", "GONE");
+
+        // Whatever happens there from now on happens here too, and reading has taken no job away.
+        await TakeAsync(there, "ORDERS", acknowledges: [true, true, false]);
+        await TakeAsync(there, "JOBS", acknowledges: [false, true]);
+        await there.Connection.AskJetStreamAsync("STREAM.MSG.DELETE.LAST", """{"seq":3}""");
+        await there.PublishAsync("LAST.x", "4");
+        await there.Connection.AskJetStreamAsync("STREAM.DELETE.GONE");
+        await FillAsync(there, "LATER", "", 1, 3);
+        await there.Connection.AskJetStreamAsync("STREAM.PURGE.LATER");
+        await there.ExpectAsync("ALL", "1 2 3 4 5 6");
+        await there.ExpectAsync("COPY", "1 2 3 4 5 6");
+        await there.ExpectAsync("JOBS", "1 3 4");
+        await there.Connection.AskJetStreamAsync("STREAM.PURGE.ALL");
+        await ExpectEqualAsync(there, here, "ORDERS", "JOBS", "LAST", "LATER", "ALL", "COPY");
+        await UntilAsync(
+            () => here.Connection.RequestAsync("$JS.API.STREAM.INFO.GONE", []), static info => info.Text.Contains("10059", StringComparison.Ordinal));
+        Assert.True((await here.Connection.RequestAsync("ORDERS.x", "early"u8)).IsNoResponders);
+        Assert.Contains("10008", (await here.Connection.RequestAsync("$JS.API.STREAM.PURGE.ORDERS", [])).Text, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => here.PutConsumerAsync("JOBS"));
+        Assert.Matches(@"A/JOBS +copying +4 +4 +0 +3 +3", (await MirrorAsync(server, "status")).Output);
+
+        Assert.Contains("would leave out: A/ORDERS", (await MirrorAsync(server, "finish", "--stream", "A/ALL")).Output, StringComparison.Ordinal);
+        Assert.Equal((0, "Clients publish here from now on. Streams: 1, consumers: 0.\n"), await MirrorAsync(server, "finish", "--stream", "B/ORDERS"));
+        Assert.Equal(2, (await hereB.PublishAsync("ORDERS.x", "8")).GetProperty("seq").GetInt32());
+        Assert.Equal((0, "Clients publish here from now on. Streams: 6, consumers: 2.\n"), await MirrorAsync(server, "finish"));
+
+        Assert.True((await here.PublishAsync("ORDERS.x", "6", "NATS/1.0\r\nNats-Msg-Id: six\r\n\r\n")).GetProperty("duplicate").GetBoolean());
+        Assert.Equal(7, (await here.PublishAsync("ORDERS.x", "7")).GetProperty("seq").GetInt32());
+        Assert.Equal(4, (await here.PublishAsync("LATER.x", "4")).GetProperty("seq").GetInt32());
+        await here.PublishAsync("LAST.x", "5");
+        Assert.Equal("3 4", await TakeAsync(here, "ORDERS", acknowledges: [true, true]));
+        Assert.Equal("1 3", await TakeAsync(here, "JOBS", acknowledges: [true, false]));
+        await here.ExpectAsync("JOBS", "3 4");
+        await here.ExpectAsync("LAST", "4 5");
+        await here.ExpectAsync("ALL", "7");
+        await here.ExpectAsync("COPY", "1 2 3 4 5 6 7");
+        await hereB.ExpectAsync("ORDERS", "7 8");
+
+        var again = await _servers.StartAsync(NatsServer, Accounts);
+        var back = await _servers.ConnectAsync(again, "a");
+        string[] copy = [ServerProgram.Path, "copy", "--server", $"nats://a:a@127.0.0.1:{server.Port}", "--to", $"nats://a:a@127.0.0.1:{again.Port}"];
+        Assert.Contains("LAST: 2 messages, 0 consumers, now with file storage\n", await Programs.RunAsync(copy), StringComparison.Ordinal);
+        await ExpectEqualAsync(here, back, "ORDERS", "JOBS", "LAST", "LATER", "COPY");
+        Assert.Equal(("5", "3"), (await TakeAsync(back, "ORDERS", acknowledges: [true]), await TakeAsync(back, "JOBS", acknowledges: [true])));
+        Assert.Equal(8, (await back.PublishAsync("ORDERS.x", "8")).GetProperty("seq").GetInt32());
+        await back.ExpectAsync("ALL", "7 8");
+        Assert.Contains("Nothing is copied", (await Programs.TryAsync(copy)).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Finish_is_refused_while_clients_use_the_old_server_or_it_cannot_be_asked()
+    {
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await FillAsync(there, "S", "", 1, 1);
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(there, here, "S");
+
+        var refusal = MirrorAsync(server, "finish");
+        while (!refusal.IsCompleted)
+        {
+            await there.PublishAsync("S.x", "more");
+            await Task.Delay(20, TestContext.Current.CancellationToken);
+        }
+
+        Assert.Contains("still being published to the other server, in: S.", (await refusal).Output, StringComparison.Ordinal);
+        await there.PutConsumerAsync("S", "\"deliver_subject\":\"pushed\",");
+        await there.Connection.Subscribe("pushed").NextAsync();
+        await ExpectEqualAsync(there, here, "S");
+        Assert.Contains("still reading from the other server, by: S > c.", (await MirrorAsync(server, "finish")).Output, StringComparison.Ordinal);
+
+        await old.KillAsync();
+        Assert.Contains("cannot be reached", (await MirrorAsync(server, "status")).Output, StringComparison.Ordinal);
+        Assert.Equal(1, (await MirrorAsync(server, "finish")).ExitCode);
+        Assert.Equal(0, (await MirrorAsync(server, "finish", "--force")).ExitCode);
+        Assert.True((await here.PublishAsync("S.x", "own")).TryGetProperty("seq", out _));
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task A_large_copy_survives_kills_and_an_old_server_that_has_lost_its_disk()
+    {
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await FillAsync(there, "BIG", "", 1, 50_000);
+        await FillAsync(there, "JOBS", Queue, 1, 5_000);
+
+        // More deleted sequences than the old server is asked to list.
+        await FillAsync(there, "SPARSE", "\"max_msgs_per_subject\":1,", 1, 0);
+        await there.PublishAsync("SPARSE.first", "first");
+        await there.PublishAsync("SPARSE.second", "second");
+        await PublishAsync(there, "SPARSE", 1, 510_000);
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        await UntilAsync(await _servers.ConnectAsync(server), "BIG", static info => StateOf(info, "messages") > 0);
+        await server.KillAsync();
+        server = await _servers.RestartAsync(server);
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(there, here, "SPARSE");
+        await there.Connection.AskJetStreamAsync("STREAM.MSG.DELETE.SPARSE", """{"seq":2}""");
+        await ExpectEqualAsync(there, here, "SPARSE", "JOBS");
+        await UntilAsync(here, "BIG", static info => (StateOf(info, "messages"), StateOf(info, "last_seq")) == (50_000, 50_000));
+
+        await old.KillAsync();
+        Directory.Delete(Path.Combine(old.Launch.Directory, "store"), recursive: true);
+        await _servers.RestartAsync(old);
+        await server.WaitForLogAsync("Mirror of account $G resumed");
+        Assert.Contains("BIG (the other server has no such stream", (await MirrorAsync(server, "finish")).Output, StringComparison.Ordinal);
+        Assert.Equal(50_000UL, StateOf(await here.Connection.AskJetStreamAsync("STREAM.INFO.BIG"), "messages"));
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task A_cluster_copies_a_cluster_while_a_server_of_each_is_killed_and_goes_back()
+    {
+        var old = await StartClusterAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old[2]);
+        await FillAsync(there, "S", "\"num_replicas\":3,", 1, 3_000);
+        await FillAsync(there, "JOBS", Queue + "\"num_replicas\":3,", 1, 3);
+        await there.PutConsumerAsync("JOBS");
+        await TakeAsync(there, "JOBS", acknowledges: [true]);
+        var servers = await StartClusterAsync(BayouServer, MirrorOf("", old));
+        var copied = await UntilAsync(await _servers.ConnectAsync(servers[0]), "S", static info => StateOf(info, "messages") == 3_000);
+        var leader = Array.FindIndex(["n0", "n1", "n2"], name => copied.GetProperty("cluster").GetProperty("leader").ValueEquals(name));
+        await PublishAsync(there, "S", 3_001, 3_100);
+        await Task.WhenAll(servers[leader].KillAsync(), old[0].KillAsync());
+        var survivor = servers[(leader + 1) % 3];
+        await UntilAsync(() => MirrorAsync(survivor, "finish"), static result => result.ExitCode == 0);
+
+        var here = await _servers.ConnectAsync(survivor);
+        await ExpectEqualAsync(there, here, "S", "JOBS");
+        Assert.Equal(3_101, (await here.PublishAsync("S.x", "own")).GetProperty("seq").GetInt32());
+        Assert.Equal("2", await TakeAsync(here, "JOBS", acknowledges: [true]));
+        await here.ExpectAsync("JOBS", "3");
+
+        await Task.WhenAll(old[1].KillAsync(), old[2].KillAsync());
+        var again = await StartClusterAsync(NatsServer, "");
+        await Programs.RunAsync([ServerProgram.Path, "copy", "--server", $"nats://127.0.0.1:{survivor.Port}", "--to", $"nats://127.0.0.1:{again[0].Port}"]);
+        var back = await _servers.ConnectAsync(again[1]);
+        await ExpectEqualAsync(here, back, "S", "JOBS");
+        Assert.Equal("3", await TakeAsync(back, "JOBS", acknowledges: [true]));
+    }
+
+    private static string MirrorOf(string logins, params ServerProcess[] old) =>
+        $"\nbayou {{ mirror {{ servers: [ {string.Join(", ", old.Select(static one => $"\"nats://127.0.0.1:{one.Port}\""))} ], jetstream: true, {logins} }} }}";
+
+    private static Task<(int ExitCode, string Output)> MirrorAsync(ServerProcess server, params string[] words) =>
+        Programs.TryAsync([ServerProgram.Path, "mirror", .. words, "--server", server.Monitoring.ToString()]);
+
+    private static async Task FillAsync(StreamClient client, string stream, string settings, int first, int last)
+    {
+        await client.CreateAsync(stream, settings);
+        await PublishAsync(client, stream, first, last);
+    }
+
+    /// <summary>Publishes numbers, and waits for the ack of every thousandth and of the last.</summary>
+    private static async Task PublishAsync(StreamClient client, string stream, int first, int last)
+    {
+        for (var number = first; number <= last; number++)
+        {
+            if (number % 1000 == 0 || number == last)
+            {
+                await client.PublishAsync($"{stream}.x", $"{number}");
+            }
+            else
+            {
+                client.Send($"{stream}.x", $"{number}");
+            }
+        }
+    }
+
+    private static async Task<string> TakeAsync(StreamClient client, string stream, bool[] acknowledges)
+    {
+        List<string> payloads = [];
+        foreach (var isAcknowledged in acknowledges)
+        {
+            var message = await client.PullAsync(stream);
+            payloads.Add(message.Text);
+            await (isAcknowledged ? client.Connection.RequestAsync(message.ReplyTo, []) : Task.CompletedTask);
+        }
+
+        return string.Join(' ', payloads);
+    }
+
+    /// <summary>Waits until streams have the same state on both servers, and compares subject, sequence, time, headers and payload of every message.</summary>
+    private static async Task ExpectEqualAsync(StreamClient original, StreamClient copy, params string[] streams)
+    {
+        string[] fields = ["messages", "first_seq", "last_seq"];
+        foreach (var stream in streams)
+        {
+            var wanted = await UntilAsync(original, stream, static _ => true);
+            await UntilAsync(copy, stream, info => Array.TrueForAll(fields, field => StateOf(info, field) == StateOf(wanted, field)));
+            for (var (next, left) = (1UL, StateOf(wanted, "messages")); left > 0; left--)
+            {
+                var request = $$"""{"seq":{{next}},"next_by_subj":">"}""";
+                var message = (await original.Connection.AskJetStreamAsync($"STREAM.MSG.GET.{stream}", request)).GetProperty("message");
+                var copied = (await copy.Connection.AskJetStreamAsync($"STREAM.MSG.GET.{stream}", request)).GetProperty("message");
+                Assert.Equal(Describe(message), Describe(copied));
+                next = message.GetProperty("seq").GetUInt64() + 1;
+            }
+        }
+
+        // The answers of Bayou have times in steps of 100 ns.
+        static string Describe(JsonElement message) => string.Join(' ', message.EnumerateObject().OrderBy(static field => field.Name, StringComparer.Ordinal)
+            .Select(static field => field.NameEquals("time") ? $"{field.Value.GetDateTimeOffset().UtcTicks}" : field.Value.ToString()));
+    }
+
+    private async Task<ServerProcess[]> StartClusterAsync(string kind, string configuration)
+    {
+        int[] ports = [FreePort.Find(), FreePort.Find(), FreePort.Find()];
+        var routes = string.Join(", ", ports.Select(static port => $"\"nats://127.0.0.1:{port}\""));
+        var servers = await Task.WhenAll(ports.Select((port, place) => _servers.StartAsync(
+            kind, $"server_name: n{place}\ncluster {{ name: c, listen: \"127.0.0.1:{port}\", routes: [ {routes} ] }}\n{configuration}")));
+
+        // Only a stream shows that the leader of the metadata knows all three servers.
+        var client = await _servers.ConnectAsync(servers[0]);
+        await servers[0].WaitForPageAsync("/jsz", static page => page.TryGetProperty("meta_cluster", out var meta) && meta.TryGetProperty("leader", out _));
+        await UntilAsync(
+            () => client.Connection.RequestAsync("$JS.API.STREAM.CREATE.PROBE", """{"name":"PROBE","num_replicas":3}"""u8),
+            static answer => answer.Text.Contains("\"created\"", StringComparison.Ordinal));
+        await client.Connection.AskJetStreamAsync("STREAM.DELETE.PROBE");
+        return servers;
+    }
+}
