@@ -91,6 +91,15 @@ public sealed class StreamingService : IDisposable
         }
     }
 
+    /// <summary>Ends a subscription that the caller has made when the service ends, or its account.</summary>
+    public void Keep(SubjectRouter router, InternalSubscription subscription)
+    {
+        lock (_gate)
+        {
+            Track(new Listener(router, subscription, IsOffered: false));
+        }
+    }
+
     /// <summary>Ends all subscriptions in an account that was deleted.</summary>
     public void Leave(SubjectRouter router)
     {
@@ -197,9 +206,13 @@ public sealed class StreamingService : IDisposable
     private void Listen(string subject, IInternalSubscriber subscriber, SubjectPredicate? predicate, InterestScope scope, SubjectRouter? router, bool isOffered)
     {
         router ??= _router;
-        var listener = new Listener(router, router.Subscribe(Encoding.UTF8.GetBytes(subject), subscriber, predicate, scope), isOffered);
-        (CollectionsMarshal.GetValueRefOrAddDefault(_listeners, router, out _) ??= []).Add(listener);
-        if (_hasEnded || (isOffered && Withdrawn.IsCancellationRequested))
+        Track(new Listener(router, router.Subscribe(Encoding.UTF8.GetBytes(subject), subscriber, predicate, scope), isOffered));
+    }
+
+    private void Track(Listener listener)
+    {
+        (CollectionsMarshal.GetValueRefOrAddDefault(_listeners, listener.Router, out _) ??= []).Add(listener);
+        if (_hasEnded || (listener.IsOffered && Withdrawn.IsCancellationRequested))
         {
             listener.End();
         }

@@ -54,7 +54,10 @@ public sealed class JetStreamGateway : IDisposable
         var (counts, batches) = (new ApiCounts(), new BatchQuota(options.JetStream.Limits.Batch, time));
         (_accounts, _service, _time, _roomBytes) = (accounts, service, time, streaming.StartBufferBytes);
         _hasStandbys = streaming.FaultToleranceGroup.Length > 0;
-        _catalog = new StreamCatalog(accounts, grains, Listen, _hasStandbys ? InterestScope.Cluster : InterestScope.ThisServer, gate, time, logger);
+        _catalog = new StreamCatalog(accounts, grains, Listen, _hasStandbys ? InterestScope.Cluster : InterestScope.ThisServer, gate, time, logger)
+        {
+            ExpectAcks = stream => Find(stream.Account).ExpectAcks(stream.Name),
+        };
         _open = account => new JetStreamApi(
             account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas, accounts.System);
         Receivers = new AccountReceivers(Find);

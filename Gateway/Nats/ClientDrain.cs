@@ -1,5 +1,6 @@
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Listeners;
+using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Transports.Sockets;
 using Microsoft.Extensions.Hosting;
@@ -10,9 +11,13 @@ namespace Bayou.Gateway;
 /// Disconnects clients while everything behind the gateway still works, so that no client waits in vain for an answer. The parts of the server that stop later
 /// have no clients left.
 /// </summary>
-internal sealed class ClientDrain(GatewayListeners listeners, InProcessClients inProcess, ConnectionRegistry registry, RouteMesh? mesh)
+internal sealed class ClientDrain(
+    GatewayListeners listeners, InProcessClients inProcess, ConnectionRegistry registry, RouteMesh? mesh, LeafServer? leaves, TimeProvider time)
     : IHostedLifecycleService
 {
+    /// <summary>How long a leaf connection waits for the answers to its requests.</summary>
+    private static readonly TimeSpan LastAnswers = TimeSpan.FromSeconds(1);
+
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -25,6 +30,9 @@ internal sealed class ClientDrain(GatewayListeners listeners, InProcessClients i
         inProcess.Close();
         await listeners.CloseToClientsAsync(cancellationToken);
         await Task.WhenAll(registry.Open.Select(SendAwayAsync)).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // Leaves come second, since they pass on the clients' last messages.
+        await (leaves?.EndAsync(WhenAnsweredAsync) ?? Task.CompletedTask).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -34,4 +42,7 @@ internal sealed class ClientDrain(GatewayListeners listeners, InProcessClients i
     /// <summary>Completes when the client is gone.</summary>
     public Task SendAwayAsync(ClientConnection client) =>
         client.Session!.DismissAsync(hasOthers: mesh is { Routes.Length: > 0 } && !client.Transport.IsInProcess);
+
+    private Task WhenAnsweredAsync(LeafConnection leaf) =>
+        leaf.StreamingState is IOpenRequests requests ? Task.WhenAny(requests.WhenAnsweredAsync(), Task.Delay(LastAnswers, time)) : Task.CompletedTask;
 }

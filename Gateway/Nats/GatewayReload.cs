@@ -2,6 +2,7 @@ using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
@@ -21,6 +22,7 @@ public sealed partial class GatewayReload : IAccountReload
     private readonly SystemService _system;
     private readonly ClientUrls _urls;
     private readonly RouteMesh? _mesh;
+    private readonly LeafServer? _leaves;
     private readonly TimeProvider _time;
     private readonly ILogger<GatewayReload> _logger;
 
@@ -32,8 +34,9 @@ public sealed partial class GatewayReload : IAccountReload
         ClientUrls urls,
         RouteMesh? mesh,
         TimeProvider time,
-        ILogger<GatewayReload> logger)
+        ILogger<GatewayReload> logger, LeafServer? leaves = null)
     {
+        _leaves = leaves;
         _current = current;
         _registry = registry;
         _accounts = accounts;
@@ -102,6 +105,7 @@ public sealed partial class GatewayReload : IAccountReload
             ? _accounts.Apply(changes, accounts.FindOptions)
             : _accounts.Apply(settings.Options, settings.Accounts?.Options);
         _system.Follow();
+        _leaves?.Follow();
         foreach (var client in _registry.Open.Where(client => others.Contains(client.Account)))
         {
             client.Subscriptions.RefreshImports();

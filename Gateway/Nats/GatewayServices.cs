@@ -4,6 +4,7 @@ using Bayou.Gateway.Clients;
 using Bayou.Gateway.Listeners;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Peers;
+using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Routing;
@@ -60,7 +61,9 @@ public static class GatewayServices
         services.TryAddSingleton(static provider => new InProcessClients(provider.GetRequiredService<ClientConnectionHandler>()));
         services.TryAddSingleton(static provider => new ClientDrain(
             provider.GetRequiredService<GatewayListeners>(), provider.GetRequiredService<InProcessClients>(),
-            provider.GetRequiredService<ConnectionRegistry>(), provider.GetService<RouteMesh>()));
+            provider.GetRequiredService<ConnectionRegistry>(), provider.GetService<RouteMesh>(),
+            provider.GetService<LeafServer>(),
+            provider.GetRequiredService<TimeProvider>()));
         services.AddHostedService(static provider => provider.GetRequiredService<ClientDrain>());
         services.AddHostedService<MatchSweeper>();
         services.TryAddSingleton(CreateLameDuck);
@@ -71,6 +74,16 @@ public static class GatewayServices
         if (options.Cluster is { } cluster)
         {
             AddCluster(services, cluster);
+        }
+
+        if (options.Cluster is not null || options.Leaves.IsUsed)
+        {
+            services.TryAddSingleton(new LocalInterest(options.Leaves.IsUsed));
+        }
+
+        if (options.Leaves.IsUsed)
+        {
+            AddLeaves(services);
         }
 
         if (options.Operator.IsUsed)
@@ -116,7 +129,6 @@ public static class GatewayServices
     private static void AddCluster(IServiceCollection services, ClusterOptions options)
     {
         services.TryAddSingleton(options);
-        services.TryAddSingleton<LocalInterest>();
         services.TryAddSingleton(CreateMesh);
         services.TryAddSingleton<RouteAuthenticator>();
         services.TryAddSingleton<RouteConnectionFactory>();
@@ -125,6 +137,18 @@ public static class GatewayServices
         services.TryAddSingleton<RouteConnector>();
         services.TryAddSingleton<RouteDialer>();
         services.AddHostedService<RouteServer>();
+    }
+
+    private static void AddLeaves(IServiceCollection services)
+    {
+        services.TryAddSingleton<LeafDescription>();
+        services.TryAddSingleton<LeafRegistry>();
+        services.TryAddSingleton<LeafServices>();
+        services.TryAddSingleton<LeafAcceptor>();
+        services.TryAddSingleton<LeafConnectionHandler>();
+        services.TryAddSingleton<LeafServer>();
+        services.TryAddSingleton(static provider => provider.GetRequiredService<ConnectionRegistry>().Ledger);
+        services.AddHostedService(static provider => provider.GetRequiredService<LeafServer>());
     }
 
     private static void AddUplink(IServiceCollection services, UplinkOptions options)
@@ -152,7 +176,11 @@ public static class GatewayServices
     }
 
     private static AdvertisedAddresses CreateAddresses(CurrentSettings settings, GatewayEndpoints endpoints) =>
-        new(settings, () => endpoints.Client.Port, () => endpoints.Cluster?.Port ?? 0) { WebSocketPort = () => endpoints.WebSocket?.Port ?? 0 };
+        new(settings, () => endpoints.Client.Port, () => endpoints.Cluster?.Port ?? 0)
+        {
+            WebSocketPort = () => endpoints.WebSocket?.Port ?? 0,
+            LeafPort = () => endpoints.Leaves?.Port ?? 0,
+        };
 
     private static ClientUrls CreateUrls(AdvertisedAddresses addresses, GatewayOptions options) => new(addresses.FindClientUrls)
     {
@@ -217,7 +245,8 @@ public static class GatewayServices
         provider.GetRequiredService<ClientUrls>(),
         provider.GetService<RouteMesh>(),
         provider.GetRequiredService<TimeProvider>(),
-        provider.GetRequiredService<ILogger<GatewayReload>>());
+        provider.GetRequiredService<ILogger<GatewayReload>>(),
+        provider.GetService<LeafServer>());
 
     /// <summary>A read loop does not block, so it may run where the bytes arrive; that saves a change of thread per read.</summary>
     private static void ConfigureTransport(SocketTransportOptions transport) => transport.UnsafePreferInlineScheduling = true;
@@ -246,6 +275,11 @@ public static class GatewayServices
                 }
 
                 client.Use(ActivatorUtilities.CreateInstance<WebSocketUpgrade>(client.ApplicationServices).Before);
+                if (endpoints.Leaves is not null)
+                {
+                    client.Use(others => client.ApplicationServices.GetRequiredService<LeafConnectionHandler>().TakeWebSockets(others));
+                }
+
                 client.UseConnectionHandler<ClientConnectionHandler>();
             });
         }
@@ -287,6 +321,20 @@ public static class GatewayServices
                 }
 
                 route.UseConnectionHandler<RouteConnectionHandler>();
+            });
+        }
+
+        if (endpoints.Leaves is { } leaves)
+        {
+            kestrel.Listen(leaves, leaf =>
+            {
+                leaf.Use(room.Hold).Use(new Lobby(options).Hold);
+                if (options.Leaves.Tls is not null)
+                {
+                    leaf.UseTlsOfLeaves();
+                }
+
+                leaf.UseConnectionHandler<LeafConnectionHandler>();
             });
         }
 

@@ -33,6 +33,10 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     private readonly ILogger<StanGateway> _logger;
     private readonly Partition? _partition;
     private readonly AckPrefix? _acks;
+
+    /// <summary>The prefix for clients beyond a leaf connection, where other clients have none; else null.</summary>
+    private readonly AckPrefix? _leafAcks;
+
     private readonly AckCollectors _ackCollectors;
 
     /// <summary>A reply or no-responders comes at once; only a very old NATS server stays silent instead.</summary>
@@ -75,6 +79,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         // The active server of a group that shares a directory serves the clients of the whole group.
         var servesOthers = options.FaultToleranceGroup.Length > 0;
         _acks = partition?.Acks ?? (_router.HasUplink || servesOthers ? new AckPrefix("bayou." + options.ClusterId) : null);
+        _leafAcks = _acks is null && _router.HasLeaves ? new AckPrefix("bayou." + options.ClusterId) : null;
         _cipher = cipher;
         _takesWildcards = options.WildcardSubscriptions;
         _service = service;
@@ -254,11 +259,12 @@ public sealed class StanGateway : ILocalGateway, IDisposable
             _service.Keep(_subjects.PublishPrefix + ".>", publishes, router: account.Router);
         }
 
-        if (_acks is { } acks)
+        if ((_acks ?? _leafAcks) is { } acks)
         {
             _service.Keep(acks.Subject, new AckSubscriber(_ackCollectors, _logger, account.Keys, prefixLength: acks.Length), router: account.Router);
         }
-        else
+
+        if (_acks is null)
         {
             // Interest in these acks is announced to foreign servers one inbox at a time.
             _service.Keep(
@@ -273,7 +279,10 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     private void Offer(StanAccount account)
     {
         var session = CreateSessionRequests(account);
-        var subscription = new SubscriptionRequests(_subjects, account.Sessions, _grains, _adopted, _time, _partition, _acks, _takesWildcards);
+        var subscription = new SubscriptionRequests(_subjects, account.Sessions, _grains, _adopted, _time, _partition, _acks, _takesWildcards)
+        {
+            LeafAcks = _leafAcks,
+        };
         Add(_subjects.Close, session.CloseAsync, static error => new CloseResponse { Error = error }, afterPublishes: true);
         Add(_subjects.Subscribe, subscription.SubscribeAsync, RefuseSubscription);
         Add(_subjects.Unsubscribe, subscription.UnsubscribeAsync, RefuseSubscription, afterPublishes: true);

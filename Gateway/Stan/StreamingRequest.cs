@@ -24,6 +24,8 @@ internal sealed class StreamingRequest(
 
     public byte[] Payload => payload;
 
+    public bool IsOfLeaf => publisher.Kind == ConnectionKind.Leaf;
+
     /// <summary>Cancelled when the server should stop working on the request; its client is told that it failed.</summary>
     public CancellationToken GivenUp => limit.Reached;
 

@@ -20,6 +20,9 @@ internal sealed class SubscriptionRequests(
     StanSubjects subjects, SessionCache sessions, IGrainFactory grains, IReadOnlyDictionary<string, AckInbox> adopted, TimeProvider time, Partition? partition,
     AckPrefix? acks, bool takesWildcards)
 {
+    /// <summary>The prefix for clients beyond a leaf connection, which hears of no single ack inboxes; null if all clients have one, or none.</summary>
+    public AckPrefix? LeafAcks { get; init; }
+
     /// <summary>
     /// The protocol cannot say that a channel is empty. Bayou's own client asks by closing this inbox, which nats-streaming-server refuses as unknown.
     /// </summary>
@@ -87,7 +90,8 @@ internal sealed class SubscriptionRequests(
         }
 
         // The client must get the answer before its first message: some clients drop messages that come earlier.
-        request.Answer(new SubscriptionResponse { AckInbox = acks?.ToClient(result.AckInbox) ?? result.AckInbox });
+        var prefix = acks ?? (request.IsOfLeaf ? LeafAcks : null);
+        request.Answer(new SubscriptionResponse { AckInbox = prefix?.ToClient(result.AckInbox) ?? result.AckInbox });
         await request.SettleAsync();
         if (isKnown)
         {
@@ -186,7 +190,9 @@ internal sealed class SubscriptionRequests(
         var asked = new Grains.Interfaces.Messages.UnsubscribeRequest
         {
             Client = client,
-            Inbox = adopted.TryGetValue(unsubscribe.Inbox, out var own) ? own.ToString() : acks?.FromClient(unsubscribe.Inbox) ?? unsubscribe.Inbox,
+            Inbox = adopted.TryGetValue(unsubscribe.Inbox, out var own)
+                ? own.ToString()
+                : (acks ?? LeafAcks)?.FromClient(unsubscribe.Inbox) ?? unsubscribe.Inbox,
             Remove = remove,
         };
         var error = await LeaderCalls.RetryAsync(

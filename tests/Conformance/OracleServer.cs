@@ -40,7 +40,7 @@ public sealed class OracleServer : TestServer
     public static bool IsInstalled => Program is not null;
 
     /// <summary>The program that BAYOU_NATS_SERVER names, or Debian's, or the first one of the path.</summary>
-    private static string? Program { get; } = Environment.GetEnvironmentVariable("BAYOU_NATS_SERVER") is { Length: > 0 } named ? named
+    public static string? Program { get; } = Environment.GetEnvironmentVariable("BAYOU_NATS_SERVER") is { Length: > 0 } named ? named
         : File.Exists("/usr/sbin/nats-server") ? "/usr/sbin/nats-server"
         : Programs.Find("nats-server");
 

@@ -27,6 +27,8 @@ internal sealed partial class JetStreamApi
 
     private static readonly string[] Deletions = [ApiSubject.Prefix + "STREAM.DELETE.", ApiSubject.Prefix + "ACCOUNT.PURGE."];
 
+    private static readonly string[] BucketSubjects = ["$KV.>", "$OBJ.>"];
+
     private readonly SubjectRouter _router;
     private readonly ChannelClient _channels;
     private readonly TimeProvider _time;
@@ -106,10 +108,20 @@ internal sealed partial class JetStreamApi
             service.Offer(prefix + ">", new Requests(this, prefix.Length), RequestsUnder(prefix), scope, router: _router);
         }
 
+        // Clients beyond a leaf write to a bucket under its domain, since the subjects of buckets do not pass a leaf connection.
+        foreach (var prefix in Prefixes[1..])
+        {
+            Array.ForEach(BucketSubjects, subjects => service.Keep(_router, _router.Alias(prefix + subjects, Encoding.UTF8.GetByteCount(prefix))));
+        }
+
+        scope = scope == InterestScope.OwnClients ? InterestScope.Unannounced : scope;
         service.Keep("$JS.ACK.>", new Acks(this), scope: scope, router: _router);
         service.Keep(StreamSnapshots.AckSubjects, _snapshots, scope: scope, router: _router);
         service.Keep(StreamRestores.ChunkSubjects, _restores, scope: scope, router: _router);
     }
+
+    /// <summary>Asks leaves for the acks of a stream's consumers, until the result is disposed of; null on a server without leaves.</summary>
+    public IDisposable? ExpectAcks(string stream) => _router.OfferToLeaves($"$JS.ACK.{Receivers.Place}{stream}.>");
 
     /// <summary>Answers a request that is handled elsewhere; without a handler it gets no responders.</summary>
     public void Answer(in PublishedMessage message, (ApiOperation Operation, Func<Task<object>> Handle)? request)
@@ -355,6 +367,9 @@ internal sealed partial class JetStreamApi
         private readonly RecentlyUsed<(string Stream, string Consumer), ConsumerAckCollector> _collectors = new(api._time);
         private readonly ConcurrentQueue<ConsumerAckCollector> _touched = new();
 
+        /// <summary>The beginning of this domain's acks in the long form; null on a server without leaves, which meets no other domain.</summary>
+        private readonly byte[]? _ownDomain = api._router.HasLeaves ? Encoding.UTF8.GetBytes($"$JS.ACK.{api._domain ?? "_"}.") : null;
+
         /// <summary>The consumer of the last ack, until a read ends. Acks come in rows for one consumer, which then need no lookup.</summary>
         private volatile Target? _last;
 
@@ -363,9 +378,9 @@ internal sealed partial class JetStreamApi
             var client = api.ClientOf(message);
             var asked = message.ReplyTo.IsEmpty ? null : new Asked(Encoding.UTF8.GetString(message.Subject), Encoding.UTF8.GetString(message.ReplyTo));
 
-            // If the account imports the subject, the consumer may be one of another account, which answers itself.
-            var isOwn = asked is null || api.Streams.Account.TakeRequests(message.Subject);
-            if (!api.Streams.Account.AreAllowed || !AckSubject.TryParse(message.Subject, out var ack))
+            // If the account imports the subject, or a leaf has it too, the consumer may be one of the other side, which answers itself.
+            var isOwn = asked is null || (api.Streams.Account.TakeRequests(message.Subject) && !api.Replies.MayBeForLeaf(message));
+            if (!api.Streams.Account.AreAllowed || !AckSubject.TryParse(message.Subject, out var ack) || IsOfOtherDomain(message.Subject, ack.IsLong))
             {
                 Confirm(client, asked, isOwn ? false : null);
                 return;
@@ -410,6 +425,10 @@ internal sealed partial class JetStreamApi
                 collector.Send();
             }
         }
+
+        /// <summary>Whether an ack is for another domain, where a stream and a consumer may have the same names. The short form cannot tell.</summary>
+        private bool IsOfOtherDomain(ReadOnlySpan<byte> subject, bool isLong) =>
+            _ownDomain is not null && (isLong ? !subject.StartsWith(_ownDomain) : api.Receivers.Place.Length > 0);
 
         private Target Find(ReadOnlySpan<byte> stream, ReadOnlySpan<byte> consumer) => new(stream.ToArray(), consumer.ToArray(), _collectors.GetOrAdd(
             (Encoding.UTF8.GetString(stream), Encoding.UTF8.GetString(consumer)), static (key, api) => api.CollectAcks(key.Stream, key.Consumer), api));

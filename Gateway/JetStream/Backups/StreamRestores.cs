@@ -55,6 +55,7 @@ internal sealed partial class StreamRestores(
         var subject = $"{Prefix}{name}.{Guid.NewGuid():N}";
         var quota = await FindRoomAsync(config);
         var restore = new Restore(request.State, config, quota, TemporaryFile.Create()) { TellEnd = advisories.TellTransfer(name, call, state: null) };
+        restore.Offer = replies.OfferToLeaves(subject);
         _restores[subject] = restore;
         restore.Deadline = time.CreateTimer(_ => Abandon(subject, restore), state: null, TimeLimit, Timeout.InfiniteTimeSpan);
         return ApiAnswer.Write(ApiOperation.StreamRestore, new RestoreResult(subject));
@@ -76,7 +77,7 @@ internal sealed partial class StreamRestores(
         }
 
         // If the account imports the subject, the restore may be one of another account, which answers itself.
-        if (!message.ReplyTo.IsEmpty && streams.Account.TakeRequests(message.Subject))
+        if (!message.ReplyTo.IsEmpty && streams.Account.TakeRequests(message.Subject) && !replies.MayBeForLeaf(message))
         {
             replies.SendWithHeaders(message.ReplyTo, ServerWriter.NoRespondersOn(message.Subject), payload: []);
         }
@@ -156,6 +157,7 @@ internal sealed partial class StreamRestores(
     private void End(string subject, Restore restore)
     {
         _restores.TryRemove(subject, out _);
+        restore.Offer?.Dispose();
         restore.Deadline?.Dispose();
         restore.File.Dispose();
     }
@@ -412,6 +414,9 @@ internal sealed partial class StreamRestores(
         public required Action<long?> TellEnd { get; init; }
 
         public ITimer? Deadline { get; set; }
+
+        /// <summary>Asks leaves for the chunks; null on a server without leaves.</summary>
+        public IDisposable? Offer { get; set; }
 
         /// <summary>The room that it has taken: for its chunks, and then for its messages.</summary>
         public long Bytes { get; set; }

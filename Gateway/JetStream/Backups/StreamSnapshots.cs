@@ -91,6 +91,7 @@ internal sealed class StreamSnapshots(
         SnapshotRequest request, StreamSettings stream, StreamInfo info, IEnumerable<ConsumerInfo> places, ArchivedChannel? channel, StreamMemory? memory)
     {
         var id = Guid.NewGuid().ToString("N");
+        using var acks = replies.OfferToLeaves($"$JS.SNAPSHOT.ACK.*.{id}.>");
         var flow = _flows.GetOrAdd(id, _ => new Flow(request.WindowSize > 0 ? Math.Min(request.WindowSize, LargestWindowBytes) : DefaultWindowBytes, time));
         try
         {

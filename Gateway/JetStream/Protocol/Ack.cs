@@ -28,6 +28,9 @@ internal readonly ref struct AckSubject
 
     public AckNumbers Numbers { get; private init; }
 
+    /// <summary>Whether the subject names a domain and an account.</summary>
+    public bool IsLong { get; private init; }
+
     /// <summary>Common prefix of all ack subjects of a consumer, with the dot behind its name.</summary>
     public static byte[] PrefixOf(string stream, string consumer) => Encoding.UTF8.GetBytes($"$JS.ACK.{stream}.{consumer}.");
 
@@ -76,6 +79,7 @@ internal readonly ref struct AckSubject
         {
             Stream = stream,
             Consumer = consumer,
+            IsLong = isLong,
             Numbers = new(deliveries, streamSequence, consumerSequence, (long)timestamp, pending),
         };
         return true;

@@ -37,6 +37,9 @@ internal sealed partial class StreamCatalog(
     /// <summary>The accounts that have such streams, and the global account.</summary>
     public IEnumerable<string> Accounts => _streams.Keys.Select(static stream => ChannelKey.Parse(stream).Account).Append(ChannelKey.Global).Distinct();
 
+    /// <summary>Asks leaves for the acks of a stream's consumers, until the result is disposed of.</summary>
+    public Func<ChannelKey, IDisposable?> ExpectAcks { get; init; } = static _ => null;
+
     /// <summary>Servers that can have replicas; 1 for a server alone.</summary>
     public int ServerCount { get; private set; } = 1;
 
@@ -194,7 +197,9 @@ internal sealed partial class StreamCatalog(
         InternalSubscription[] subscriptions = [.. stream.Subjects.Distinct(StringComparer.Ordinal).Select(subject =>
             staying.GetValueOrDefault(subject) ?? new InternalSubscription(Encoding.UTF8.GetBytes(subject), publisher, predicate: null, scope))];
         router.Replace([.. (known?.Subscriptions ?? []).Except(subscriptions)], [.. subscriptions.Except(staying.Values)]);
-        _streams[stream.Name] = new Entry(stream, router, publisher, subscriptions);
+        var former = _streams.GetValueOrDefault(stream.Name);
+        _streams[stream.Name] = new Entry(stream, router, publisher, subscriptions, ExpectAcks(ChannelKey.Parse(stream.Name)));
+        former?.Acks?.Dispose();
     }
 
     private void Forget(string stream)
@@ -202,6 +207,7 @@ internal sealed partial class StreamCatalog(
         if (_streams.TryRemove(stream, out var entry))
         {
             Array.ForEach(entry.Subscriptions, entry.Router.Unsubscribe);
+            entry.Acks?.Dispose();
         }
     }
 
@@ -212,5 +218,6 @@ internal sealed partial class StreamCatalog(
         "The restore of stream {Stream} is not finished: it lacks messages and takes no new ones. If the restore was cut off, delete the stream and repeat it")]
     private partial void LogRestoreNotFinished(string stream);
 
-    private sealed record Entry(StreamSettings Stream, SubjectRouter Router, StreamPublisher Publisher, InternalSubscription[] Subscriptions);
+    private sealed record Entry(
+        StreamSettings Stream, SubjectRouter Router, StreamPublisher Publisher, InternalSubscription[] Subscriptions, IDisposable? Acks);
 }

@@ -15,6 +15,7 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
     private volatile ServiceImport[] _serviceImports = [];
     private volatile AccountOptions? _options;
     private int _clientCount;
+    private int _leafCount;
     private long _closedClientCount;
 
     public string Name { get; } = name;
@@ -55,6 +56,9 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
 
     /// <summary>Number of clients that are in the account now.</summary>
     public int ClientCount => Volatile.Read(ref _clientCount);
+
+    /// <summary>Number of leaf connections that are in the account now.</summary>
+    public int LeafCount => Volatile.Read(ref _leafCount);
 
     /// <summary>Number of clients that are in the account now, plus those that have disconnected.</summary>
     public long TotalClientCount => ClientCount + Interlocked.Read(ref _closedClientCount);
@@ -140,6 +144,21 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
         Interlocked.Increment(ref _closedClientCount);
         Leave();
     }
+
+    /// <summary>Counts a leaf connection in; false if the account has reached its limit for them.</summary>
+    public bool TryEnterLeaf()
+    {
+        if (Interlocked.Increment(ref _leafCount) <= (Limits.MaxLeaves ?? int.MaxValue))
+        {
+            return true;
+        }
+
+        LeaveLeaf();
+        Counts.Count(Name, "max_leafnodes");
+        return false;
+    }
+
+    public void LeaveLeaf() => Interlocked.Decrement(ref _leafCount);
 
     /// <summary>The largest payload that a client may send: the lower of the server's and the account's limit.</summary>
     public int LimitPayload(int serverBytes) => Math.Min(serverBytes, Limits.MaxPayloadBytes ?? int.MaxValue);

@@ -20,6 +20,7 @@ public sealed class AccountTable : IStorageQuotas
     private readonly ConcurrentDictionary<byte[], WeakReference<Account>>.AlternateLookup<ReadOnlySpan<byte>> _bySpan;
     private readonly HashSet<Account> _configured = [];
     private readonly Lock _adding = new();
+    private GatewayOptions _options = new();
 
     /// <summary>Number of entries at which the names of garbage-collected accounts are removed.</summary>
     private int _sweepCount = 64;
@@ -140,6 +141,7 @@ public sealed class AccountTable : IStorageQuotas
     public IReadOnlyCollection<Account> Apply(GatewayOptions options, IEnumerable<AccountOptions>? signed = null)
     {
         ClusterName = options.Cluster?.Name;
+        _options = options;
         System = GetOrAdd(options.SystemAccount);
         var configured = (signed ?? options.Accounts).ToDictionary(account => GetOrAdd(account.Name));
         var changed = new HashSet<string>(StringComparer.Ordinal);
@@ -175,7 +177,8 @@ public sealed class AccountTable : IStorageQuotas
     private void Configure(Account account, AccountOptions? options, IReadOnlyList<MappingOptions> mappings)
     {
         account.Options = options;
-        account.Router.Tree.Map(mappings.Count > 0 ? new SubjectMappings(mappings, ClusterName) : null);
+        mappings = [.. mappings, .. MapToDomain(account)];
+        account.Router.Map(mappings.Count > 0 ? new SubjectMappings(mappings, ClusterName) : null);
         if (options is null)
         {
             if (_configured.Remove(account) && account != Global && account != System)
@@ -192,6 +195,13 @@ public sealed class AccountTable : IStorageQuotas
             Arrivals.Note(account);
         }
     }
+
+    /// <summary>The mappings that send the JetStream requests of an account to its default domain, unless this server answers them.</summary>
+    private IEnumerable<MappingOptions> MapToDomain(Account account) =>
+        _options.DefaultDomains.GetValueOrDefault(account.Name) is [_, ..] domain && !(_options.JetStream.IsEnabled && account.HasJetStream)
+            ? new[] { ("$JS.API.>", ">"), ("$KV.>", "$KV.>"), ("$OBJ.>", "$OBJ.>") }
+                .Select(one => new MappingOptions(one.Item1, [new MappingDestination($"$JS.{domain}.API.{one.Item2}")]))
+            : [];
 
     private Account Add(byte[] name)
     {

@@ -27,6 +27,12 @@ internal static class PathTracing
         return destination is null && !isProbe ? null : new MessageTrace(account.Router, time) { Destination = destination, IsProbe = isProbe };
     }
 
+    /// <summary>The number that the server before has given to its copy of a traced message; null if there is none.</summary>
+    public static string? FindHop(ReadOnlySpan<byte> headers) =>
+        HeaderBlock.FindText(headers, "Nats-Trace-Hop"u8)?.Trim() is { Length: > 0 and < 256 } hop && hop.All(static one => one is '.' or (>= '0' and <= '9'))
+            ? hop
+            : null;
+
     private static bool IsOn(ReadOnlySpan<byte> value) =>
         value.SequenceEqual("1"u8) || Ascii.EqualsIgnoreCase(value, "true"u8) || Ascii.EqualsIgnoreCase(value, "on"u8);
 

@@ -18,7 +18,7 @@ internal sealed class RemoteRequests : IForwarder
     public RemoteRequests(Account exporter, RemoteLatencies latencies)
     {
         (_exporter, _latencies) = (exporter, latencies);
-        exporter.Router.Subscribe("_R_.*.*.*.T"u8.ToArray(), this, InterestScope.OwnClients);
+        exporter.Router.Subscribe("_R_.*.*.*.T"u8.ToArray(), this, InterestScope.Unannounced);
     }
 
     public void Add(byte[] replyTo, long timestamp)

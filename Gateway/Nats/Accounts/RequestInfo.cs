@@ -47,7 +47,7 @@ public sealed record RequestInfo
         Rtt = RoundTripOf(client),
         Server = server,
         Cluster = cluster,
-        Kind = "Client",
+        Kind = client.Options.IsLeaf ? "Leafnode" : "Client",
         ClientType = client.Options.MqttClient is null ? "nats" : "mqtt",
         ClientId = NullIfEmpty(client.Options.MqttClient),
     };

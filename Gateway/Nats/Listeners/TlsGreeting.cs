@@ -21,7 +21,7 @@ internal sealed class TlsGreeting(ServerDescription description, CurrentSettings
 
     private async Task GreetAsync(ConnectionContext connection, ConnectionDelegate secure, GatewayOptions options)
     {
-        if (await IsHandshakeFirstAsync(connection, options.Tls!.HandshakeFirst))
+        if (await IsHandshakeFirstAsync(connection, options.Tls!.HandshakeFirst, time))
         {
             await secure(connection);
             return;
@@ -30,15 +30,16 @@ internal sealed class TlsGreeting(ServerDescription description, CurrentSettings
         var greeting = description.Greet(connection.RemoteEndPoint as IPEndPoint);
         connection.Features.Set(new GreetedClient(greeting));
         await connection.Transport.Output.WriteAsync(greeting.Line);
-        var isPlain = options.AllowNonTls && await PeekAsync(connection, options.Tls.Timeout) != HandshakeRecord;
+        var isPlain = options.AllowNonTls && await PeekAsync(connection, options.Tls.Timeout, time) != HandshakeRecord;
         await (isPlain ? handler.OnConnectedAsync(connection) : secure(connection));
     }
 
-    private async ValueTask<bool> IsHandshakeFirstAsync(ConnectionContext connection, TimeSpan? timeout) =>
-        timeout is { } limit && (limit == Timeout.InfiniteTimeSpan || await PeekAsync(connection, limit) is not null);
+    /// <summary>Whether the handshake comes before INFO, by <see cref="TlsOptions.HandshakeFirst"/> and what the caller does.</summary>
+    public static async ValueTask<bool> IsHandshakeFirstAsync(ConnectionContext connection, TimeSpan? timeout, TimeProvider time) =>
+        timeout is { } limit && (limit == Timeout.InfiniteTimeSpan || await PeekAsync(connection, limit, time) is not null);
 
     /// <summary>Peeks at the client's first byte without consuming it; null if none arrives in time.</summary>
-    private async ValueTask<byte?> PeekAsync(ConnectionContext connection, TimeSpan timeout)
+    private static async ValueTask<byte?> PeekAsync(ConnectionContext connection, TimeSpan timeout, TimeProvider time)
     {
         var input = connection.Transport.Input;
         using var over = new CancellationTokenSource(TimerRange.Fit(timeout), time);

@@ -30,6 +30,13 @@ internal static class TlsListener
     public static void UseTlsOfRoutes(this ListenOptions listener) =>
         listener.UseTls("route ", static settings => settings.RouteTls);
 
+    /// <summary>TLS for leaves: INFO in plaintext, then the handshake, unless the options say otherwise.</summary>
+    public static void UseTlsOfLeaves(this ListenOptions listener)
+    {
+        listener.Use(secure => listener.ApplicationServices.GetRequiredService<LeafConnectionHandler>().GreetBefore(secure));
+        listener.UseTls("leafnode ", static settings => settings.LeafTls);
+    }
+
     /// <summary>TLS for the monitoring pages: the handshake comes first. As in nats-server, no client certificate is required.</summary>
     public static void UseTlsOfPages(this ListenOptions listener) =>
         listener.UseTls("monitoring ", static settings => settings.MonitoringTls, HttpProtocols.Http1);

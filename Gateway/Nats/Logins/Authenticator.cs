@@ -46,6 +46,9 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     private readonly UserKey[] _proxies =
         [.. options.TrustedProxies.Select(static key => UserKey.TryParse(key) ?? throw new ArgumentException($"\"{key}\" is no public key of a proxy."))];
 
+    /// <summary>The login of a connection that needs no credentials.</summary>
+    public LoginAttempt OpenLogin { private get; init; } = LoginAttempt.OfAnybody;
+
     /// <summary>Whether clients must give credentials.</summary>
     public bool IsRequired => options.IsLoginRequired;
 
@@ -107,7 +110,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
 
         if (!IsRequired || (options.IsOpen && _subjects is null && SaysNothing(connect)))
         {
-            return LoginAttempt.OfAnybody;
+            return OpenLogin;
         }
 
         if (IsBarred(connect))
@@ -249,13 +252,14 @@ internal sealed record JwtAttempt(string Jwt, string Issuer, string User, bool I
         && (IsBearer || (Nonce is not null && Signature is not null && key.HasSigned(Encoding.ASCII.GetBytes(Nonce), Signature)));
 }
 
-/// <summary>The authenticators for TCP clients, WebSocket clients and MQTT clients, which may have different rules.</summary>
+/// <summary>The authenticators for TCP clients, WebSocket clients, MQTT clients and leaves, which may have different rules.</summary>
 internal sealed class ClientAuthenticators
 {
     private readonly Authenticator _others;
     private readonly Authenticator? _webSockets;
     private readonly Authenticator? _mqtt;
     private readonly Authenticator? _mqttOverWebSockets;
+    private readonly Authenticator? _leaves;
 
     public ClientAuthenticators(GatewayOptions options, OperatorAccounts? accounts = null)
     {
@@ -263,6 +267,7 @@ internal sealed class ClientAuthenticators
         var mapped = options.Users.Where(HasCertificate).Select(static user => user.Name).ToHashSet(StringComparer.Ordinal);
         _others = new(options, accounts, mapped);
         _webSockets = hasWebSockets ? new(options.WebSocket.OverLoginOf(options), accounts, mapped) : null;
+        _leaves = options.Leaves.Port is null ? null : LeafUsers.CreateAuthenticator(options, accounts, mapped);
         _mqtt = hasMqtt ? new(options.Mqtt.OverLoginOf(options, isWebSocket: false), accounts, mapped) : null;
         _mqttOverWebSockets = hasMqtt && hasWebSockets
             ? new(options.Mqtt.OverLoginOf(options.WebSocket.OverLoginOf(options), isWebSocket: true), accounts, mapped)
@@ -270,6 +275,7 @@ internal sealed class ClientAuthenticators
 
         bool HasCertificate(GatewayUser user) => (options.Tls is { MapUsers: true } && user.MayConnectPlainly)
             || (options.WebSocket.MapsUsers && (user.MayUseWebSocket || (hasMqtt && user.MayUseMqttOverWebSocket)))
+            || (options.Leaves is { Port: not null, Users.Count: 0, Tls.MapUsers: true } && user.MayBeLeaf)
             || (options.Mqtt.MapsUsers && user.MayUseMqtt);
     }
 
@@ -278,5 +284,5 @@ internal sealed class ClientAuthenticators
 
     /// <summary>Authenticator of a client of any protocol.</summary>
     public Authenticator For(ConnectOptions client) =>
-        (client.MqttClient is null ? null : client.IsWebSocket ? _mqttOverWebSockets : _mqtt) ?? For(client.IsWebSocket);
+        client.IsLeaf ? _leaves! : (client.MqttClient is null ? null : client.IsWebSocket ? _mqttOverWebSockets : _mqtt) ?? For(client.IsWebSocket);
 }

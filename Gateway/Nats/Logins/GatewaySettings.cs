@@ -15,6 +15,7 @@ public sealed record GatewaySettings
         Tls = options.Tls is { } tls ? new TlsHandshake(tls, cluster: null, options.Ocsp) : null;
         WebSocketTls = options.WebSocket.Tls is { } webSockets ? new TlsHandshake(webSockets, cluster: null, options.Ocsp) : null;
         MqttTls = options.Mqtt.Tls is { } mqtt ? new TlsHandshake(mqtt, cluster: null, options.Ocsp) : null;
+        LeafTls = options.Leaves is { Port: not null, Tls: { } leaves } ? new TlsHandshake(leaves, cluster: null, options.Ocsp) : null;
         MonitoringTls = options.IsMonitoringEncrypted ? Tls?.ForAnybody() : null;
         RouteTls = options.Cluster is { Tls: { } routes } cluster ? new TlsHandshake(routes with { VerifyClients = true }, cluster, options.Ocsp) : null;
     }
@@ -39,6 +40,9 @@ public sealed record GatewaySettings
 
     /// <summary>TLS for the MQTT port; null for no encryption.</summary>
     internal TlsHandshake? MqttTls { get; }
+
+    /// <summary>TLS for the port of leaves; null for no encryption.</summary>
+    internal TlsHandshake? LeafTls { get; }
 
     /// <summary>TLS for the monitoring pages; null for no encryption.</summary>
     internal TlsHandshake? MonitoringTls { get; }
@@ -88,6 +92,7 @@ public sealed record GatewaySettings
         && one.NoAuthUser == other.NoAuthUser && one.IsOpen == other.IsOpen && one.Tls is { MapUsers: true } == other.Tls is { MapUsers: true }
         && one.Mqtt.MapsUsers == other.Mqtt.MapsUsers
         && one.WebSocket.MapsUsers == other.WebSocket.MapsUsers && ReferenceEquals(one.Callout, other.Callout)
+        && one.Leaves.Users.SequenceEqual(other.Leaves.Users) && one.Leaves.Tls?.MapUsers == other.Leaves.Tls?.MapUsers
         && one.TrustedProxies.SequenceEqual(other.TrustedProxies, StringComparer.Ordinal)
         && (one.Callout is null || NamesOf(one.Accounts).SetEquals(NamesOf(other.Accounts)));
 

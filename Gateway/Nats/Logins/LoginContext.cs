@@ -11,7 +11,9 @@ namespace Bayou.Gateway.Logins;
 /// <param name="Now">The time in seconds since 1970.</param>
 internal readonly record struct LoginContext(ConnectOptions Client, IPAddress? Address, long Now)
 {
-    private string ConnectionType => Client.MqttClient is null ? (Client.IsWebSocket ? "WEBSOCKET" : "STANDARD") : (Client.IsWebSocket ? "MQTT_WS" : "MQTT");
+    private string ConnectionType => Client.IsLeaf ? (Client.IsWebSocket ? "LEAFNODE_WS" : "LEAFNODE")
+        : Client.MqttClient is null ? (Client.IsWebSocket ? "WEBSOCKET" : "STANDARD")
+        : (Client.IsWebSocket ? "MQTT_WS" : "MQTT");
 
     /// <summary>Checks the user's connection types, networks and times; returns the refusal, or null if the login is allowed.</summary>
     /// <param name="user">The user.</param>

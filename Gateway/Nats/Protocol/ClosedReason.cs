@@ -28,6 +28,9 @@ public enum ClosedReason
     AuthenticationExpired,
     CredentialsRevoked,
     RouteRemoved,
+    DuplicateLeaf,
+    MinimumVersionRequired,
+    ClusterNamesIdentical,
 }
 
 /// <summary>Closed reasons as <c>/connz</c> writes them.</summary>
@@ -60,6 +63,9 @@ internal static class ClosedReasons
         ClosedReason.AuthenticationExpired => "Authentication Expired",
         ClosedReason.CredentialsRevoked => "Credentials Revoked",
         ClosedReason.RouteRemoved => "Route Removed",
+        ClosedReason.DuplicateLeaf => "Duplicate Remote LeafNode Connection",
+        ClosedReason.MinimumVersionRequired => "Minimum Version Required",
+        ClosedReason.ClusterNamesIdentical => "Cluster Names Identical",
         _ => throw new ArgumentOutOfRangeException(nameof(reason)),
     };
 }

@@ -51,6 +51,9 @@ public sealed record ConnectOptions
     /// <summary>The client's protocol, as monitoring and services name it.</summary>
     public string ClientType => MqttClient is not null ? "mqtt" : IsWebSocket ? "websocket" : "nats";
 
+    /// <summary>Whether the other side is a server that connects as a leaf node; not taken from CONNECT.</summary>
+    public bool IsLeaf { get; init; }
+
     public string? Account { get; init; }
 
     public bool NewAccount { get; init; }

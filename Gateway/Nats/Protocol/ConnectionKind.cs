@@ -10,4 +10,7 @@ public enum ConnectionKind
 
     /// <summary>The NATS server of which this server is a client.</summary>
     Uplink,
+
+    /// <summary>A server of another system, joined in one account: a leaf node of this server, or its hub.</summary>
+    Leaf,
 }

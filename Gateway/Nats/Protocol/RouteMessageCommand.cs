@@ -1,8 +1,12 @@
 namespace Bayou.Gateway.Protocol;
 
-/// <summary>A message that came over a route, as views over the input.</summary>
+/// <summary>A message that came over a route or a leaf connection, as views over the input.</summary>
 internal readonly ref struct RouteMessageCommand
 {
+    /// <summary>The leaf cluster from which the message has entered the sender's cluster; empty for none.</summary>
+    public ReadOnlySpan<byte> Origin { get; init; }
+
+    /// <summary>Empty on a leaf connection, which has one account.</summary>
     public ReadOnlySpan<byte> Account { get; init; }
 
     public ReadOnlySpan<byte> Subject { get; init; }

@@ -16,10 +16,14 @@ namespace Bayou.Gateway.Protocol;
 /// RMSG account subject | queue ... n                    payload \r\n
 /// HMSG (as RMSG, but) ... h n                           headers payload \r\n
 /// A+ account, A- account                                for super-clusters; without meaning here
+/// LS+ origin account subject [queue weight]             for a leaf cluster behind the sender
+/// LS- [origin] account subject [queue]
+/// LMSG origin (as HMSG)                                 h may be 0
 /// </code>
+/// A leaf connection has <c>LS+</c>, <c>LS-</c>, <c>LMSG</c> and <c>HMSG</c> in the place of the first four, without origin and account.
 /// </remarks>
 /// <typeparam name="THandler">Receives the calls; a struct, so that they can be inlined.</typeparam>
-internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxPayloadBytes)
+internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxPayloadBytes, bool isOfLeaf = false)
     where THandler : struct, IRouteCommandHandler
 {
     /// <inheritdoc cref="ClientParser{THandler}.Parse"/>
@@ -56,6 +60,10 @@ internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxP
         var third = input.Length > 2 ? input[2] : (byte)0;
         return first switch
         {
+            (byte)'r' or (byte)'a' when isOfLeaf => Fail(ProtocolError.UnknownOperation, out error),
+            (byte)'l' when second != (byte)'s' => ParseMessage(input, "lmsg"u8, hasHeaders: !isOfLeaf, ref handler, out length, out error),
+            (byte)'l' when third == (byte)'-' => ParseLine(input, "ls-"u8, Verb.LeafInterestEnded, ref handler, out length, out error),
+            (byte)'l' => ParseLine(input, "ls+"u8, Verb.LeafInterest, ref handler, out length, out error),
             (byte)'r' when second != (byte)'s' => ParseMessage(input, "rmsg"u8, hasHeaders: false, ref handler, out length, out error),
             (byte)'r' when third == (byte)'-' => ParseLine(input, "rs-"u8, Verb.InterestEnded, ref handler, out length, out error),
             (byte)'r' => ParseLine(input, "rs+"u8, Verb.Interest, ref handler, out length, out error),
@@ -103,8 +111,10 @@ internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxP
         handler.OnControlLine(verb, line);
         error = meaning switch
         {
-            Verb.Interest => Interest(line, ref handler),
-            Verb.InterestEnded => InterestEnded(line, ref handler),
+            Verb.Interest => Interest(line, lead: 1, ref handler),
+            Verb.InterestEnded => InterestEnded(line, lead: 1, ref handler),
+            Verb.LeafInterest => Interest(line, isOfLeaf ? 0 : 2, ref handler),
+            Verb.LeafInterestEnded => InterestEnded(line, isOfLeaf ? 0 : handler.EndsInterestByOrigin ? 2 : 1, ref handler),
             Verb.Info => handler.OnInfo(line),
             Verb.Connect => handler.OnConnect(line),
             Verb.Error => handler.OnError(line),
@@ -113,31 +123,26 @@ internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxP
         return error == ProtocolError.None ? ParseStatus.Complete : ParseStatus.ProtocolError;
     }
 
-    private static ProtocolError Interest(ReadOnlySpan<byte> line, ref THandler handler)
+    /// <summary>Reads interest whose subject follows <paramref name="lead"/> other arguments: none, the account, or origin and account.</summary>
+    private static ProtocolError Interest(ReadOnlySpan<byte> line, int lead, ref THandler handler)
     {
         var arguments = new ArgumentList(line);
-        if (arguments.Count == 2)
-        {
-            return handler.OnInterest(arguments[0], arguments[1], default, weight: 0);
-        }
-
-        if (arguments.Count != 4 || !TryParseSize(arguments[3], out var weight))
+        var (weight, hasGroup) = (0, arguments.Count == lead + 3);
+        if (hasGroup ? !TryParseSize(arguments[lead + 2], out weight) : arguments.Count != lead + 1)
         {
             return ProtocolError.BadArguments;
         }
 
-        return handler.OnInterest(arguments[0], arguments[1], arguments[2], weight);
+        return handler.OnInterest(
+            lead == 2 ? arguments[0] : default, lead > 0 ? arguments[lead - 1] : default, arguments[lead], hasGroup ? arguments[lead + 1] : default, weight);
     }
 
-    private static ProtocolError InterestEnded(ReadOnlySpan<byte> line, ref THandler handler)
+    private static ProtocolError InterestEnded(ReadOnlySpan<byte> line, int lead, ref THandler handler)
     {
         var arguments = new ArgumentList(line);
-        return arguments.Count switch
-        {
-            2 => handler.OnInterestEnded(arguments[0], arguments[1], default),
-            3 => handler.OnInterestEnded(arguments[0], arguments[1], arguments[2]),
-            _ => ProtocolError.BadArguments,
-        };
+        var hasGroup = arguments.Count == lead + 2;
+        return !hasGroup && arguments.Count != lead + 1 ? ProtocolError.BadArguments : handler.OnInterestEnded(
+            lead == 2 ? arguments[0] : default, lead > 0 ? arguments[lead - 1] : default, arguments[lead], hasGroup ? arguments[lead + 1] : default);
     }
 
     private ParseStatus ParseMessage(
@@ -154,7 +159,8 @@ internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxP
         var rest = line;
         var totalDigits = TakeLastWord(ref rest);
         var headerDigits = hasHeaders ? TakeLastWord(ref rest) : default;
-        var account = TakeWord(ref rest);
+        var origin = !isOfLeaf && verb[0] == (byte)'l' ? TakeWord(ref rest) : default;
+        var account = isOfLeaf ? default : TakeWord(ref rest);
         var subject = TakeWord(ref rest);
         var headerBytes = 0;
         var bodyBytes = 0;
@@ -163,7 +169,8 @@ internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxP
             && !subject.IsEmpty
             && TryParseSize(totalDigits, out bodyBytes)
             && (!hasHeaders || (TryParseSize(headerDigits, out headerBytes) && headerBytes <= bodyBytes));
-        if (!isWellFormed)
+        // Other servers take a carriage return for a blank, so a leaf could otherwise break the routes that its message goes on by.
+        if (!isWellFormed || (isOfLeaf && line.Contains((byte)'\r')))
         {
             return Fail(ProtocolError.BadArguments, out error);
         }
@@ -182,6 +189,7 @@ internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxP
 
         error = handler.OnMessage(new RouteMessageCommand
         {
+            Origin = origin,
             Account = account,
             Subject = subject,
             ReplyTo = replyTo,
@@ -241,6 +249,8 @@ internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxP
         Pong,
         Interest,
         InterestEnded,
+        LeafInterest,
+        LeafInterestEnded,
         Connect,
         Info,
         Error,
@@ -249,13 +259,16 @@ internal readonly struct RouteParser<THandler>(int maxControlLineBytes, int maxP
 }
 
 /// <summary>
-/// Operations of another server over a route. Spans are valid only during the call. Each answers <see cref="ProtocolError.None"/>, or the error that ends
+/// Operations of another server. Spans are valid only during the call. Each answers <see cref="ProtocolError.None"/>, or the error that ends
 /// parsing.
 /// </summary>
 internal interface IRouteCommandHandler
 {
     /// <summary>Whether only CONNECT is allowed, because the other server has not logged in.</summary>
     bool IsConnectRequired { get; }
+
+    /// <summary>Whether <c>LS-</c> on a route names the origin, which older servers leave out.</summary>
+    bool EndsInterestByOrigin { get; }
 
     /// <inheritdoc cref="IClientCommandHandler.OnControlLine"/>
     void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments);
@@ -272,11 +285,11 @@ internal interface IRouteCommandHandler
     /// <summary><c>PONG</c></summary>
     ProtocolError OnPong();
 
-    /// <summary><c>RS+ account subject [queue weight]</c>: the other server wants such messages; the queue is empty where none is given.</summary>
-    ProtocolError OnInterest(ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight);
+    /// <summary><c>RS+ account subject [queue weight]</c>: the other server wants such messages; origin and queue are empty where none is given.</summary>
+    ProtocolError OnInterest(ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight);
 
     /// <summary><c>RS- account subject [queue]</c>: the other server no longer wants such messages.</summary>
-    ProtocolError OnInterestEnded(ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup);
+    ProtocolError OnInterestEnded(ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup);
 
     /// <summary><c>RMSG</c> or <c>HMSG</c> with all of its payload.</summary>
     ProtocolError OnMessage(in RouteMessageCommand command);

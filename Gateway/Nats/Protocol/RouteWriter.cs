@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using static Bayou.Gateway.Protocol.LineWriter;
 
@@ -46,6 +47,14 @@ internal static class RouteWriter
     {
         var position = Append(destination, 0, withHeaders ? "HMSG "u8 : "RMSG "u8);
         position = AppendWord(destination, position, account);
+        position = AppendTarget(destination, position, message, queueGroups);
+        return AppendBody(destination, position, message, plainSizeDigits, withHeaders);
+    }
+
+    /// <summary>Appends the subject, the reply subject and the queue groups.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int AppendTarget(Span<byte> destination, int position, in PublishedMessage message, ReadOnlySpan<byte> queueGroups)
+    {
         position = AppendWord(destination, position, message.Subject);
         if (!queueGroups.IsEmpty)
         {
@@ -63,11 +72,13 @@ internal static class RouteWriter
             position = AppendWord(destination, position, message.StoredSubject.IsEmpty ? message.ReplyTo : message.StoredSubject);
         }
 
-        if (!queueGroups.IsEmpty)
-        {
-            position = AppendWord(destination, position, queueGroups);
-        }
+        return queueGroups.IsEmpty ? position : AppendWord(destination, position, queueGroups);
+    }
 
+    /// <summary>Appends the sizes, which end the line, then headers and payload.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int AppendBody(Span<byte> destination, int position, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, bool withHeaders)
+    {
         if (withHeaders)
         {
             position = AppendWord(destination, position, message.HeaderSizeDigits);
@@ -98,4 +109,9 @@ internal static class RouteWriter
         var end = weight > 0 ? Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $" {weight}\r\n")) : "\r\n"u8.ToArray();
         return [.. verb, .. account, (byte)' ', .. subject, (byte)' ', .. queueGroup, .. end];
     }
+
+    /// <summary>The same for the leaf cluster <paramref name="origin"/> behind this server.</summary>
+    public static byte[] InterestLine(
+        ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight) =>
+        LeafWriter.InterestLine([.. origin, (byte)' ', .. account, (byte)' ', .. subject], queueGroup, weight);
 }

@@ -32,7 +32,7 @@ public abstract class Connection : IPublisher
         _transport = transport;
         Outbound = outbound;
         Statistics = statistics;
-        Dispatcher = router.CreateDispatcher(isOfClient: kind == ConnectionKind.Client);
+        Dispatcher = router.CreateDispatcher(isOfClient: kind is ConnectionKind.Client or ConnectionKind.Leaf);
     }
 
     /// <summary>The connection's id, unique in this process.</summary>

@@ -6,6 +6,7 @@ internal sealed class ConnectionLedger
     private readonly Lock _gate = new();
     private readonly HashSet<Peer> _open = [];
     private ConnectionTotals _closedTotals;
+    private ConnectionTotals _closedLeafTotals;
     private ulong _lastId;
 
     public ConnectionId NextId() => new(Interlocked.Increment(ref _lastId));
@@ -27,7 +28,17 @@ internal sealed class ConnectionLedger
             if (_open.Remove(peer))
             {
                 _closedTotals = _closedTotals.Add(ConnectionTotals.Of(peer));
+                _closedLeafTotals = _closedLeafTotals.Add(peer is LeafPeer ? ConnectionTotals.Of(peer) : default);
             }
+        }
+    }
+
+    /// <summary>The part of <see cref="GetPeerTotals"/> that leaf connections have.</summary>
+    public ConnectionTotals GetLeafTotals()
+    {
+        lock (_gate)
+        {
+            return _open.OfType<LeafPeer>().Aggregate(_closedLeafTotals, static (sum, leaf) => sum.Add(ConnectionTotals.Of(leaf)));
         }
     }
 

@@ -13,9 +13,7 @@ internal static class Forwarding
     private const int NoPeers = 0;
     private const int Routes = 1 << (int)ConnectionKind.Route;
     private const int Uplinks = 1 << (int)ConnectionKind.Uplink;
-
-    private static readonly int TargetsOfPeers =
-        Enum.GetValues<ConnectionKind>().Where(static kind => kind != ConnectionKind.Client).Aggregate(NoPeers, static (all, kind) => all | TargetsOf(kind));
+    private const int Leaves = 1 << (int)ConnectionKind.Leaf;
 
     /// <summary>Whether a message that came over one kind of connection goes on to a peer of another.</summary>
     public static bool Allows(ConnectionKind from, ConnectionKind to) => (TargetsOf(from) & (1 << (int)to)) != 0;
@@ -23,16 +21,16 @@ internal static class Forwarding
     /// <summary>Whether a message that came over this kind of connection goes on to any peer.</summary>
     public static bool LeavesServer(ConnectionKind from) => TargetsOf(from) != NoPeers;
 
-    /// <summary>Whether peers of this kind get messages of other peers, which must then hear of their interest.</summary>
-    public static bool IsFedByPeers(ConnectionKind to) => (TargetsOfPeers & (1 << (int)to)) != 0;
-
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int TargetsOf(ConnectionKind from) => from switch
     {
-        ConnectionKind.Client => Routes | Uplinks,
+        ConnectionKind.Client => Routes | Uplinks | Leaves,
 
         // The servers of a cluster are all connected, so the publisher's server has reached every one that wants the message.
-        ConnectionKind.Route => NoPeers,
+        ConnectionKind.Route => Leaves,
+
+        // Peer.ForwardsTo narrows both rows: each server of a cluster has its own connection to a hub.
+        ConnectionKind.Leaf => Routes | Leaves,
 
         // The NATS system has its own ways to its other subscribers.
         ConnectionKind.Uplink => NoPeers,

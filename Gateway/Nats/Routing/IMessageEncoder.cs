@@ -76,6 +76,25 @@ internal readonly ref struct RouteEncoder(byte[] account, ReadOnlySpan<byte> que
         RouteWriter.WriteMessage(destination, account, message, _queueGroups, _plainSizeDigits, withHeaders);
 }
 
+/// <summary><c>LMSG</c> and <c>HMSG</c> for a leaf connection; with an <paramref name="origin"/>, <c>LMSG</c> for a route.</summary>
+internal readonly ref struct LeafEncoder(
+    ReadOnlySpan<byte> origin, byte[] account, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, bool withHeaders) : IMessageEncoder
+{
+    private readonly ReadOnlySpan<byte> _origin = origin;
+    private readonly ReadOnlySpan<byte> _queueGroups = queueGroups;
+    private readonly ReadOnlySpan<byte> _plainSizeDigits = plainSizeDigits;
+
+    public bool WithHeaders => withHeaders;
+
+    public int Measure(scoped in PublishedMessage message) =>
+        LeafWriter.MeasureMessage(_origin, account, message, _queueGroups, _plainSizeDigits, withHeaders);
+
+    public bool TryTake() => true;
+
+    public int Write(scoped Span<byte> destination, scoped in PublishedMessage message) =>
+        LeafWriter.WriteMessage(destination, _origin, account, message, _queueGroups, _plainSizeDigits, withHeaders);
+}
+
 /// <summary><c>PUB</c> for the server of which this server is a client.</summary>
 internal readonly struct UplinkEncoder : IMessageEncoder
 {

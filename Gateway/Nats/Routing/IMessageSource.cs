@@ -11,6 +11,12 @@ internal interface IMessageSource
     /// <summary>Whether the message may go on to any peer.</summary>
     bool LeavesServer { get; }
 
+    /// <summary>Whether the message may go to other servers of the cluster.</summary>
+    bool ReachesRoutes { get; }
+
+    /// <summary>The leaf cluster that the message came from, and does not go back to; empty for none.</summary>
+    ReadOnlySpan<byte> Origin { get; }
+
     bool Reaches(Peer peer);
 
     /// <summary>Whether this server is to pick a member of the group.</summary>
@@ -24,7 +30,27 @@ internal readonly struct LocalSource : IMessageSource
 {
     public bool LeavesServer => Forwarding.LeavesServer(ConnectionKind.Client);
 
+    public bool ReachesRoutes => true;
+
+    public ReadOnlySpan<byte> Origin => default;
+
     public bool Reaches(Peer peer) => Forwarding.Allows(ConnectionKind.Client, peer.Kind);
+
+    public bool Reaches(QueueGroupMatch group) => true;
+
+    public bool Reaches(InternalSubscription subscription) => true;
+}
+
+/// <summary>A leaf connection whose message this server has mapped to another subject. It goes on like a client's, but not back.</summary>
+internal readonly struct MappedLeafSource(Peer sender) : IMessageSource
+{
+    public bool LeavesServer => true;
+
+    public bool ReachesRoutes => true;
+
+    public ReadOnlySpan<byte> Origin => sender.Origin;
+
+    public bool Reaches(Peer peer) => !peer.IsOf(Origin);
 
     public bool Reaches(QueueGroupMatch group) => true;
 
@@ -34,17 +60,26 @@ internal readonly struct LocalSource : IMessageSource
 /// <summary>Another server.</summary>
 /// <param name="sender">The connection over which the message came.</param>
 /// <param name="queueGroups">Names of the queue groups that the sender has left to this server, separated by blanks.</param>
-internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGroups) : IMessageSource
+/// <param name="origin">The leaf cluster that the message came from; empty for none.</param>
+internal readonly ref struct PeerSource(Peer sender, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> origin = default) : IMessageSource
 {
     private readonly ReadOnlySpan<byte> _queueGroups = queueGroups;
 
-    public bool LeavesServer => Forwarding.LeavesServer(sender.Kind);
+    public bool LeavesServer => sender.FeedsPeers;
 
-    public bool Reaches(Peer peer) => sender.ForwardsTo(peer);
+    public bool ReachesRoutes => sender is { Kind: ConnectionKind.Leaf, IsHub: false };
+
+    public ReadOnlySpan<byte> Origin { get; } = origin;
+
+    public bool Reaches(Peer peer) => sender.ForwardsTo(peer) && !peer.IsOf(Origin);
 
     public bool Reaches(QueueGroupMatch group) => !_queueGroups.IsEmpty && HasWord(_queueGroups, group.Name);
 
-    public bool Reaches(InternalSubscription subscription) => sender.IsIn(subscription.Scope);
+    public bool Reaches(InternalSubscription subscription) =>
+        sender.IsHub && subscription.Scope is InterestScope.ThisServer or InterestScope.OwnClients or InterestScope.Unannounced
+        && ((LeafPeer)sender).ServiceGroup is { } group
+            ? HasWord(_queueGroups, group)
+            : sender.IsIn(subscription.Scope);
 
     private static bool HasWord(ReadOnlySpan<byte> words, ReadOnlySpan<byte> word)
     {

@@ -5,6 +5,9 @@ namespace Bayou.Gateway.Routing;
 /// <summary>The interest in one account: for each subject and queue group, how many subscriptions each source has. All peers share it.</summary>
 internal sealed class InterestTable
 {
+    /// <summary>The largest weight that the nine digits of a line can hold.</summary>
+    private const int MaxWeight = 999_999_999;
+
     /// <summary>Nearly every entry has one source, so an array is the smallest and fastest map.</summary>
     private readonly Dictionary<Interest, Share[]> _shares = [];
 
@@ -17,17 +20,29 @@ internal sealed class InterestTable
     public int CountOf(Interest interest, InterestSource source) =>
         _shares.TryGetValue(interest, out var shares) && IndexOf(shares, source) is >= 0 and var index ? shares[index].Count : 0;
 
-    /// <summary>The subscriptions of all sources that a peer hears of.</summary>
-    public int WeightFor(Peer peer, Interest interest)
+    /// <summary>The subscriptions of all sources that a peer hears of under one label; see <see cref="InterestSource.LabelFor"/>.</summary>
+    /// <param name="peer">The peer.</param>
+    /// <param name="interest">The subject and queue group.</param>
+    /// <param name="label">The label; null for none.</param>
+    /// <param name="enough">The weight at which counting stops. A thousand leaves may have the same interest.</param>
+    public int WeightFor(Peer peer, Interest interest, byte[]? label = null, int enough = MaxWeight)
     {
-        var weight = 0;
+        long weight = 0;
         foreach (var share in _shares.GetValueOrDefault(interest, []))
         {
-            weight += share.Source.IsToldTo(peer) ? share.Count : 0;
+            weight += share.Source.IsToldTo(peer) && share.Source.LabelFor(peer).AsSpan().SequenceEqual(label) ? share.Count : 0;
+            if (weight >= enough)
+            {
+                return enough;
+            }
         }
 
-        return weight;
+        return (int)weight;
     }
+
+    /// <summary>The labels under which a peer hears of interest.</summary>
+    public IEnumerable<byte[]> LabelsFor(Peer peer, Interest interest) => _shares[interest]
+        .Where(share => share.Source.IsToldTo(peer)).Select(share => share.Source.LabelFor(peer)).OfType<byte[]>().Distinct(Utf8KeyComparer.Instance);
 
     public void Change(Interest interest, InterestSource source, int delta)
     {
@@ -84,6 +99,29 @@ internal readonly record struct Interest(byte[] Subject, byte[]? QueueGroup)
 /// <param name="Peer">The server that has announced them; null for subscriptions on this server.</param>
 internal readonly record struct InterestSource(InterestScope Scope, Peer? Peer = null)
 {
-    /// <summary>A peer hears of exactly the interest that its messages would reach, and so never of its own.</summary>
-    public bool IsToldTo(Peer listener) => Peer is null ? listener.IsIn(Scope) : listener.ForwardsTo(Peer);
+    /// <summary>The leaf cluster that has the subscriptions; null for those of this cluster.</summary>
+    public byte[]? Origin { get; init; }
+
+    /// <summary>Whether this is the source of one of the <see cref="LoopMarks"/>.</summary>
+    public bool IsOfMark { get; init; }
+
+    public bool Equals(InterestSource other) => Scope == other.Scope && Peer == other.Peer && Origin.AsSpan().SequenceEqual(other.Origin);
+
+    public override int GetHashCode() => HashCode.Combine(Scope, Peer);
+
+    /// <summary>
+    /// A peer hears of the interest that its messages would reach, and so never of its own. An isolated leaf hears of no other leaf's. A hub hears of no other
+    /// hub's, except for the marks that show whether the two are joined by another way.
+    /// </summary>
+    public bool IsToldTo(Peer listener) => Peer is null
+        ? listener.IsIn(Scope)
+        : listener.ForwardsTo(Peer) && !listener.IsOf(Origin) && !(listener.IsIsolated && Origin is not null) && (IsOfMark || !(listener.IsHub && Peer.IsHub));
+
+    /// <summary>
+    /// The name under which a peer hears of these subscriptions apart from others on the same subject: their leaf cluster on a route, and
+    /// <see cref="LeafPeer.ServiceGroup"/> for the parts of this server. Null for none.
+    /// </summary>
+    public byte[]? LabelFor(Peer listener) => listener.TakesInterestByOrigin ? Origin
+        : listener.IsHub && Scope is InterestScope.ThisServer or InterestScope.OwnClients ? ((LeafPeer)listener).ServiceGroup
+        : null;
 }

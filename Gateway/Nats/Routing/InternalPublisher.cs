@@ -56,6 +56,9 @@ public sealed class InternalPublisher
         return Send(unmeasured.WithSizes(digits.Slice(totalCount, headerCount), digits[..totalCount]));
     }
 
+    /// <summary>Whether a message to this subject would go to another server.</summary>
+    internal bool IsRelayed(ReadOnlySpan<byte> subject) => _dispatcher.Match(subject).IsRelayed;
+
     /// <summary>Flushes every connection that got a message, once each.</summary>
     public void Flush() => _dispatcher.Flush();
 

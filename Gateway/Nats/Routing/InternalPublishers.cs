@@ -55,6 +55,12 @@ public sealed class InternalPublishers(SubjectRouter router)
         return reaches;
     }
 
+    /// <summary>Whether a request may be meant for the other end of a leaf connection, so that this server must not say that it has no responder.</summary>
+    public bool MayBeForLeaf(in PublishedMessage request) => router.HasLeaves && (request.Publisher is LeafPeer || IsRelayed(request.Subject));
+
+    /// <inheritdoc cref="SubjectRouter.OfferToLeaves"/>
+    public IDisposable? OfferToLeaves(string subject) => router.OfferToLeaves(subject);
+
     /// <summary>Whether there is a subscription to exactly this subject, as far as this server can tell.</summary>
     public bool HasSubscriber(string subject)
     {
@@ -87,5 +93,13 @@ public sealed class InternalPublishers(SubjectRouter router)
         {
             _idle.Enqueue(publisher);
         }
+    }
+
+    private bool IsRelayed(ReadOnlySpan<byte> subject)
+    {
+        var publisher = Rent();
+        var isRelayed = publisher.IsRelayed(subject);
+        Return(publisher);
+        return isRelayed;
     }
 }

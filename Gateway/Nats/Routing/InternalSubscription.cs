@@ -84,8 +84,14 @@ public enum InterestScope
     /// </summary>
     Expected,
 
-    /// <summary>Messages of this server's own clients only: foreign servers answer such messages themselves.</summary>
+    /// <summary>Messages of this server's own clients and of its leaf connections: foreign servers on routes answer such messages themselves.</summary>
     OwnClients,
+
+    /// <summary>
+    /// The same, but leaves are told single subjects (<see cref="SubjectRouter.OfferToLeaves"/>) or none. The server at their other end has the same
+    /// pattern, and each would get all messages that are meant for the other.
+    /// </summary>
+    Unannounced,
 
     /// <summary>Messages of this server's own clients, and of the clients of its standbys: the other Bayou servers with this cluster id.</summary>
     WithStandbys,

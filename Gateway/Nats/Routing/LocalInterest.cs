@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
@@ -11,7 +12,8 @@ namespace Bayou.Gateway.Routing;
 /// One lock keeps the changes and their announcements in the same order. Nothing waits under it: lines are appended, and written from the thread
 /// pool.
 /// </remarks>
-internal sealed class LocalInterest
+/// <param name="hasLeaves">Whether the server may have leaf connections. Without them, the interest that only they would hear of is not counted.</param>
+internal sealed class LocalInterest(bool hasLeaves = false)
 {
     /// <summary>Parts of this server that serve its own clients, and also foreign servers' clients if this server was chosen for them.</summary>
     private static readonly InterestSource OwnServices = new(InterestScope.ThisServer);
@@ -19,9 +21,15 @@ internal sealed class LocalInterest
     /// <summary>Subjects that clients of foreign servers are expected to publish to, whether or not this server was chosen to serve them.</summary>
     private static readonly InterestSource Expected = new(InterestScope.Expected);
 
+    /// <summary>Parts of this server that serve its own clients and its leaves.</summary>
+    private static readonly InterestSource LeafServices = new(InterestScope.OwnClients);
+
     private readonly Lock _gate = new();
     private readonly Dictionary<byte[], InterestTable> _accounts = new(Utf8KeyComparer.Instance);
-    private readonly List<Peer> _peers = [];
+    private readonly List<Peer> _routes = [];
+    private readonly Dictionary<byte[], List<Peer>> _leaves = new(Utf8KeyComparer.Instance);
+
+    public bool HasLeaves => hasLeaves;
 
     public void Add(byte[] account, Subscription subscription) => Change(account, subscription, delta: 1);
 
@@ -42,17 +50,24 @@ internal sealed class LocalInterest
     /// <summary>Undoes one call of <see cref="Expect"/>.</summary>
     public void Forget(byte[] account, ReadOnlySpan<byte> subject) => Change(account, new Interest(subject.ToArray(), QueueGroup: null), Expected, delta: -1);
 
+    /// <summary>Counts one more or one less of the subjects that <see cref="SubjectRouter.OfferToLeaves"/> announces.</summary>
+    public void OfferToLeaves(byte[] account, byte[] subject, int delta) => Change(account, new Interest(subject, QueueGroup: null), LeafServices, delta);
+
     /// <summary>Announces all current interest to a peer, and from now on every change.</summary>
     public void Join(Peer peer)
     {
         lock (_gate)
         {
-            _peers.Add(peer);
-            foreach (var (account, table) in _accounts)
+            (peer is LeafPeer leaf ? CollectionsMarshal.GetValueRefOrAddDefault(_leaves, leaf.Router.Account, out _) ??= [] : _routes).Add(peer);
+            foreach (var (account, table) in TablesOf(peer))
             {
                 foreach (var interest in table.All)
                 {
-                    Tell(peer, account, interest, before: 0, table.WeightFor(peer, interest));
+                    Tell(peer, account, table, interest, label: null, delta: null);
+                    foreach (var label in hasLeaves ? table.LabelsFor(peer, interest) : [])
+                    {
+                        Tell(peer, account, table, interest, label, delta: null);
+                    }
                 }
             }
         }
@@ -62,7 +77,14 @@ internal sealed class LocalInterest
     {
         lock (_gate)
         {
-            _peers.Remove(peer);
+            if (peer is not LeafPeer { Router.Account: var account })
+            {
+                _routes.Remove(peer);
+            }
+            else if (_leaves.TryGetValue(account, out var leaves) && leaves.Remove(peer) && leaves.Count == 0)
+            {
+                _leaves.Remove(account);
+            }
         }
     }
 
@@ -77,25 +99,34 @@ internal sealed class LocalInterest
             }
 
             peer.IsServed = isServed;
-            foreach (var (account, table) in _accounts)
+            foreach (var (account, table) in TablesOf(peer))
             {
                 foreach (var interest in table.All)
                 {
-                    var (count, now) = (table.CountOf(interest, OwnServices), table.WeightFor(peer, interest));
-                    Tell(peer, account, interest, isServed ? now - count : now + count, now);
+                    var count = table.CountOf(interest, OwnServices) + (peer is LeafPeer ? table.CountOf(interest, LeafServices) : 0);
+                    if (count > 0)
+                    {
+                        Tell(peer, account, table, interest, OwnServices.LabelFor(peer), isServed ? count : -count);
+                    }
                 }
             }
         }
     }
 
     /// <summary>Null for a subscription that no peer will ever hear of: it is not counted, and costs neither memory nor the lock.</summary>
-    private static InterestSource? SourceOf(Subscription subscription) => subscription switch
+    private InterestSource? SourceOf(Subscription subscription) => subscription switch
     {
-        InternalSubscription { Scope: InterestScope.OwnClients or InterestScope.Expected } => null,
+        InternalSubscription { Scope: InterestScope.Expected or InterestScope.Unannounced } => null,
+        InternalSubscription { Scope: InterestScope.OwnClients } => hasLeaves ? LeafServices : null,
         InternalSubscription own => new(own.Scope),
-        PeerSubscription { Peer: var peer } => Forwarding.IsFedByPeers(peer.Kind) ? new(InterestScope.Cluster, peer) : null,
+        PeerSubscription remote => hasLeaves
+            ? new(InterestScope.Cluster, remote.Peer) { Origin = remote.Origin, IsOfMark = LoopMarks.IsMark(remote.Subject) }
+            : null,
         _ => new(InterestScope.Cluster),
     };
+
+    private KeyValuePair<byte[], InterestTable>[] TablesOf(Peer peer) =>
+        peer is not LeafPeer { Router.Account: var account } ? [.. _accounts] : _accounts.TryGetValue(account, out var table) ? [new(account, table)] : [];
 
     private void Change(byte[] account, Interest interest, InterestSource source, int delta)
     {
@@ -112,26 +143,37 @@ internal sealed class LocalInterest
                 _accounts.Remove(account);
             }
 
-            foreach (var peer in _peers)
+            TellAll(_routes);
+            if (_leaves.Count > 0 && _leaves.TryGetValue(account, out var leaves))
             {
-                if (source.IsToldTo(peer))
+                TellAll(leaves);
+            }
+
+            void TellAll(List<Peer> peers)
+            {
+                foreach (var peer in peers)
                 {
-                    var now = table.WeightFor(peer, interest);
-                    Tell(peer, account, interest, now - delta, now);
+                    if (source.IsToldTo(peer))
+                    {
+                        Tell(peer, account, table, interest, source.LabelFor(peer), delta);
+                    }
                 }
             }
         }
     }
 
-    private static void Tell(Peer peer, byte[] account, Interest interest, int before, int after)
+    /// <summary>Announces interest that has changed by <paramref name="delta"/>; null for a peer that has heard of none yet.</summary>
+    private static void Tell(Peer peer, byte[] account, InterestTable table, Interest interest, byte[]? label, int? delta)
     {
-        var isChange = interest.QueueGroup is null ? (before == 0) != (after == 0) : before != after;
-        if (!isChange || peer.Rules?.Publish.Allow(interest.Subject) is false)
+        // Plain interest changes with its first subscription and its last.
+        var isPlain = interest.QueueGroup is null;
+        var weight = isPlain ? table.WeightFor(peer, interest, label, enough: Math.Max(delta ?? 0, 0) + 1) : table.WeightFor(peer, interest, label);
+        var isChange = delta is null ? weight > 0 : !isPlain || weight == Math.Max(delta.Value, 0);
+        if (!isChange || LineFor(peer, account, interest, label, weight) is not { } line)
         {
             return;
         }
 
-        var line = RouteWriter.InterestLine(account, interest.Subject, interest.QueueGroup, after);
         peer.Trace?.OnSent(line);
         switch (peer.Outbound.Append(line))
         {
@@ -142,5 +184,20 @@ internal sealed class LocalInterest
                 peer.Close(ClosedReason.SlowConsumerPendingBytes);
                 break;
         }
+    }
+
+    /// <summary>The line in the format of the peer's kind; null if the peer may not send such messages.</summary>
+    private static byte[]? LineFor(Peer peer, byte[] account, Interest interest, byte[]? label, int weight)
+    {
+        var (subject, queueGroup) = interest;
+        if (peer is LeafPeer leaf)
+        {
+            return !LoopMarks.IsMark(subject) && !leaf.Subjects.MayAnnounce(subject) ? null
+                : LeafWriter.InterestLine(subject, label ?? queueGroup, label is null ? weight : Math.Min(weight, 1));
+        }
+
+        return peer.Rules?.Publish.Allow(subject) is false ? null
+            : label is null ? RouteWriter.InterestLine(account, subject, queueGroup, weight)
+            : RouteWriter.InterestLine(label, account, subject, queueGroup, weight);
     }
 }

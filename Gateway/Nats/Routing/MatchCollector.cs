@@ -8,6 +8,9 @@ internal sealed class MatchCollector
     private readonly List<ClientSubscription> _plain = [];
     private readonly List<InternalSubscription> _internals = [];
     private readonly List<Peer> _peers = [];
+    private readonly List<PeerSubscription> _shadows = [];
+    private readonly HashSet<(Peer Peer, StreamImport? Import)> _reached = [];
+    private readonly List<LeafPeer> _leaves = [];
     private readonly Dictionary<byte[], (List<ClientSubscription> Members, List<PeerSubscription> Remotes)> _queueGroups = new(Utf8KeyComparer.Instance);
 
     private byte[] _subject = [];
@@ -22,6 +25,9 @@ internal sealed class MatchCollector
         _plain.Clear();
         _internals.Clear();
         _peers.Clear();
+        _shadows.Clear();
+        _reached.Clear();
+        _leaves.Clear();
         _queueGroups.Clear();
     }
 
@@ -48,11 +54,19 @@ internal sealed class MatchCollector
     {
         foreach (var subscription in subscriptions)
         {
-            NoteRemote(subscription);
             var target = subscription.Peer.Target;
-            if (!_peers.Contains(target))
+            if (!Admit(subscription) || !_reached.Add((target, subscription.Import)))
+            {
+                continue;
+            }
+
+            if (subscription.Import is null)
             {
                 _peers.Add(target);
+            }
+            else
+            {
+                _shadows.Add(subscription);
             }
         }
     }
@@ -72,8 +86,7 @@ internal sealed class MatchCollector
 
         if (members.Remotes is not null)
         {
-            members.Remotes.ForEach(NoteRemote);
-            merged.Remotes.AddRange(members.Remotes);
+            merged.Remotes.AddRange(members.Remotes.Where(Admit));
         }
     }
 
@@ -81,13 +94,10 @@ internal sealed class MatchCollector
     {
         // Predicates and the permissions of peers look at the whole subject.
         var isOpen = MatchResult.CanBeOpen(_subject.AsSpan(^_openBytes..)) && !_internals.Exists(static own => own.Predicate is not null)
-            && !_peers.Exists(static peer => peer.Rules is not null);
+            && !DoLeavesDistinguish();
         _internals.RemoveAll(own => own.Predicate is { } predicate && !predicate(_subject));
-        _peers.RemoveAll(IsHidden);
         foreach ((_, var remotes) in _queueGroups.Values)
         {
-            remotes.RemoveAll(remote => IsHidden(remote.Peer));
-
             // While a new connection to a server replaces the old one, both may announce the same members.
             remotes.RemoveAll(old => old.Peer.Successor is not null
                 && remotes.Exists(other => other.Peer == old.Peer.Target && other.Subject.AsSpan().SequenceEqual(old.Subject)));
@@ -95,7 +105,7 @@ internal sealed class MatchCollector
 
         QueueGroupMatch[] groups = [.. _queueGroups.Select(group => new QueueGroupMatch(
             group.Key, [.. group.Value.Members], [.. group.Value.Remotes], group.Value.Members.Exists(IsExact) || group.Value.Remotes.Exists(IsExact)))];
-        return new MatchResult(_subject, [.. _plain], groups, [.. _internals], [.. _peers], _hasSubscriber, _isAwaited)
+        return new MatchResult(_subject, [.. _plain], groups, [.. _internals], [.. _peers], _hasSubscriber, _isAwaited, [.. _shadows])
         {
             OpenBytes = isOpen ? _openBytes : 0,
             Generation = generation,
@@ -111,15 +121,37 @@ internal sealed class MatchCollector
 
     private bool IsExact(Subscription subscription) => subscription.Subject.AsSpan().SequenceEqual(_subject);
 
-    private void NoteRemote(PeerSubscription subscription)
+    /// <summary>Notes a peer's interest; false if its permissions deny this subject, although it may subscribe to a pattern that covers it.</summary>
+    private bool Admit(PeerSubscription subscription)
     {
-        _openBytes = subscription.Peer.Rules is null ? _openBytes : 0;
-        if (!IsHidden(subscription.Peer))
+        _openBytes = subscription is { Peer.Rules: null, Import: null } ? _openBytes : 0;
+        if (subscription.Peer is LeafPeer leaf)
         {
-            Note(subscription);
+            _leaves.Add(leaf);
+            ReadOnlySpan<byte> shown = _subject;
+            if (subscription.Import?.TryBring(_subject, out shown) is false || !leaf.Subjects.MaySend(shown, subscription.QueueGroup))
+            {
+                return false;
+            }
         }
+        else if (subscription.Peer.Rules?.Subscribe.Denied.Match(_subject) is true)
+        {
+            return false;
+        }
+
+        Note(subscription);
+        return true;
     }
 
-    /// <summary>Whether the peer's permissions deny this subject, even though the other server may subscribe to a pattern that covers it.</summary>
-    private bool IsHidden(Peer peer) => peer.Rules?.Subscribe.Denied.Match(_subject) is true;
+    /// <summary>Whether the rules of a leaf connection look at the tokens that the tree has left open.</summary>
+    private bool DoLeavesDistinguish()
+    {
+        if (_leaves.Count == 0 || _openBytes == 0)
+        {
+            return false;
+        }
+
+        byte[] alike = [.. _subject.AsSpan(..^_openBytes), (byte)'>'];
+        return _leaves.Exists(leaf => leaf.Subjects.Distinguishes(alike));
+    }
 }

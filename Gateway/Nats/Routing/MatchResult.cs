@@ -5,7 +5,8 @@ namespace Bayou.Gateway.Routing;
 /// <summary>Receivers of a subject: immutable, shared by everyone who publishes to it, valid for one generation of the tree.</summary>
 internal sealed class MatchResult(
     byte[] subject, ClientSubscription[] plain, QueueGroupMatch[] queueGroups, InternalSubscription[] internals, Peer[] peers,
-    bool hasSubscriber = false, bool isAwaited = false)
+    bool hasSubscriber = false, bool isAwaited = false,
+    PeerSubscription[]? shadows = null)
 {
     public byte[] Subject { get; } = subject;
 
@@ -26,13 +27,16 @@ internal sealed class MatchResult(
     /// <summary>Servers that want a copy, each named once however many of its subscriptions match.</summary>
     public Peer[] Peers { get; } = peers;
 
+    /// <summary>Leaves in other accounts that want a copy, each named once for each import that brings it one.</summary>
+    public PeerSubscription[] Shadows { get; } = shadows ?? [];
+
     /// <summary>
     /// Whether a client, on this server or another, may be waiting for messages on this subject: it has subscribed to the subject or to a pattern for
     /// such subjects. Subscribers that listen to everything do not count.
     /// </summary>
     public bool IsAwaited { get; } = isAwaited;
 
-    public int FanOut { get; } = plain.Length + queueGroups.Length + internals.Length + peers.Length;
+    public int FanOut { get; } = plain.Length + queueGroups.Length + internals.Length + peers.Length + (shadows?.Length ?? 0);
 
     /// <summary>
     /// Whether a client, on this server or another one, has subscribed to exactly this subject; as a member of <paramref name="queueGroup"/>, if there is one.
@@ -67,7 +71,7 @@ internal sealed class MatchResult(
     public static bool CanBeOpen(ReadOnlySpan<byte> tokens) => !SubjectRules.HasEmptyToken(tokens) && !tokens.ContainsAny((byte)'*', (byte)'>');
 
     /// <summary>Whether the message may leave this server.</summary>
-    public bool IsRelayed { get; } = peers.Length > 0 || Array.Exists(queueGroups, static group => group.Remotes.Length > 0);
+    public bool IsRelayed { get; } = peers.Length > 0 || shadows is [_, ..] || Array.Exists(queueGroups, static group => group.Remotes.Length > 0);
 }
 
 /// <summary>The members of one queue group that match a subject, here and on other servers.</summary>
@@ -84,6 +88,6 @@ internal sealed class QueueGroupMatch(byte[] name, ClientSubscription[] members,
     /// <summary>Whether a member has subscribed to exactly this subject.</summary>
     public bool HasSubscriber { get; } = hasSubscriber;
 
-    /// <summary>Number of members on other servers.</summary>
-    public int RemoteWeight { get; } = remotes.Sum(static remote => remote.Weight);
+    /// <summary>Number of members that are clients of other servers of the cluster.</summary>
+    public long ClusterWeight { get; } = remotes.Sum(static remote => remote.Origin is null ? (long)remote.Weight : 0);
 }

@@ -86,9 +86,23 @@ internal sealed partial class MessageDispatcher
     /// <summary>Dispatches a message to its mapped subject; no further mapping is applied.</summary>
     public PublishOutcome ForwardMapped(in PublishedMessage message, ReadOnlySpan<byte> subject)
     {
+        // As in nats-server, the client needs permission to publish to the mapped subject.
+        if (message.Publisher is { Rights: { } rights } client && !rights.AllowPublish(subject))
+        {
+            client.RefusePublish(subject);
+            return new PublishOutcome(ReceiverCount: 1, MostPending: null);
+        }
+
         Trace?.OnMapped(subject);
         MappedTo?.Write(subject);
-        return Next(ref _mapped, _router, isOfClient: false)?.Continue(message.As(subject), Trace) ?? default;
+        if (Next(ref _mapped, _router, isOfClient: false) is not { } next)
+        {
+            return default;
+        }
+
+        return message.IsImported || message.Publisher is not LeafPeer leaf ? next.Continue(message.As(subject), Trace)
+            : Trace is { } trace ? next.DispatchTraced(message.As(subject), trace, new MappedLeafSource(leaf))
+            : next.Dispatch<MappedLeafSource, Untraced>(message.As(subject), new MappedLeafSource(leaf));
     }
 
     private PublishOutcome Continue(in PublishedMessage message, MessageTrace? trace) =>

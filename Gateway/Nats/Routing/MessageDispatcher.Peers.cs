@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Routing;
@@ -7,78 +8,101 @@ internal sealed partial class MessageDispatcher
 {
     private readonly PeerTargets _targets = new();
 
-    /// <summary>Draws one of a queue group's members on all servers, with equal chances. True if it is on this server.</summary>
+    /// <summary>Draws one of a queue group's members in the cluster, with equal chances. True if it is on this server, or the cluster has none.</summary>
     private bool DrawsLocalMember(QueueGroupMatch group) =>
-        NextRandom() % Math.Max(1, (uint)(group.Members.Length + group.RemoteWeight)) < group.Members.Length;
+        group.ClusterWeight == 0 || NextRandom() % (ulong)(group.Members.Length + group.ClusterWeight) < (ulong)group.Members.Length;
 
-    /// <summary>Leaves a queue group to another server, chosen by its number of members.</summary>
-    private void ChooseRemote<TSource>(QueueGroupMatch group, TSource source)
+    /// <summary>Leaves a queue group to another server: to one with members in this cluster, or else to one that leads to members beyond a leaf.</summary>
+    private void ChooseRemote<TSource>(QueueGroupMatch group, TSource source, bool isImported)
         where TSource : struct, IMessageSource, allows ref struct
     {
-        var weight = NextRandom() % Math.Max(1, (uint)group.RemoteWeight);
-        Peer? chosen = null;
-        foreach (var remote in group.Remotes)
+        if ((Draw(group.Remotes, source, isImported, isBeyondLeaf: false) ?? Draw(group.Remotes, source, isImported, isBeyondLeaf: true)) is { } chosen)
         {
-            if (!source.Reaches(remote.Peer))
-            {
-                continue;
-            }
-
-            // The last one stays chosen if weights have dropped since they were summed.
-            chosen = remote.Peer;
-            if (weight < remote.Weight)
-            {
-                break;
-            }
-
-            weight -= (uint)remote.Weight;
-        }
-
-        if (chosen is not null)
-        {
-            _targets.Add(chosen.Target, group.Name);
+            _targets.Add(chosen.Peer.Target, chosen.Import, group.Name);
         }
     }
 
-    /// <summary>Sends one copy to each server that wants the message for its plain subscriptions or was chosen for queue groups.</summary>
-    private void Relay<TSource, TTracing>(Peer[] peers, TSource source, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+    /// <summary>Draws among the members that the message can reach, by weight. One pass, since weights may change at any time.</summary>
+    private PeerSubscription? Draw<TSource>(PeerSubscription[] remotes, TSource source, bool isImported, bool isBeyondLeaf)
         where TSource : struct, IMessageSource, allows ref struct
-        where TTracing : struct, ITracing
     {
-        var isDirect = !TTracing.IsOn && _targets.Count == 0;
-        foreach (var peer in peers)
+        PeerSubscription? chosen = null;
+        ulong total = 0;
+        foreach (var remote in remotes)
         {
-            if (!source.Reaches(peer))
+            if (remote.Origin is not null != isBeyondLeaf || !source.Reaches(remote.Peer)
+                || (isBeyondLeaf && (source.Origin.SequenceEqual(remote.Origin) || (isImported && remote.Import is not null))))
             {
                 continue;
             }
 
-            if (isDirect)
+            var weight = (uint)remote.Weight;
+            total += weight;
+            if (total == weight || NextRandom() % total < weight)
             {
-                Relay(peer.Target, message, default, plainSizeDigits, ref tally);
+                chosen = remote;
             }
-            else
+        }
+
+        return chosen;
+    }
+
+    /// <summary>Sends one copy to each server that wants the message for its plain subscriptions or was chosen for queue groups.</summary>
+    private void Relay<TSource, TTracing>(MatchResult match, TSource source, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+        where TSource : struct, IMessageSource, allows ref struct
+        where TTracing : struct, ITracing
+    {
+        foreach (var peer in match.Peers)
+        {
+            if (source.Reaches(peer) && (_targets.Count == 0 || !_targets.Contains(peer.Target, import: null)))
             {
-                _targets.Add(peer.Target);
+                Relay<TTracing>(peer.Target, source.Origin, message, queueGroups: default, plainSizeDigits, ref tally);
+            }
+        }
+
+        foreach (var shadow in match.Shadows)
+        {
+            if (!message.IsImported && source.Reaches(shadow.Peer) && !_targets.Contains(shadow.Peer, shadow.Import))
+            {
+                RelayImported(shadow.Peer, shadow.Import!, message, queueGroups: default, plainSizeDigits, ref tally);
             }
         }
 
         for (var i = 0; i < _targets.Count; i++)
         {
-            if (TTracing.IsOn)
+            if (_targets.Import(i) is { } import)
             {
-                RelayTraced(_targets.Peer(i), message, _targets.QueueGroups(i), ref tally);
+                RelayImported(_targets.Peer(i), import, message, _targets.QueueGroups(i), plainSizeDigits, ref tally);
             }
             else
             {
-                Relay(_targets.Peer(i), message, _targets.QueueGroups(i), plainSizeDigits, ref tally);
+                Relay<TTracing>(_targets.Peer(i), source.Origin, message, _targets.QueueGroups(i), plainSizeDigits, ref tally);
             }
         }
 
         _targets.Clear();
     }
 
-    /// <summary>Queues a message for a peer, in the format of its kind.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void Relay<TTracing>(
+        Peer peer, ReadOnlySpan<byte> origin, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+        where TTracing : struct, ITracing
+    {
+        if (TTracing.IsOn)
+        {
+            RelayTraced(peer, origin, message, queueGroups, ref tally);
+        }
+        else if (peer.Kind == ConnectionKind.Leaf || (!origin.IsEmpty && peer.TakesOrigins))
+        {
+            RelayOfLeaf(peer, origin, message, queueGroups, plainSizeDigits, ref tally);
+        }
+        else
+        {
+            Relay(peer, message, queueGroups, plainSizeDigits, ref tally);
+        }
+    }
+
+    /// <summary>Queues a message for a route or the uplink, in the format of its kind.</summary>
     private void Relay(Peer peer, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
     {
         var withHeaders = !message.Headers.IsEmpty && peer.TakesHeaders;

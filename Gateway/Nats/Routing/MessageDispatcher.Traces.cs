@@ -90,10 +90,10 @@ internal sealed partial class MessageDispatcher
     /// Numbers the copy for another server, which then sends an event of its own. It cannot in another account, where it would publish the event. A probe
     /// goes only to a server that knows not to deliver it.
     /// </summary>
-    private void RelayTraced(Peer peer, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ref Tally tally)
+    private void RelayTraced(Peer peer, ReadOnlySpan<byte> origin, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ref Tally tally)
     {
         var trace = Trace!;
-        var hop = peer.TakesTraces && trace.Router == _router ? (++trace.Hops).ToString(CultureInfo.InvariantCulture) : null;
+        var hop = peer.TakesTraces && trace.Router == _router ? trace.NextHop() : null;
         if (hop is null && trace.IsProbe)
         {
             trace.OnRelayed(peer, hop, "Not delivered because remote does not support message tracing");
@@ -102,7 +102,7 @@ internal sealed partial class MessageDispatcher
 
         var headers = hop is null ? message.Headers : HeaderBlock.Rewrite(message.Headers, $"Nats-Trace-Hop: {hop}\r\n", "Nats-Trace-Hop:");
         var copy = (message with { Headers = headers }).WithSizes(DigitsOf(headers.Length), DigitsOf(headers.Length + message.Payload.Length));
-        Relay(peer, copy, queueGroups, DigitsOf(message.Payload.Length), ref tally);
+        Relay<Untraced>(peer, origin, copy, queueGroups, DigitsOf(message.Payload.Length), ref tally);
         trace.OnRelayed(peer, hop, error: null);
     }
 

@@ -96,9 +96,9 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
             {
                 DeliverToOne<TTracing>(group.Members, message, plainSizeDigits, ref tally);
             }
-            else if (!DrawsLocalMember(group) || !DeliverToOne<TTracing>(group.Members, message, plainSizeDigits, ref tally))
+            else if ((source.ReachesRoutes && !DrawsLocalMember(group)) || !DeliverToOne<TTracing>(group.Members, message, plainSizeDigits, ref tally))
             {
-                ChooseRemote(group, source);
+                ChooseRemote(group, source, message.IsImported);
             }
         }
 
@@ -112,7 +112,7 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
 
         if (match.IsRelayed && source.LeavesServer)
         {
-            Relay<TSource, TTracing>(match.Peers, source, message, plainSizeDigits, ref tally);
+            Relay<TSource, TTracing>(match, source, message, plainSizeDigits, ref tally);
         }
 
         return new PublishOutcome(tally.ReceiverCount, tally.MostPending);

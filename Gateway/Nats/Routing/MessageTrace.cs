@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -15,6 +16,7 @@ internal sealed class MessageTrace(SubjectRouter router, TimeProvider time)
 
     private const int ClientKind = 0;
     private const int RouteKind = 1;
+    private const int LeafKind = 4;
 
     private readonly List<TraceStep> _steps = [];
 
@@ -27,7 +29,13 @@ internal sealed class MessageTrace(SubjectRouter router, TimeProvider time)
     public bool IsProbe { get; init; }
 
     /// <summary>Other servers that got the message and send an event of their own.</summary>
-    public int Hops { get; set; }
+    public int Hops { get; private set; }
+
+    /// <summary>The number under which the message came from another server; null at its first server.</summary>
+    public string? Hop { get; set; }
+
+    /// <summary>Numbers the next copy for another server: <c>2</c> at the first server, <c>2.1</c> at the next.</summary>
+    public string NextHop() => string.Create(CultureInfo.InvariantCulture, $"{Hop}{(Hop is null ? "" : ".")}{++Hops}");
 
     public static bool IsAskedFor(ReadOnlySpan<byte> headers) => headers.IndexOf("\r\nNats-Trace-"u8) >= 0;
 
@@ -64,7 +72,7 @@ internal sealed class MessageTrace(SubjectRouter router, TimeProvider time)
 
     private static TraceStep StepOf(string type, Connection connection) => new(type)
     {
-        Kind = connection.Kind == ConnectionKind.Route ? RouteKind : ClientKind,
+        Kind = connection.Kind switch { ConnectionKind.Route => RouteKind, ConnectionKind.Leaf => LeafKind, _ => ClientKind },
         Cid = connection.Id.Value,
         Name = connection.RemoteName,
     };

@@ -50,18 +50,43 @@ public abstract class Peer : Connection
     /// <summary>Whether the other server traces messages, and so knows not to deliver a probe.</summary>
     internal bool TakesTraces { get; private protected set; }
 
+    /// <summary>Whether a route takes messages with the name of the leaf cluster that they came from.</summary>
+    internal bool TakesOrigins { get; private protected set; }
+
+    /// <summary>Whether the interest on a route is kept apart by the leaf cluster behind it.</summary>
+    internal bool TakesInterestByOrigin { get; private protected set; }
+
+    /// <summary>Whether any other peer may get this one's messages. False on a server without leaves, whose routes then pay nothing for them.</summary>
+    internal bool FeedsPeers { get; init; }
+
+    /// <summary>The cluster at the other end of a leaf connection, or the server if it has no cluster; null for other peers.</summary>
+    internal byte[]? Origin { get; init; }
+
+    /// <summary>Whether the other end of a leaf connection is the hub, and this server its spoke.</summary>
+    internal bool IsHub { get; init; }
+
+    /// <summary>Whether the other end of a leaf connection hears of no interest that came over leaf connections.</summary>
+    internal bool IsIsolated { get; init; }
+
     /// <inheritdoc/>
     public sealed override Task SettleAsync() => RoundTrips.AskAsync();
 
-    /// <summary>Whether messages that come from this peer go on to another. None goes back to the server that sent it.</summary>
-    internal bool ForwardsTo(Peer other) => Forwarding.Allows(Kind, other.Kind) && other.Target != Target;
+    /// <summary>
+    /// Whether messages that come from this peer go on to another. None goes back to the server or leaf cluster that sent it. None passes between a hub and a
+    /// route, since the server at the route's other end has its own connection to the hub.
+    /// </summary>
+    internal bool ForwardsTo(Peer other) =>
+        Forwarding.Allows(Kind, other.Kind) && other.Target != Target && (Kind == other.Kind ? !other.IsOf(Origin) : !IsHub && !other.IsHub);
+
+    /// <summary>Whether this is a connection to the leaf cluster of this name.</summary>
+    internal bool IsOf(ReadOnlySpan<byte> origin) => !origin.IsEmpty && origin.SequenceEqual(Origin);
 
     /// <summary>Whether a subscription of this scope takes the messages of the other server's clients.</summary>
     internal bool IsIn(InterestScope scope) => scope switch
     {
         InterestScope.Cluster => true,
         InterestScope.Expected => IsForeign,
-        InterestScope.OwnClients => false,
+        InterestScope.OwnClients or InterestScope.Unannounced => Kind == ConnectionKind.Leaf && IsServed,
         InterestScope.WithStandbys => !IsForeign,
         _ => IsServed,
     };

@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Routing;
 
-/// <summary>The servers that one message goes to, each with the queue groups for which it picks a member. Reused between messages.</summary>
+/// <summary>The servers that pick members of queue groups for one message, each with its groups. Reused between messages.</summary>
 internal sealed class PeerTargets
 {
     private Target[] _targets = [];
@@ -9,16 +9,19 @@ internal sealed class PeerTargets
 
     public Peer Peer(int index) => _targets[index].Peer!;
 
-    /// <summary>Names of queue groups with single blanks between them; empty where only plain subscriptions want the message.</summary>
+    /// <summary>The import by which a leaf in another account gets the message; null for a peer in the message's account.</summary>
+    public StreamImport? Import(int index) => _targets[index].Import;
+
+    /// <summary>Names of queue groups with single blanks between them.</summary>
     public ReadOnlySpan<byte> QueueGroups(int index) => _targets[index].Names.AsSpan(0, _targets[index].NamesLength);
 
     public void Clear() => Count = 0;
 
-    public void Add(Peer peer) => FindOrAdd(peer);
+    public bool Contains(Peer peer, StreamImport? import) => IndexOf(peer, import) >= 0;
 
-    public void Add(Peer peer, ReadOnlySpan<byte> queueGroup)
+    public void Add(Peer peer, StreamImport? import, ReadOnlySpan<byte> queueGroup)
     {
-        ref var target = ref FindOrAdd(peer);
+        ref var target = ref FindOrAdd(peer, import);
         var needed = target.NamesLength + 1 + queueGroup.Length;
         if (target.Names is null || target.Names.Length < needed)
         {
@@ -34,14 +37,22 @@ internal sealed class PeerTargets
         target.NamesLength += queueGroup.Length;
     }
 
-    private ref Target FindOrAdd(Peer peer)
+    private int IndexOf(Peer peer, StreamImport? import)
     {
-        for (var i = 0; i < Count; i++)
+        var index = Count - 1;
+        while (index >= 0 && !(ReferenceEquals(_targets[index].Peer, peer) && ReferenceEquals(_targets[index].Import, import)))
         {
-            if (ReferenceEquals(_targets[i].Peer, peer))
-            {
-                return ref _targets[i];
-            }
+            index--;
+        }
+
+        return index;
+    }
+
+    private ref Target FindOrAdd(Peer peer, StreamImport? import)
+    {
+        if (IndexOf(peer, import) is >= 0 and var index)
+        {
+            return ref _targets[index];
         }
 
         if (Count == _targets.Length)
@@ -51,6 +62,7 @@ internal sealed class PeerTargets
 
         ref var added = ref _targets[Count++];
         added.Peer = peer;
+        added.Import = import;
         added.NamesLength = 0;
         return ref added;
     }
@@ -58,6 +70,7 @@ internal sealed class PeerTargets
     private struct Target
     {
         public Peer? Peer;
+        public StreamImport? Import;
         public byte[]? Names;
         public int NamesLength;
     }

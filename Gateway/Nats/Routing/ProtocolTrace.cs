@@ -100,11 +100,13 @@ internal sealed partial class ProtocolTrace(ILogger logger, Connection connectio
         LogSent(logger, connection, line.ToString());
     }
 
-    /// <summary>Logs a message sent over a route, without its payload.</summary>
+    /// <summary>Logs a message sent to another server, without its payload.</summary>
     public void OnRelayed(
         ReadOnlySpan<byte> account, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, bool withHeaders)
     {
-        var line = $"{(withHeaders ? "HMSG" : "RMSG")} {Text(account)} {Text(message.Subject)}";
+        var line = connection.Kind == ConnectionKind.Leaf
+            ? $"{(withHeaders ? "HMSG" : "LMSG")} {Text(message.Subject)}"
+            : $"{(withHeaders ? "HMSG" : "RMSG")} {Text(account)} {Text(message.Subject)}";
         if (!queueGroups.IsEmpty)
         {
             line += message.ReplyTo.IsEmpty ? " |" : " +";

@@ -18,6 +18,8 @@ internal sealed class SubjectMappings
     public SubjectMappings(IEnumerable<MappingOptions> options, string? cluster) =>
         _mappings = [.. options.Select(mapping => new Mapping(mapping, cluster)).OrderBy(static mapping => !mapping.IsLiteral)];
 
+    public IEnumerable<InternalSubscription> Subscriptions => _mappings.Select(static mapping => mapping.Subscription);
+
     /// <summary>Finds the subscription of the mapping that matches a subject; null if the subject is not mapped.</summary>
     public InternalSubscription? Find(ReadOnlySpan<byte> subject)
     {
@@ -75,13 +77,6 @@ internal sealed class SubjectMappings
                     return default;
                 }
 
-                // As in nats-server, the client needs permission to publish to the mapped subject.
-                if (message.Publisher is { Rights: { } rights } client && !rights.AllowPublish(subject))
-                {
-                    client.RefusePublish(subject);
-                    return new PublishOutcome(ReceiverCount: 1, MostPending: null);
-                }
-
                 return dispatcher.ForwardMapped(message, subject);
             }
 
@@ -93,4 +88,13 @@ internal sealed class SubjectMappings
         private static SubjectTransform? Read(string source, string destination) =>
             source == destination ? null : SubjectTransform.Of(new SubjectMapping(source, destination));
     }
+}
+
+/// <summary>Maps subjects by taking off a prefix. Unlike <see cref="SubjectMappings"/>, it costs other subjects of the account nothing.</summary>
+internal sealed class SubjectAlias(int prefixBytes) : IForwarder
+{
+    public bool TakesProbes => true;
+
+    public PublishOutcome Forward(in PublishedMessage message, MessageDispatcher dispatcher) =>
+        dispatcher.ForwardMapped(message, message.Subject[prefixBytes..]);
 }

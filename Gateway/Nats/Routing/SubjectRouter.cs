@@ -10,6 +10,7 @@ public sealed class SubjectRouter
     private readonly LocalInterest? _interest;
     private readonly Uplink? _uplink;
     private volatile StreamImport[] _streamImports = [];
+    private SubjectMappings? _mappings;
     private ulong _publisherCount;
 
     /// <summary>Creates the router of a standalone server.</summary>
@@ -30,6 +31,9 @@ public sealed class SubjectRouter
 
     /// <summary>Whether the clients are connected to an external NATS system, which may have other clients too.</summary>
     public bool HasUplink => _uplink is not null;
+
+    /// <summary>Whether the server may have leaf connections.</summary>
+    public bool HasLeaves => _interest is { HasLeaves: true };
 
     /// <summary>Whether messages can be sent to clients; false while the uplink is disconnected.</summary>
     public bool ReachesClients => _uplink is not { Connection: null };
@@ -127,6 +131,42 @@ public sealed class SubjectRouter
     /// <summary>Undoes one call of <see cref="Expect"/>.</summary>
     public void Forget(ReadOnlySpan<byte> subject) => _interest?.Forget(Account, subject);
 
+    /// <summary>
+    /// Asks leaves for their messages on a subject, for a subscription of <see cref="InterestScope.Unannounced"/>, until the result is disposed of. Null on a
+    /// server without leaves.
+    /// </summary>
+    public IDisposable? OfferToLeaves(string subject)
+    {
+        if (!HasLeaves)
+        {
+            return null;
+        }
+
+        var offer = new Offer(this, Encoding.UTF8.GetBytes(subject));
+        _interest!.OfferToLeaves(Account, offer.Subject, delta: 1);
+        return offer;
+    }
+
+    /// <summary>Subscribes to subjects that are another name for those without their first <paramref name="prefixBytes"/> bytes.</summary>
+    public InternalSubscription Alias(string subject, int prefixBytes) =>
+        Subscribe(Encoding.UTF8.GetBytes(subject), new SubjectAlias(prefixBytes), InterestScope.OwnClients);
+
+    /// <summary>Sets the account's mappings; null for none. Leaves hear of their subjects, which are mapped here. One thread at a time.</summary>
+    internal void Map(SubjectMappings? mappings)
+    {
+        var before = _mappings;
+        Tree.Map(_mappings = mappings);
+        foreach (var subscription in mappings?.Subscriptions ?? [])
+        {
+            _interest?.Add(Account, subscription);
+        }
+
+        foreach (var subscription in before?.Subscriptions ?? [])
+        {
+            _interest?.Remove(Account, subscription);
+        }
+    }
+
     /// <summary>A publisher for one thread of control.</summary>
     public InternalPublisher CreatePublisher() => new(CreateDispatcher(), _uplink);
 
@@ -192,6 +232,21 @@ public sealed class SubjectRouter
     private sealed class OwnedSubscriptions : List<(SubjectRouter Router, InternalSubscription Subscription)>, IDisposable
     {
         public void Dispose() => ForEach(static owned => owned.Router.Unsubscribe(owned.Subscription));
+    }
+
+    private sealed class Offer(SubjectRouter router, byte[] subject) : IDisposable
+    {
+        private int _isDisposed;
+
+        public byte[] Subject => subject;
+
+        public void Dispose()
+        {
+            if (Interlocked.Exchange(ref _isDisposed, 1) == 0)
+            {
+                router._interest!.OfferToLeaves(router.Account, subject, delta: -1);
+            }
+        }
     }
 }
 

@@ -6,6 +6,9 @@ public sealed record AccountLimits
     /// <summary>Clients connected at once.</summary>
     public int? MaxConnections { get; init; }
 
+    /// <summary>Leaf connections at once, accepted and dialed.</summary>
+    public int? MaxLeaves { get; init; }
+
     /// <summary>Subscriptions per connection.</summary>
     public int? MaxSubscriptions { get; init; }
 

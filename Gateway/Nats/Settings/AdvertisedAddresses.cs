@@ -10,6 +10,9 @@ internal sealed class AdvertisedAddresses(CurrentSettings settings, Func<int> cl
     /// <summary>The port for clients that speak WebSocket.</summary>
     public Func<int> WebSocketPort { private get; init; } = static () => 0;
 
+    /// <summary>The port for leaves.</summary>
+    public Func<int> LeafPort { private get; init; } = static () => 0;
+
     /// <summary>The address advertised to clients.</summary>
     public HostPort Client => Find(settings.Options.ClientAdvertise, clientPort()) ?? new HostPort(settings.Options.Host.ToString(), clientPort());
 
@@ -40,6 +43,14 @@ internal sealed class AdvertisedAddresses(CurrentSettings settings, Func<int> cl
     {
         var options = settings.Options.WebSocket;
         return !string.IsNullOrEmpty(options.Advertise) || !IsAny(options.Host) ? [WebSocket.ToString()] : FindAll(WebSocketPort());
+    }
+
+    /// <summary>The address advertised to leaves: one of the machine's, if the server listens on all.</summary>
+    public HostPort FindLeafAddress()
+    {
+        var (options, port) = (settings.Options.Leaves, LeafPort());
+        return Find(options.Advertise, port) ?? (IsAny(options.Host) ? Find(FindAll(port).FirstOrDefault(), port) : null)
+            ?? new HostPort(options.Host.ToString(), port);
     }
 
     private static string[] FindAll(int port) =>

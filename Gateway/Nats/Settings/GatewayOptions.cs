@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using System.Net;
 
 namespace Bayou.Gateway.Settings;
@@ -181,6 +182,12 @@ public sealed record GatewayOptions
 
     /// <summary>Cluster options; null for a standalone server.</summary>
     public ClusterOptions? Cluster { get; init; }
+
+    /// <summary>Leaf nodes of this server, and the systems that it is a leaf of. Default: none.</summary>
+    public LeafOptions Leaves { get; init; } = new();
+
+    /// <summary>The domain that gets the requests of an account without JetStream; empty to let them pass as they are (<c>default_js_domain</c>).</summary>
+    public IReadOnlyDictionary<string, string> DefaultDomains { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>Streams, and the API that serves them.</summary>
     public JetStreamOptions JetStream { get; init; } = new();

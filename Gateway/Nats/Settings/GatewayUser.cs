@@ -32,6 +32,12 @@ public sealed record GatewayUser
     /// <summary>Whether the user must come through a trusted proxy (<c>proxy_required</c>). Default false.</summary>
     public bool NeedsProxy { get; init; }
 
+    /// <summary>Whether the user may connect a leaf node over TCP. Default true.</summary>
+    public bool MayBeLeaf { get; init; } = true;
+
+    /// <summary>Whether the user may connect a leaf node through a WebSocket. Default true.</summary>
+    public bool MayBeLeafOverWebSocket { get; init; } = true;
+
     /// <summary>Permissions of the user. Default: everything.</summary>
     public UserPermissions Permissions { get; init; } = new();
 

@@ -8,6 +8,7 @@ import { clients } from "./clients.js";
 import * as list from "./list.js";
 import * as messages from "./messages.js";
 import { read } from "./server.js";
+import { leaves } from "./leaves.js";
 import { alarm, servers, troubles } from "./servers.js";
 import { consumer, consumers, stream, streams } from "./streams.js";
 import { show, showBelow, showFacts } from "./table.js";
@@ -38,6 +39,7 @@ const views = {
   objects: name => name ? {} : buckets.stores,
   clients: () => clients,
   servers: () => servers,
+  leaves: () => leaves,
 };
 
 // An address that was typed may end in the middle of a character.

@@ -11,6 +11,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Hosting.Configuration.Language;
 using Bayou.Records;
+using NATS.NKeys;
 
 namespace Bayou.Hosting.Configuration;
 
@@ -28,6 +29,7 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         ValidateMonitoring(options);
         ValidateSystemAccount(options);
         ValidateCluster(options);
+        ValidateLeaves(options);
         ValidateStreaming(options.Streaming);
         ValidatePeers(options);
         ValidateRole(options);
@@ -437,6 +439,43 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
         {
             ValidateTls("cluster.tls", tls with { VerifyClients = true }, options.Gateway.Ocsp);
         }
+    }
+
+    private void ValidateLeaves(ServerOptions options)
+    {
+        var (gateway, leaves) = (options.Gateway, options.Gateway.Leaves);
+        if (gateway.Uplink.IsUsed && report.LocationOf("leafnodes") is var block && block != SourceLocation.None)
+        {
+            report.AddWarning(block, "leafnodes has no effect beside nats_server_url: this server is a client of that system");
+        }
+
+        if (leaves.Port is { } port and not 0 && new[] { gateway.Port, gateway.MonitoringPort, gateway.WebSocket.Port, options.ClusterPort }.Contains(port))
+        {
+            Add("leafnodes", $"leafnodes.port {port} is also another port of this server: each needs one of its own");
+        }
+
+        if (leaves is { Port: not null, Tls: { } tls })
+        {
+            ValidateTls("leafnodes.tls", tls, gateway.Ocsp);
+        }
+
+        var named = leaves.Users.Select(static user => user.Account).Concat(leaves.Remotes.Select(static remote => remote.Account)).Append(leaves.Account);
+        foreach (var name in named.Where(name => !gateway.Operator.IsUsed && !IsKnown(name)).Distinct(StringComparer.Ordinal))
+        {
+            Add("leafnodes", $"leafnodes names the account \"{name}\", which is none of the accounts");
+        }
+
+        if (gateway.Operator.IsUsed && leaves.Remotes.Any(static remote => UserKey.TryParse(remote.Account, PrefixByte.Account) is null))
+        {
+            Add("leafnodes.remotes", "with operator, each remote needs an account: the public key of one, which begins with A");
+        }
+
+        foreach (var name in gateway.DefaultDomains.Keys.Where(name => name == gateway.SystemAccount || (!gateway.Operator.IsUsed && !IsKnown(name))))
+        {
+            Add("default_js_domain", $"default_js_domain names \"{name}\", which is the system account or none of the accounts");
+        }
+
+        bool IsKnown(string name) => name is AccountNames.Global or AccountNames.System || HasAccount(gateway, name);
     }
 
     private void ValidateStreaming(StreamingOptions streaming)

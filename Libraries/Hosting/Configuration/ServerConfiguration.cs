@@ -218,6 +218,7 @@ internal static class ServerConfiguration
     /// <summary>Drops the options for clients, for a server that no client logs in to. Its credentials may be empty strings, which count as not set.</summary>
     private static GatewayOptions WithoutClients(GatewayOptions gateway) => gateway with
     {
+        Leaves = new(),
         Tls = null,
         WebSocket = new(),
         Mqtt = new(),

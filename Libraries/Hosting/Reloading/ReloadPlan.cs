@@ -20,7 +20,8 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
     private const string RoutePermissions = "Gateway.Cluster.Permissions";
 
     /// <summary>Property paths of the TLS blocks.</summary>
-    private static readonly string[] TlsBlocks = ["Gateway.Tls.", "Gateway.WebSocket.Tls.", "Gateway.Mqtt.Tls.", "Gateway.Cluster.Tls.", "Cluster.Tls."];
+    private static readonly string[] TlsBlocks =
+        ["Gateway.Tls.", "Gateway.WebSocket.Tls.", "Gateway.Mqtt.Tls.", "Gateway.Cluster.Tls.", "Cluster.Tls.", "Gateway.Leaves.Tls."];
 
     /// <summary>Properties that can change while the server runs, with their names in the log. Everything else takes a restart.</summary>
     private static readonly Dictionary<string, string> Reloadable = Schema.SelectMany(static option => option.ReloadedProperties)
@@ -37,6 +38,12 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
     /// <summary>Compares the options loaded last with the new ones.</summary>
     public static ReloadPlan Of(ServerOptions old, ServerOptions @new)
     {
+        // A server that has had leaves stays ready for them when their block is removed.
+        if (old.Gateway.Leaves.IsUsed)
+        {
+            @new = @new with { Gateway = @new.Gateway with { Leaves = @new.Gateway.Leaves with { IsUsed = true } } };
+        }
+
         List<OptionDifference> differences = [.. OptionDifference.Between(old, @new)];
         string? restartReason = null;
         foreach (var difference in differences)
@@ -72,6 +79,10 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
             options = options with { Gateway = options.Gateway with { Cluster = cluster with { Permissions = old.Gateway.Cluster!.Permissions } } };
         }
 
+        // A remote that has not changed keeps its object, and with it its connection.
+        var leaves = options.Gateway.Leaves;
+        var remotes = leaves.Remotes.Select(now => old.Gateway.Leaves.Remotes.FirstOrDefault(before => !OptionDifference.Between(before, now).Any()) ?? now);
+        options = leaves.Remotes.Count == 0 ? options : options with { Gateway = options.Gateway with { Leaves = leaves with { Remotes = [.. remotes] } } };
         var changes = differences.Where(static difference => !IsReloadableTls(difference.Name) && difference.Name != ClientTls).Select(Describe);
 
         // TLS always counts as changed: files of the same name may hold new certificates.
@@ -108,6 +119,7 @@ internal sealed record ReloadPlan(ServerOptions? Options, IReadOnlyList<string> 
         return name switch
         {
             "Cluster.Tls" or "Gateway.Cluster.Tls" => "cluster.tls",
+            _ when name.StartsWith("Gateway.Leaves.", StringComparison.Ordinal) && !old.Gateway.Leaves.IsUsed => "leafnodes",
             _ when name.StartsWith("Gateway.Operator.", StringComparison.Ordinal) && name.Split('.')[2] is "Directory" or "IsCache" or "HasResolver" or "Url"
                 && (before.Url is null || now.Url is null) && before.IsUsed && now.IsUsed => "resolver",
             _ when old.Gateway.JetStream.IsEnabled != @new.Gateway.JetStream.IsEnabled

@@ -1,7 +1,9 @@
 using System.Buffers.Text;
+using System.Net;
 using System.Text.Json;
 using Bayou.Gateway;
 using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports.Sockets;
 using Bayou.TestKit;
 using Microsoft.Extensions.DependencyInjection;
 using NATS.NKeys;
@@ -100,6 +102,24 @@ public sealed class CalloutTests(NodePrograms programs) : IDisposable
         reload.Apply(reload.Prepare(options with { Accounts = [.. options.Accounts.Where(static account => account.Name != "SHOP")] }));
         Assert.Equal("", ReloadingServer.Heard(await client.ReadToEndAsync()));
         Assert.Equal("", ReloadingServer.Heard(await service.RoundTripAsync()));
+    }
+
+    [Fact]
+    public async Task Service_LetsLeavesIn()
+    {
+        await using var server = await GatewayServer.StartAsync(Configured with
+        {
+            Callout = Configured.Callout! with { EncryptionKey = null },
+            Leaves = new LeafOptions { IsUsed = true, Host = IPAddress.Loopback, Port = 0 },
+        });
+        using var service = await server.ConnectAsync();
+        await service.RoundTripAsync("CONNECT {\"verbose\":false,\"user\":\"auth\",\"pass\":\"p\"}\r\nSUB $SYS.REQ.USER.AUTH 1\r\n");
+        using var leaf = await RawClient.ConnectAsync(server.Services.GetRequiredService<GatewayEndpoints>().Leaves!.Port);
+
+        var login = leaf.RoundTripAsync("CONNECT {\"name\":\"harbour\",\"user\":\"ann\"}\r\n");
+        await LetInAsync(service);
+
+        Assert.Contains("\"remote_account\":\"SHOP\"", await login, StringComparison.Ordinal);
     }
 
     public void Dispose()

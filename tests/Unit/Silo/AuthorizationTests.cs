@@ -61,7 +61,7 @@ public sealed class AuthorizationTests
     [InlineData("users: [ { user: a }, { user: a } ]", 17, "user \"a\" is defined twice")]
     [InlineData("users: [ { user: a, foo: 1 } ]", 37, "unknown field \"foo\"")]
     [InlineData("users: [ { user: a, allowed_connection_types: [ FOO ] } ]", 37,
-        "allowed_connection_types must be among STANDARD, WEBSOCKET, MQTT and MQTT_WS, not \"FOO\"")]
+        "allowed_connection_types must be among STANDARD, WEBSOCKET, LEAFNODE, LEAFNODE_WS, MQTT and MQTT_WS, not \"FOO\"")]
     [InlineData("users: [ { user: a, permissions: 5 } ]", 37, "permissions must be a block in braces, not a number")]
     [InlineData("users: [ { user: a, permissions: { foo: 1 } } ]", 52, "unknown field \"foo\"")]
     [InlineData("users: [ { user: a, permissions: { publish: 5 } } ]", 52, "publish must be a subject or a list of subjects, not 5")]
@@ -142,7 +142,7 @@ public sealed class AuthorizationTests
         var result = LoadText("authorization { users: [ { user: a, allowed_connection_types: [ IN_PROCESS ] } ] }");
         var user = Assert.Single(Valid(result).Gateway.Users);
         Assert.Equal((false, false), (user.MayConnectPlainly, user.MayUseWebSocket));
-        Assert.EndsWith("has none of STANDARD, WEBSOCKET, MQTT and MQTT_WS: the user cannot log in here",
+        Assert.EndsWith("has only IN_PROCESS: the user cannot log in here",
             Assert.Single(result.Warnings), StringComparison.Ordinal);
     }
 

@@ -239,6 +239,7 @@ public sealed class OptionKeyTests
         [
             "bayou.channels.deduplication_window", "bayou.telemetry.interval", "cluster.tls.ocsp_peer.ca_timeout", "resolver.timeout",
             "resolver_tls.timeout", "tls.ocsp_peer.ca_timeout", "websocket.tls.ocsp_peer.ca_timeout", "mqtt.tls.ocsp_peer.ca_timeout",
+            "leafnodes.tls.ocsp_peer.ca_timeout", "leafnodes.remotes.tls.ocsp_peer.ca_timeout",
         ];
         string[] waitedForByNobody =
         [
@@ -250,6 +251,8 @@ public sealed class OptionKeyTests
         [
             "authorization.timeout", "bayou.channels.delivery_delay", "bayou.majority_timeout", "bayou.request_timeout", "bayou.scrub_interval",
             "cluster.authorization.timeout", "cluster.tls.timeout", "jetstream.limits.batch.timeout", "lame_duck_duration", "lame_duck_grace_period",
+            "leafnodes.authorization.timeout", "leafnodes.dial_timeout", "leafnodes.ping_interval", "leafnodes.reconnect", "leafnodes.remotes.dial_timeout",
+            "leafnodes.remotes.first_info_timeout", "leafnodes.remotes.proxy.timeout", "leafnodes.remotes.tls.timeout", "leafnodes.tls.timeout",
             "mqtt.authorization.timeout", "mqtt.tls.timeout",
             "ping_interval", "streaming.hb_interval", "streaming.hb_timeout", "streaming.store_limits.channels.max_age",
             "streaming.store_limits.channels.max_inactivity", "streaming.store_limits.max_age", "streaming.store_limits.max_inactivity",

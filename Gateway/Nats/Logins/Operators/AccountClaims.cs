@@ -39,8 +39,13 @@ internal sealed record AccountClaims : IClaims
 
     public int Version { get; init; }
 
-    public AccountLimits ToLimits() =>
-        new() { MaxConnections = LimitOf(Limits.Conn), MaxSubscriptions = LimitOf(Limits.Subs), MaxPayloadBytes = LimitOf(Limits.Payload) };
+    public AccountLimits ToLimits() => new()
+    {
+        MaxConnections = LimitOf(Limits.Conn),
+        MaxLeaves = LimitOf(Limits.Leaf),
+        MaxSubscriptions = LimitOf(Limits.Subs),
+        MaxPayloadBytes = LimitOf(Limits.Payload),
+    };
 
     /// <summary>The account's storage limits. If none of them allows any storage, the account has no JetStream.</summary>
     public IReadOnlyList<StorageLimits> ToStorage()
@@ -105,6 +110,8 @@ internal sealed record LimitClaims : StorageClaims
     public long Subs { get; init; }
     public long Payload { get; init; }
     public long Conn { get; init; }
+
+    public long Leaf { get; init; }
     public long Imports { get; init; }
     public long Exports { get; init; }
 

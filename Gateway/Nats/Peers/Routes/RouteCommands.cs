@@ -12,6 +12,8 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
 
     public bool IsConnectRequired => !session.IsAuthenticated;
 
+    public bool EndsInterestByOrigin => Route.TakesInterestByOrigin;
+
     public void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments)
     {
         // Only the tracing handler looks at control lines.
@@ -58,21 +60,24 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
         return ProtocolError.None;
     }
 
-    public ProtocolError OnInterest(ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight)
+    public ProtocolError OnInterest(
+        ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight)
     {
         session.Reader.NoteChange();
         if (Route.IsInUse && SubjectRules.IsValid(subject) && Route.Rules?.Subscribe.Allow(subject, queueGroup) is not false)
         {
-            Route.Subscriptions.Set(session.Accounts.GetOrAdd(account).Router, subject, queueGroup, weight);
+            // An older server announces a subject once, under the origin of its first subscriber, which is right only for a subject that has no other.
+            var known = Route.TakesInterestByOrigin || LoopMarks.IsMark(subject) ? origin : default;
+            Route.Subscriptions.Set(session.Accounts.GetOrAdd(account).Router, subject, queueGroup, weight, known);
         }
 
         return ProtocolError.None;
     }
 
-    public ProtocolError OnInterestEnded(ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup)
+    public ProtocolError OnInterestEnded(ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup)
     {
         session.Reader.NoteChange();
-        Route.Subscriptions.Remove(account, subject, queueGroup);
+        Route.Subscriptions.Remove(account, subject, queueGroup, origin);
         return ProtocolError.None;
     }
 
@@ -110,7 +115,7 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
         };
         if (command.Headers.IsEmpty || !TryTrace(message, command))
         {
-            Route.Dispatcher.Dispatch(message, new PeerSource(Route, command.QueueGroups));
+            Route.Dispatcher.Dispatch(message, new PeerSource(Route, command.QueueGroups, command.Origin));
         }
 
         return ProtocolError.None;
@@ -135,8 +140,9 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
             return false;
         }
 
+        trace.Hop = PathTracing.FindHop(message.Headers);
         trace.OnArrived(Route, message.Subject, error: null);
-        Route.Dispatcher.DispatchTraced(message, trace, new PeerSource(Route, command.QueueGroups));
+        Route.Dispatcher.DispatchTraced(message, trace, new PeerSource(Route, command.QueueGroups, command.Origin));
         session.Services.Traces.Report(trace, message, Route.Dispatcher);
         return true;
     }

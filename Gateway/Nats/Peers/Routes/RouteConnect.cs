@@ -43,6 +43,14 @@ internal sealed record RouteConnect
     [JsonPropertyName("lang")]
     public string? Language { get; init; }
 
+    /// <summary>Whether the server knows <c>LS+</c> and <c>LMSG</c> on routes, which name the leaf cluster behind interest and messages.</summary>
+    [JsonPropertyName("lnoc"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool TakesOrigins { get; init; }
+
+    /// <summary>Whether <c>LS-</c> names that cluster too.</summary>
+    [JsonPropertyName("lnocu"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool EndsInterestByOrigin { get; init; }
+
     public byte[] ToLine() => [.. "CONNECT "u8, .. JsonSerializer.SerializeToUtf8Bytes(this, RouteJson.Default.RouteConnect), .. "\r\n"u8];
 
     public static ProtocolError TryRead(ReadOnlySpan<byte> json, out RouteConnect connect)

@@ -34,6 +34,13 @@ public sealed class RouteConnection : Peer
         get;
         set
         {
+            // The form of interest must not change once some has been announced.
+            if (field is null)
+            {
+                TakesOrigins = value is { TakesOrigins: true };
+                TakesInterestByOrigin = value is { TakesOrigins: true, EndsInterestByOrigin: true };
+            }
+
             field = value;
             TakesHeaders = value is { Headers: true };
             TakesTraces = TakesHeaders && NatsVersion >= FirstTracingVersion;

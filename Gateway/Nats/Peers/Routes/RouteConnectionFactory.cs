@@ -26,6 +26,7 @@ internal sealed class RouteConnectionFactory(RouteMesh mesh, RouteAuthenticator 
         {
             DialedUrl = dialedUrl,
             IsConfigured = isConfigured,
+            FeedsPeers = services.Options.Leaves.IsUsed,
             Rules = services.Options.Cluster?.Permissions is { } permissions ? new UserRules(permissions) : null,
         };
         route.Trace = services.CreateTrace(route);

@@ -5,8 +5,8 @@ using Bayou.Gateway.Protocol;
 namespace Bayou.Gateway.Peers.Routes;
 
 /// <summary>
-/// The JSON of INFO on a route, describing the sender or a third server that it has met. Fields of unsupported features (pools, compression, leaf
-/// nodes) are omitted, so that peers of any version treat this server as an old one.
+/// The JSON of INFO on a route, describing the sender or a third server that it has met. Fields of unsupported features (pools, compression) are
+/// omitted, so that peers of any version treat this server as an old one.
 /// </summary>
 internal sealed record RouteInfo
 {
@@ -80,6 +80,22 @@ internal sealed record RouteInfo
 
     [JsonPropertyName("ldm"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsLameDuck { get; init; }
+
+    /// <summary>Whether the server knows <c>LS+</c> and <c>LMSG</c> on routes, which name the leaf cluster behind interest and messages.</summary>
+    [JsonPropertyName("lnoc"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool TakesOrigins { get; init; }
+
+    /// <summary>Whether <c>LS-</c> names that cluster too.</summary>
+    [JsonPropertyName("lnocu"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool EndsInterestByOrigin { get; init; }
+
+    /// <summary>The address at which the server accepts leaves; null if it advertises none.</summary>
+    [JsonPropertyName("leafnode_urls")]
+    public IReadOnlyList<string>? LeafUrls { get; init; }
+
+    /// <summary>The hubs that a Bayou server is connected to, by account and hub, each with the time when it connected; null for none.</summary>
+    [JsonPropertyName("bayou_hubs")]
+    public IReadOnlyDictionary<string, long>? Hubs { get; init; }
 
     /// <summary>Part that only Bayou servers understand; null for any other server. See <see cref="IRouteInfoExtension"/>.</summary>
     [JsonPropertyName("bayou")]

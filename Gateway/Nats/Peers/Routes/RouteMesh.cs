@@ -138,6 +138,15 @@ public sealed partial class RouteMesh : IClusterName
     /// <summary>Raised after a reload, which may have changed the routes of the <see cref="Options"/>.</summary>
     internal event Action? Reloaded;
 
+    /// <summary>Raised, outside the lock, when a route has come or gone, or its server has described itself again.</summary>
+    internal event Action? Changed;
+
+    /// <summary>The value of <see cref="RouteInfo.LeafUrls"/> for this server; call <see cref="Announce"/> after a change.</summary>
+    internal IReadOnlyList<string>? LeafUrls { get; set; }
+
+    /// <summary>The value of <see cref="RouteInfo.Hubs"/> for this server; call <see cref="Announce"/> after a change.</summary>
+    internal IReadOnlyDictionary<string, long>? Hubs { get; set; }
+
     internal ClusterOptions Options => _options;
 
     internal bool IsAuthRequired => _options.User is not null;
@@ -387,6 +396,7 @@ public sealed partial class RouteMesh : IClusterName
         }
 
         Advertise(route.Remote, null);
+        Changed?.Invoke();
     }
 
     /// <summary>Completes when there is no route to a server.</summary>
@@ -469,6 +479,7 @@ public sealed partial class RouteMesh : IClusterName
                 }
 
                 Grown?.Invoke();
+                Changed?.Invoke();
                 return ProtocolError.None;
             case RouteVerdict.DuplicateName:
                 LogDuplicateName(_logger, route, info.ServerName);
@@ -581,6 +592,7 @@ public sealed partial class RouteMesh : IClusterName
         }
 
         Advertise(before, now);
+        Changed?.Invoke();
     }
 
     private ProtocolError JoinCluster(RouteConnection route, string name, bool isDynamic)
@@ -632,6 +644,10 @@ public sealed partial class RouteMesh : IClusterName
         ConnectUrls = _options.NoAdvertise ? null : _clientUrls.Own,
         WebSocketUrls = _options.NoAdvertise || _clientUrls.WebSockets is not { Own: { Count: > 0 } own } ? null : own,
         IsLameDuck = _isLameDuck,
+        TakesOrigins = true,
+        EndsInterestByOrigin = true,
+        LeafUrls = LeafUrls,
+        Hubs = Hubs,
         Bayou = DescribeBayou(ticket),
     };
 
@@ -660,6 +676,8 @@ public sealed partial class RouteMesh : IClusterName
         TlsRequired = _options.Tls is not null,
         Headers = true,
         Name = _identity.Id,
+        TakesOrigins = true,
+        EndsInterestByOrigin = true,
         Cluster = _table.ClusterName,
         IsClusterDynamic = _table.IsClusterDynamic,
     };

@@ -94,7 +94,7 @@ internal sealed partial class RouteSession : IDisposable
     {
         var commands = new RouteCommands(this);
         return Route.Trace is { } trace
-            ? new RouteOperationParser<TracingRouteCommands>(_services.Options, new TracingRouteCommands(commands, trace))
+            ? new RouteOperationParser<TracingRouteCommands<RouteCommands>>(_services.Options, new(commands, trace))
             : new RouteOperationParser<RouteCommands>(_services.Options, commands);
     }
 }

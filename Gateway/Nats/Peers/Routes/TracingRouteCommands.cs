@@ -4,11 +4,14 @@ using Bayou.Gateway.Routing;
 namespace Bayou.Gateway.Peers.Routes;
 
 /// <summary>Logs each operation of another server before it is carried out.</summary>
-internal struct TracingRouteCommands(RouteCommands commands, ProtocolTrace trace) : IRouteCommandHandler
+internal struct TracingRouteCommands<THandler>(THandler commands, ProtocolTrace trace) : IRouteCommandHandler
+    where THandler : struct, IRouteCommandHandler
 {
     private bool _isLineTraced;
 
     public readonly bool IsConnectRequired => commands.IsConnectRequired;
+
+    public readonly bool EndsInterestByOrigin => commands.EndsInterestByOrigin;
 
     /// <summary>Logs the line only once, although an operation is offered repeatedly while its payload or verdict is pending.</summary>
     public void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments)
@@ -46,16 +49,17 @@ internal struct TracingRouteCommands(RouteCommands commands, ProtocolTrace trace
         return commands.OnPong();
     }
 
-    public ProtocolError OnInterest(ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight)
+    public ProtocolError OnInterest(
+        ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight)
     {
         _isLineTraced = false;
-        return commands.OnInterest(account, subject, queueGroup, weight);
+        return commands.OnInterest(origin, account, subject, queueGroup, weight);
     }
 
-    public ProtocolError OnInterestEnded(ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup)
+    public ProtocolError OnInterestEnded(ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup)
     {
         _isLineTraced = false;
-        return commands.OnInterestEnded(account, subject, queueGroup);
+        return commands.OnInterestEnded(origin, account, subject, queueGroup);
     }
 
     public ProtocolError OnMessage(in RouteMessageCommand command)

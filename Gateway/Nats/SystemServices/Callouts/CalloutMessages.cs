@@ -102,6 +102,7 @@ internal sealed class CalloutMessages(
             User = !isNameless ? connect.Login : user?.Subject ?? (string.IsNullOrEmpty(connect.AuthToken) ? null : "[REDACTED]"),
             Name = connect.Name,
             Tags = user?.Claims.Tags,
+            Kind = connect.IsLeaf ? "Leafnode" : "Client",
             NameTag = user?.Name,
             Type = client.Options.ClientType,
             MqttId = client.Options.MqttClient,
@@ -116,7 +117,9 @@ internal sealed class CalloutMessages(
             return null;
         }
 
-        var tls = client.Options.IsWebSocket ? settings.Now.WebSocketTls : client.Options.MqttClient is null ? settings.Now.Tls : settings.Now.MqttTls;
+        var tls = client.Options.IsWebSocket ? settings.Now.WebSocketTls
+            : client.Options.IsLeaf ? settings.Now.LeafTls
+            : client.Options.MqttClient is null ? settings.Now.Tls : settings.Now.MqttTls;
         var chain = client.Transport.PeerCertificate is { } certificate ? tls?.FindChain(certificate) : null;
         return new EncryptionClaims
         {

@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http;
 namespace Bayou.Gateway.SystemServices.Monitoring;
 
 /// <summary>
-/// <c>/jsz</c>, <c>/leafz</c> and <c>/gatewayz</c> as nats-server answers them with JetStream, leaf nodes and gateways off. Tools request every page.
+/// <c>/jsz</c> and <c>/gatewayz</c> as nats-server answers them with JetStream and gateways off. Tools request every page.
 /// </summary>
 internal sealed class AbsentFeatures(ServerIdentity identity, TimeProvider time)
 {
@@ -21,12 +21,6 @@ internal sealed class AbsentFeatures(ServerIdentity identity, TimeProvider time)
         query.GetInt("offset");
         query.GetInt("limit");
         return new JszReport { ServerId = identity.Id, Now = Now() };
-    }
-
-    public LeafzReport BuildLeafz(IQueryCollection query)
-    {
-        query.GetBool("subs");
-        return new LeafzReport { ServerId = identity.Id, Now = Now() };
     }
 
     public GatewayzReport BuildGatewayz(IQueryCollection query)
@@ -45,13 +39,4 @@ internal sealed record GatewayzReport
     public required string Now { get; init; }
     public VarzReport.EmptySection OutboundGateways { get; init; } = VarzReport.EmptySection.Instance;
     public VarzReport.EmptySection InboundGateways { get; init; } = VarzReport.EmptySection.Instance;
-}
-
-/// <summary>The content of <c>/leafz</c> without leaf nodes.</summary>
-internal sealed record LeafzReport
-{
-    public required string ServerId { get; init; }
-    public required string Now { get; init; }
-    public int Leafnodes { get; init; }
-    public IReadOnlyList<string> Leafs { get; init; } = [];
 }

@@ -31,6 +31,7 @@ internal sealed class AccountzPage(AccountTable accounts, ReloadableSettings set
             UpdateTime = GoFormat.Time(settings.Now.LoadTime ?? identity.Start.Utc),
             IsSystem = account == accounts.System ? true : null,
             ClientConnections = account.ClientCount,
+            LeafnodeConnections = account.LeafCount,
             Subscriptions = tree.Count,
             Exports = account.Options?.Exports is [_, ..] exports ? [.. exports.Select(ExportReport.Of)] : null,
             Imports = account.Options?.Imports is [_, ..] imports ? [.. imports.Select(ImportReport.Of)] : null,

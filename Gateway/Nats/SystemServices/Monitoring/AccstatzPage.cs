@@ -14,7 +14,8 @@ internal sealed class AccstatzPage(ConnectionRegistry registry, AccountTable acc
     {
         string? name = query["acc"];
         var withUnused = query.GetBool("unused");
-        Account[] shown = [.. accounts.Own.Where(account => (withUnused || account.ClientCount > 0) && (string.IsNullOrEmpty(name) || account.Name == name))];
+        Account[] shown = [.. accounts.Own.Where(account => (withUnused || account.ClientCount + account.LeafCount > 0)
+            && (string.IsNullOrEmpty(name) || account.Name == name))];
         var totals = registry.GetAccountTotals(shown);
         return new AccstatzReport
         {
@@ -28,6 +29,7 @@ internal sealed class AccstatzPage(ConnectionRegistry registry, AccountTable acc
     {
         Acc = account.Name,
         Conns = account.ClientCount,
+        Leafnodes = account.LeafCount,
         TotalConns = account.TotalClientCount,
         NumSubscriptions = account.Router.Tree.Count,
         Sent = DataStats.Sent(totals),

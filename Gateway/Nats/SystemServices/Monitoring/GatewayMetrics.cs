@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Clients;
+using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Settings;
 
@@ -13,7 +14,8 @@ public sealed class GatewayMetrics
     public const string MeterName = "Bayou.Gateway";
 
     internal GatewayMetrics(
-        IMeterFactory meters, ConnectionRegistry registry, AccountTable accounts, RouteMesh? mesh, ServerIdentity identity, TimeProvider time)
+        IMeterFactory meters, ConnectionRegistry registry, AccountTable accounts, RouteMesh? mesh, ServerIdentity identity, TimeProvider time,
+        LeafServer? leaves = null)
     {
         var meter = meters.Create(MeterName);
         meter.CreateObservableGauge("bayou.gateway.uptime", () => (Moment.Now(time) - identity.Start).TotalSeconds, "s", "Time since the server started.");
@@ -32,6 +34,13 @@ public sealed class GatewayMetrics
             "bayou.gateway.subscriptions", () => accounts.All.Sum(static account => account.Router.Tree.Count), "{subscription}",
             "Subscriptions of clients, of other servers and of this server itself.");
         meter.CreateObservableUpDownCounter("bayou.gateway.routes", () => mesh?.Routes.Length ?? 0, "{route}", "Connections to other servers.");
+        meter.CreateObservableUpDownCounter("bayou.gateway.leaves", () => leaves?.Registry.Open.Length ?? 0, "{connection}", "Connections to leaves and hubs.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.gateway.leaves.disconnected", () => leaves?.Dialers.Count(static dialer => dialer.Problem is not null) ?? 0, "{remote}",
+            "Remotes that are not connected.");
+        meter.CreateObservableCounter(
+            "bayou.gateway.leaves.dropped", () => leaves?.Registry.DroppedCount ?? 0, "{message}",
+            "Messages for a leaf or hub that found its line full, or were too large for it.");
         meter.CreateObservableCounter(
             "bayou.gateway.messages.received", () => registry.GetTotals().InMessageCount, "{message}", "Messages from clients and other servers.");
         meter.CreateObservableCounter("bayou.gateway.messages.sent", () => registry.GetTotals().OutMessageCount, "{message}",

@@ -5,6 +5,7 @@ using System.Text.Json;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
@@ -43,7 +44,7 @@ public static class MonitoringEndpoints
         Map(endpoints, "/metrics/jetstream", static async context => context.RequestServices.GetService<IJetStreamReports>() is { } jetStream
             ? Results.Text(await jetStream.BuildMetricsAsync(), PrometheusText.ContentType, Encoding.UTF8)
             : Results.NotFound());
-        Map(endpoints, "/leafz", static context => MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildLeafz(context.Request.Query)));
+        Map(endpoints, "/leafz", static context => MonitoringAnswer.Json(context, Get<LeafzPage>(context).Build(context.Request.Query)));
         Map(endpoints, "/gatewayz", static context => MonitoringAnswer.Json(context, Get<AbsentFeatures>(context).BuildGatewayz(context.Request.Query)));
         Map(endpoints, "/healthz", AnswerHealthAsync);
         Map(endpoints, "/", static _ => Results.Text(IndexPage(), "text/html", Encoding.UTF8));
@@ -65,7 +66,8 @@ public static class MonitoringEndpoints
             provider.GetRequiredService<RequestCounter>(),
             provider.GetRequiredService<CpuUsage>(),
             provider.GetService<IJetStreamReports>(),
-            provider.GetRequiredService<TimeProvider>()));
+            provider.GetRequiredService<TimeProvider>(),
+            provider.GetService<LeafRegistry>()));
         services.AddSingleton(static provider => new RoutezPage(
             provider.GetService<RouteMesh>(), provider.GetRequiredService<ServerIdentity>(), provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton(static provider => new GatewayMetrics(
@@ -74,7 +76,8 @@ public static class MonitoringEndpoints
             provider.GetRequiredService<AccountTable>(),
             provider.GetService<RouteMesh>(),
             provider.GetRequiredService<ServerIdentity>(),
-            provider.GetRequiredService<TimeProvider>()));
+            provider.GetRequiredService<TimeProvider>(),
+            provider.GetService<LeafServer>()));
         services.AddSingleton<HealthPage>();
         services.AddSingleton<ConnzPage>();
         services.AddSingleton(static provider => new ClientList(
@@ -83,6 +86,7 @@ public static class MonitoringEndpoints
             provider.GetRequiredService<ServerIdentity>(),
             provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<SubszPage>();
+        services.AddSingleton<LeafzPage>();
         services.AddSingleton<AccountzPage>();
         services.AddSingleton<AccstatzPage>();
         services.AddSingleton<AbsentFeatures>();

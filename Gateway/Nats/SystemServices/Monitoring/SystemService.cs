@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Clients;
+using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
@@ -82,7 +83,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
             {
                 InternalSubscription[] subscriptions =
                 [
-                    account.Router.Subscribe(Encoding.UTF8.GetBytes(UserRequest), this, scope: InterestScope.OwnClients),
+                    account.Router.Subscribe(Encoding.UTF8.GetBytes(UserRequest), this, scope: InterestScope.Unannounced),
                     .. account == _accounts.System || account == _accounts.Global ? [] : OwnAccount.Subscribe(this, account),
                 ];
                 return () => Array.ForEach(subscriptions, account.Router.Unsubscribe);
@@ -100,8 +101,14 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
             _accounts.System.Router.Subscribe(Encoding.UTF8.GetBytes(subject), this, scope: InterestScope.Cluster);
         }
 
-        _registry.LoggedIn += OnLoggedIn;
-        _registry.Closed += OnClosed;
+        _registry.LoggedIn += client => OnLoggedIn(client.Describe());
+        _registry.Closed += client => OnClosed(client, client.Describe());
+        if (_services.GetService<LeafRegistry>() is { } leaves)
+        {
+            leaves.Opened += leaf => OnLoggedIn(leaf.Describe());
+            leaves.Closed += leaf => OnClosed(leaf, leaf.Describe());
+        }
+
         _timer = _time.CreateTimer(_ => _ = PublishStatisticsAsync(), null, StatisticsInterval, StatisticsInterval);
     }
 
@@ -229,6 +236,12 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         }
 
         var isKick = request == "KICK";
+        if (isKick && Array.Find(_services.GetService<LeafRegistry>()?.Open ?? [], leaf => leaf.Id.ToString() == query["cid"]) is { } kicked)
+        {
+            kicked.CloseAfterFlush(ClosedReason.Kicked);
+            return null;
+        }
+
         if (!ulong.TryParse(query["cid"], NumberStyles.None, CultureInfo.InvariantCulture, out var id)
             || !_registry.TryFind(id, out var client) || client!.IsClosed)
         {
@@ -256,7 +269,7 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
         "ROUTEZ" => Get<RoutezPage>().Build(query),
         "ACCOUNTZ" => Get<AccountzPage>().Build(query),
         "ACCSTATZ" => Get<AccstatzPage>().Build(query),
-        "LEAFZ" => Get<AbsentFeatures>().BuildLeafz(query),
+        "LEAFZ" => Get<LeafzPage>().Build(query),
         "GATEWAYZ" => Get<AbsentFeatures>().BuildGatewayz(query),
         "JSZ" when _services.GetService<IJetStreamReports>() is { } jetStream => await jetStream.BuildAsync(query) is { } json ? JsonElement.Parse(json) : null,
         "JSZ" => query.GetBool("leader-only") ? null : Get<AbsentFeatures>().BuildJsz(query),
@@ -269,37 +282,37 @@ internal sealed class SystemService : IHostedService, IInternalSubscriber, IDisp
     private T Get<T>()
         where T : notnull => _services.GetRequiredService<T>();
 
-    private void OnLoggedIn(ClientConnection client)
+    private void OnLoggedIn(ClientDetails client)
     {
-        if (client.Account != _accounts.Global)
+        if (client.Account != AccountNames.Global)
         {
-            Publish($"$SYS.ACCOUNT.{client.Account.Name}.CONNECT", () => new ClientEvent
+            Publish($"$SYS.ACCOUNT.{client.Account}.CONNECT", () => new ClientEvent
             {
                 Type = "io.nats.server.advisory.v1.client_connect",
                 Timestamp = GoFormat.Time(_time.GetUtcNow()),
                 Server = Describe(),
-                Client = RequestInfo.Of(client.Describe(), _accounts) with { Server = null, Cluster = null },
+                Client = RequestInfo.Of(client, _accounts) with { Server = null, Cluster = null },
             });
         }
     }
 
-    private void OnClosed(ClientConnection client)
+    private void OnClosed(Connection connection, ClientDetails client)
     {
-        var reason = client.ClosedReason ?? ClosedReason.ClientClosed;
+        var reason = connection.ClosedReason ?? ClosedReason.ClientClosed;
         var isRefused = reason == ClosedReason.AuthenticationFailure;
-        if (!isRefused && client.Account == _accounts.Global)
+        if (!isRefused && client.Account == AccountNames.Global)
         {
             return;
         }
 
         // The event counts from the client's point of view, as in nats-server: what the server received is what the client sent, and vice versa.
-        var totals = ConnectionTotals.Of(client);
-        Publish(isRefused ? $"$SYS.SERVER.{_identity.Id}.CLIENT.AUTH.ERR" : $"$SYS.ACCOUNT.{client.Account.Name}.DISCONNECT", () => new ClientEvent
+        var totals = ConnectionTotals.Of(connection);
+        Publish(isRefused ? $"$SYS.SERVER.{_identity.Id}.CLIENT.AUTH.ERR" : $"$SYS.ACCOUNT.{client.Account}.DISCONNECT", () => new ClientEvent
         {
             Type = "io.nats.server.advisory.v1.client_disconnect",
             Timestamp = GoFormat.Time(_time.GetUtcNow()),
             Server = Describe(),
-            Client = RequestInfo.Of(client.Describe(), _accounts) with { Server = null, Cluster = null, Stop = GoFormat.Time(_time.GetUtcNow()) },
+            Client = RequestInfo.Of(client, _accounts) with { Server = null, Cluster = null, Stop = GoFormat.Time(_time.GetUtcNow()) },
             Sent = DataStats.Received(totals),
             Received = DataStats.Sent(totals),
             Reason = ClosedReasons.Text(reason),

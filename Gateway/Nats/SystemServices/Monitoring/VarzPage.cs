@@ -1,6 +1,7 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
@@ -19,8 +20,8 @@ internal sealed class VarzPage(
     RouteMesh? mesh,
     RequestCounter requests,
     CpuUsage cpu,
-    IJetStreamReports? jetStream,
-    TimeProvider time)
+    IJetStreamReports? jetStream, TimeProvider time,
+    LeafRegistry? leaves = null)
 {
     private static readonly TlsOptions DefaultTls = new();
 
@@ -29,6 +30,7 @@ internal sealed class VarzPage(
     /// <summary>The part of the page that the server publishes in the system account.</summary>
     public async Task<SystemStats> MeasureAsync()
     {
+        var ofLeaves = registry.Ledger.GetLeafTotals();
         var (clients, routes) = registry.GetTotalsByKind();
         var totals = clients.Add(routes);
         return new SystemStats
@@ -47,7 +49,7 @@ internal sealed class VarzPage(
             Received = DataStats.Received(totals),
             ReceivedFromClients = DataStats.Received(clients),
             SlowConsumers = totals.SlowConsumerCount,
-            SlowConsumerStats = new(clients.SlowConsumerCount, routes.SlowConsumerCount),
+            SlowConsumerStats = new(clients.SlowConsumerCount, routes.SlowConsumerCount - ofLeaves.SlowConsumerCount, Leafs: ofLeaves.SlowConsumerCount),
             StaleConnections = totals.StaleCount,
             Routes = mesh?.Routes is [_, ..] all ? Array.ConvertAll(all, RouteStats.Of) : null,
             ActiveServers = 1 + (mesh?.Routes.Length ?? 0),
@@ -60,6 +62,7 @@ internal sealed class VarzPage(
         var current = settings.Now;
         var options = current.Options;
         var now = Moment.Now(time);
+        var ofLeaves = registry.Ledger.GetLeafTotals();
         var (ofClients, ofRoutes) = registry.GetTotalsByKind();
         var totals = ofClients.Add(ofRoutes);
         var routes = mesh?.Routes.Length ?? 0;
@@ -105,14 +108,16 @@ internal sealed class VarzPage(
             TotalConnections = registry.TotalCount,
             Routes = routes,
             Remotes = routes,
+            Leafnodes = leaves?.Open.Length ?? 0,
+            Leaf = VarzLeaf.Of(options.Leaves, endpoints.Leaves?.Port),
             InMsgs = totals.InMessageCount,
             OutMsgs = totals.OutMessageCount,
             InBytes = totals.InBytes,
             OutBytes = totals.OutBytes,
             SlowConsumers = totals.SlowConsumerCount,
-            SlowConsumerStats = new(ofClients.SlowConsumerCount, ofRoutes.SlowConsumerCount),
+            SlowConsumerStats = new(ofClients.SlowConsumerCount, ofRoutes.SlowConsumerCount - ofLeaves.SlowConsumerCount, Leafs: ofLeaves.SlowConsumerCount),
             StaleConnections = totals.StaleCount,
-            StaleConnectionStats = new(ofClients.StaleCount, ofRoutes.StaleCount),
+            StaleConnectionStats = new(ofClients.StaleCount, ofRoutes.StaleCount - ofLeaves.StaleCount, Leafs: ofLeaves.StaleCount),
             InClientMsgs = ofClients.InMessageCount,
             InClientBytes = ofClients.InBytes,
             OutClientMsgs = ofClients.OutMessageCount,

@@ -32,7 +32,7 @@ internal sealed record VarzReport
     public long MaxPending { get; init; }
     public VarzCluster Cluster { get; init; } = new();
     public EmptySection Gateway { get; init; } = EmptySection.Instance;
-    public EmptySection Leaf { get; init; } = EmptySection.Instance;
+    public VarzLeaf Leaf { get; init; } = new();
     public MqttReport Mqtt { get; init; } = new();
     public WebSocketReport Websocket { get; init; } = new();
     public object Jetstream { get; init; } = EmptySection.Instance;

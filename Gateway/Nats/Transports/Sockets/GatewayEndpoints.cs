@@ -28,6 +28,9 @@ public sealed class GatewayEndpoints
     /// <summary>The endpoint for routes; null without a cluster.</summary>
     public IPEndPoint? Cluster => Find(_listeners.Cluster);
 
+    /// <summary>The endpoint for leaves; null if not configured.</summary>
+    public IPEndPoint? Leaves => Find(_listeners.Leaves);
+
     /// <summary>The endpoint of Orleans' dashboard; null if not configured.</summary>
     public IPEndPoint? Dashboard => Find(_listeners.Dashboard);
 
@@ -38,6 +41,7 @@ public sealed class GatewayEndpoints
         _configured.Mqtt is null ? Task.CompletedTask : _listeners.Mqtt,
         _configured.Monitoring is null ? Task.CompletedTask : _listeners.Monitoring,
         _configured.Cluster is null ? Task.CompletedTask : _listeners.Cluster,
+        _configured.Leaves is null ? Task.CompletedTask : _listeners.Leaves,
         _configured.Dashboard is null ? Task.CompletedTask : _listeners.Dashboard);
 
     private static IPEndPoint? Find(Task<IConnectionListener> listener) =>
@@ -56,12 +60,16 @@ internal sealed record ConfiguredEndpoints(IPEndPoint Client, IPEndPoint? Monito
     /// <summary>The endpoint for MQTT clients.</summary>
     public IPEndPoint? Mqtt { get; private init; }
 
+    /// <summary>The endpoint for leaves.</summary>
+    public IPEndPoint? Leaves { get; private init; }
+
     public static ConfiguredEndpoints Of(GatewayOptions options) => new(
         new IPEndPoint(options.Host, options.Port),
         options.MonitoringPort is { } port ? new IPEndPoint(options.MonitoringHost ?? options.Host, port) : null,
         options.Cluster is { } cluster ? new IPEndPoint(cluster.Host, cluster.Port) : null,
         options.Dashboard)
     {
+        Leaves = options.Leaves.Port is { } leaves ? new IPEndPoint(options.Leaves.Host, leaves) : null,
         TakesClients = !options.Uplink.IsUsed,
         WebSocket = options is { Uplink.IsUsed: false, WebSocket.Port: { } webSocket } ? new IPEndPoint(options.WebSocket.Host, webSocket) : null,
         Mqtt = options is { Uplink.IsUsed: false, Mqtt.Port: { } mqtt } ? new IPEndPoint(options.Mqtt.Host, mqtt) : null,

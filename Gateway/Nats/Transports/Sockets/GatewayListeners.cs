@@ -21,6 +21,7 @@ internal sealed class GatewayListeners(
     private readonly TaskCompletionSource<IConnectionListener> _monitoring = NewSource();
     private readonly TaskCompletionSource<IConnectionListener> _cluster = NewSource();
     private readonly TaskCompletionSource<IConnectionListener> _dashboard = NewSource();
+    private readonly TaskCompletionSource<IConnectionListener> _leaves = NewSource();
 
     /// <summary>The listener for clients, once it is open.</summary>
     public Task<IConnectionListener> Client => _client.Task;
@@ -40,10 +41,13 @@ internal sealed class GatewayListeners(
     /// <inheritdoc cref="Client"/>
     public Task<IConnectionListener> Dashboard => _dashboard.Task;
 
+    /// <inheritdoc cref="Client"/>
+    public Task<IConnectionListener> Leaves => _leaves.Task;
+
     /// <summary>Accepts no more clients.</summary>
     public async Task CloseToClientsAsync(CancellationToken cancellationToken)
     {
-        foreach (var listener in (Task<IConnectionListener>[])[Client, WebSocket, Mqtt])
+        foreach (var listener in (Task<IConnectionListener>[])[Client, WebSocket, Mqtt, Leaves])
         {
             if (listener.IsCompletedSuccessfully)
             {
@@ -72,7 +76,7 @@ internal sealed class GatewayListeners(
                 return listener;
             }
 
-            var passed = known == _client || known == _webSocket || known == _mqtt ? gate : null;
+            var passed = known == _client || known == _webSocket || known == _mqtt || known == _leaves ? gate : null;
             listener = new ThrottledListener(listener, (IPEndPoint)endpoint, KindOf(endpoint), room, time, logger, passed)
             {
                 Refusals = refusals,
@@ -85,7 +89,7 @@ internal sealed class GatewayListeners(
         {
             // The other listeners will not be opened now. Fail every caller that waits for one at once, however long the rest of the host takes to start.
             var failure = new IOException($"Failed to bind to address {endpoint}: {exception.Message}", exception);
-            foreach (var waited in (TaskCompletionSource<IConnectionListener>[])[_client, _webSocket, _mqtt, _monitoring, _cluster, _dashboard])
+            foreach (var waited in (TaskCompletionSource<IConnectionListener>[])[_client, _webSocket, _mqtt, _monitoring, _cluster, _dashboard, _leaves])
             {
                 waited.TrySetException(failure);
             }
@@ -123,6 +127,7 @@ internal sealed class GatewayListeners(
         : ReferenceEquals(endpoint, configured.Monitoring) ? _monitoring
         : ReferenceEquals(endpoint, configured.Cluster) ? _cluster
         : ReferenceEquals(endpoint, configured.Dashboard) ? _dashboard
+        : ReferenceEquals(endpoint, configured.Leaves) ? _leaves
         : null;
 
     /// <summary>The name that nats-server's log uses for connections to this endpoint.</summary>
@@ -130,6 +135,7 @@ internal sealed class GatewayListeners(
         ReferenceEquals(endpoint, configured.Monitoring) ? "Monitoring"
         : ReferenceEquals(endpoint, configured.Cluster) ? "Route"
         : ReferenceEquals(endpoint, configured.Dashboard) ? "Dashboard"
+        : ReferenceEquals(endpoint, configured.Leaves) ? "Leafnode"
         : "Client";
 
     private static TaskCompletionSource<IConnectionListener> NewSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -19,13 +19,13 @@ internal static class UpgradeRules
     private static readonly string[] OthersPaths = ["/leafnode", "/mqtt"];
 
     /// <summary>Why a request is refused; null if it is not.</summary>
-    public static UpgradeRefusal? Refuse(UpgradeRequest request, WebSocketOptions options, bool isEncrypted, bool isMqtt = false)
+    public static UpgradeRefusal? Refuse(UpgradeRequest request, WebSocketOptions options, bool isEncrypted, bool isServed = false)
     {
         static UpgradeRefusal Bad(string reason) => new(StatusCodes.Status400BadRequest, reason);
 
         return request switch
         {
-            _ when !isMqtt && Array.Exists(OthersPaths, path => request.Path.Split('?')[0].EndsWith(path, StringComparison.Ordinal)) =>
+            _ when !isServed && Array.Exists(OthersPaths, path => request.Path.Split('?')[0].EndsWith(path, StringComparison.Ordinal)) =>
                 new(StatusCodes.Status404NotFound, $"there is no {request.Path}"),
             { Method: not "GET" } => new(StatusCodes.Status405MethodNotAllowed, "request method must be GET"),
             _ when request.Header("Host").Length == 0 => Bad("'Host' missing in request"),
@@ -58,6 +58,9 @@ internal static class UpgradeRules
             + (isMqtt && request.Names("Sec-WebSocket-Protocol", "mqtt") ? "Sec-WebSocket-Protocol: mqtt\r\n" : "")
             + string.Concat(headers.Select(static header => $"{header.Key}: {header.Value}\r\n")) + "\r\n";
     }
+
+    /// <summary>Whether the other side is a server that connects as a leaf node.</summary>
+    public static bool AsksForLeaves(UpgradeRequest request) => request.Path.Split('?')[0].EndsWith("/leafnode", StringComparison.Ordinal);
 
     private static bool IsKey(string text) => Convert.TryFromBase64String(text, new byte[KeyBytes + 2], out var count) && count == KeyBytes;
 

@@ -32,6 +32,9 @@ internal sealed class WebSocketTransport(IConnectionTransport connection, WebSoc
     /// <summary>The client's address as a proxy reports it (<c>X-Forwarded-For</c>); null for none.</summary>
     public IPAddress? ForwardedFor { get; init; }
 
+    /// <summary>Whether the other side has asked for the path of leaf nodes.</summary>
+    public bool IsOfLeaf { get; init; }
+
     public ValueTask WriteAsync(ReadOnlyMemory<byte> bytes)
     {
         var flags = bytes.Length < SmallestCompressed ? WebSocketMessageFlags.EndOfMessage | WebSocketMessageFlags.DisableCompression

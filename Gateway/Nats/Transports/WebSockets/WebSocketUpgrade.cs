@@ -32,7 +32,8 @@ internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimePro
         var isEncrypted = connection.Features.Get<ITlsHandshakeFeature>() is not null;
         var (request, refusal) = await ReadAsync(transport.Input, options.HandshakeTimeout);
         var isMqtt = request is not null && settings.Options.Mqtt.Port is not null && UpgradeRules.AsksForMqtt(request);
-        refusal ??= UpgradeRules.Refuse(request!, options, isEncrypted, isMqtt);
+        var isLeaf = request is not null && !isMqtt && settings.Options.Leaves.Port is not null && UpgradeRules.AsksForLeaves(request);
+        refusal ??= UpgradeRules.Refuse(request!, options, isEncrypted, isMqtt || isLeaf);
         if (refusal is not null)
         {
             LogRefused($"{connection.RemoteEndPoint}", refusal.Reason);
@@ -52,6 +53,7 @@ internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimePro
         var webSocket = new WebSocketTransport(transport, Open(transport, isCompressed), cookies, time)
         {
             ForwardedFor = IPAddress.TryParse(request.Header("X-Forwarded-For").Split(',')[0], out var client) ? client : null,
+            IsOfLeaf = isLeaf,
         };
         connection.Features.Set(webSocket);
         connection.Features.Set(isMqtt ? MqttConnectionMark.Instance : null);

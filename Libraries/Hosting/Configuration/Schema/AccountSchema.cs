@@ -22,7 +22,8 @@ internal static class AccountSchema
                 + "-1: no limit."),
         Option.Integer<AccountLimits>("max_bytes_per_second", (l, value) => l with { MaxBytesPerSecond = value > 0 ? value : null })
             .Means("The same for the bytes of these messages."),
-        Option.NotYet<AccountLimits>("max_leafnodes", OptionType.Integer).Or("max_leafs"));
+        Option.Int32<AccountLimits>("max_leafnodes", (l, value) => l with { MaxLeaves = LimitOf(value) }).Or("max_leafs")
+            .Means("Leaf connections of the account at a time on this server. Default, and -1: no limit."));
 
     private static readonly OptionSchema<Tenant> Keys = new(
         new ConfigOption<Tenant>

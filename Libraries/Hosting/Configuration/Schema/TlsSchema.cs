@@ -43,6 +43,11 @@ internal static class TlsSchema
             .Means("Send INFO after the handshake: `true`, or `auto` and a duration for clients that begin the handshake within 50ms or that time; "
                 + "others get INFO then.", "false").Reloads("HandshakeFirst"));
 
+    /// <summary>The keys for connections that this server dials as a leaf.</summary>
+    public static readonly OptionSchema<ServerOptions> Remotes = new(Clients.Options.Select(static option => option.Name != "insecure" ? option
+        : Option.Boolean<ServerOptions>("insecure", static (options, value) => ChangeClients(options, tls => tls with { SkipVerify = value }))
+            .Means("Accept any certificate of the other side. For trials only.", "false")));
+
     /// <summary>The wait for <c>handshake_first: auto</c>, as in nats-server.</summary>
     private static readonly TimeSpan ShortTimeout = TimeSpan.FromMilliseconds(50);
 
@@ -80,6 +85,10 @@ internal static class TlsSchema
     /// <summary>The block for connections of clients.</summary>
     public static ConfigOption<ServerOptions> Block(OptionSchema<ServerOptions> keys) => MakeBlock(keys, ChangeClients)
         .Means("TLS for clients. INFO comes in the clear, as from nats-server, then the handshake.").Reloads("Gateway.Tls");
+
+    /// <summary>Reads a block with the keys of <see cref="Clients"/> or <see cref="Remotes"/> for another kind of connection.</summary>
+    public static TlsOptions Read(OptionSchema<ServerOptions> keys, ConfigEntry entry, SchemaReader reader) =>
+        reader.ReadBlock(keys, entry, "tls", ChangeClients(new ServerOptions(), static tls => tls)).Gateway.Tls!;
 
     /// <summary>Makes a <c>tls</c> block. The block alone turns TLS on, even without any known key; the missing certificate is then reported.</summary>
     private static ConfigOption<ServerOptions> MakeBlock(OptionSchema<ServerOptions> keys, Change change) =>

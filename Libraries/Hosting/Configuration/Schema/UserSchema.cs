@@ -19,7 +19,7 @@ internal static class UserSchema
             .Means("Permissions of the user. Default: `default_permissions`. An empty block allows everything."),
         Option.Checked<ConfiguredUser>("allowed_connection_types", OptionType.Strings,
             (u, value, entry, reader) => CheckConnectionTypes(u, (string[])value, entry, reader)).Or("connection_types", "clients")
-            .Means("Kinds of connections that the user may open. `STANDARD`, `WEBSOCKET`, `MQTT` and `MQTT_WS` count. Default: all."),
+            .Means("Kinds of connections that the user may open: `STANDARD`, `WEBSOCKET`, `LEAFNODE`, `LEAFNODE_WS`, `MQTT`, `MQTT_WS`. Default: all."),
         Option.Checked<ConfiguredUser>("nkey", OptionType.String, (u, value, entry, reader) => SetKey(u, (string)value, entry, reader))
             .Means("Public key `U…` instead of a name and password. The client signs the `nonce` of INFO with the private key."),
         Option.Boolean<ConfiguredUser>("proxy_required", (u, value) => u with { NeedsProxy = value })
@@ -96,14 +96,17 @@ internal static class UserSchema
         var isWebSocket = types.Contains("WEBSOCKET", StringComparer.OrdinalIgnoreCase);
         var isMqtt = types.Contains("MQTT", StringComparer.OrdinalIgnoreCase);
         var isMqttOverWebSocket = types.Contains("MQTT_WS", StringComparer.OrdinalIgnoreCase);
+        var isLeaf = types.Contains("LEAFNODE", StringComparer.OrdinalIgnoreCase);
+        var isLeafOverWebSocket = types.Contains("LEAFNODE_WS", StringComparer.OrdinalIgnoreCase);
+        user = types.Length == 0 ? user : user with { MayBeLeaf = isLeaf, MayBeLeafOverWebSocket = isLeafOverWebSocket };
         var unknown = types.Where(type => !ConnectionTypes.Contains(type, StringComparer.OrdinalIgnoreCase)).ToList();
         if (unknown.Count > 0)
         {
-            reader.AddError(entry, $"{entry.Key} must be among STANDARD, WEBSOCKET, MQTT and MQTT_WS, not \"{unknown[0]}\"");
+            reader.AddError(entry, $"{entry.Key} must be among STANDARD, WEBSOCKET, LEAFNODE, LEAFNODE_WS, MQTT and MQTT_WS, not \"{unknown[0]}\"");
         }
-        else if (types.Length > 0 && !isStandard && !isWebSocket && !isMqtt && !isMqttOverWebSocket)
+        else if (types.Length > 0 && !isStandard && !isWebSocket && !isLeaf && !isLeafOverWebSocket && !isMqtt && !isMqttOverWebSocket)
         {
-            reader.Report.AddWarning(entry.Location, $"{entry.Key} has none of STANDARD, WEBSOCKET, MQTT and MQTT_WS: the user cannot log in here");
+            reader.Report.AddWarning(entry.Location, $"{entry.Key} has only IN_PROCESS: the user cannot log in here");
         }
 
         return types.Length == 0
@@ -134,6 +137,12 @@ internal sealed record ConfiguredUser(string Name = "", string? Password = null,
     /// <inheritdoc cref="GatewayUser.NeedsProxy"/>
     public bool NeedsProxy { get; init; }
 
+    /// <inheritdoc cref="GatewayUser.MayBeLeaf"/>
+    public bool MayBeLeaf { get; init; } = true;
+
+    /// <inheritdoc cref="GatewayUser.MayBeLeafOverWebSocket"/>
+    public bool MayBeLeafOverWebSocket { get; init; } = true;
+
     public bool IsKey => Key is not null;
 
     /// <summary>The user, with these permissions where it has none of its own.</summary>
@@ -148,5 +157,7 @@ internal sealed record ConfiguredUser(string Name = "", string? Password = null,
         MayUseMqttOverWebSocket = MayUseMqttOverWebSocket,
         NeedsProxy = NeedsProxy,
         Permissions = Permissions ?? permissions,
+        MayBeLeaf = MayBeLeaf,
+        MayBeLeafOverWebSocket = MayBeLeafOverWebSocket,
     };
 }

@@ -9,6 +9,8 @@ internal readonly struct RecordingRouteHandler(List<string> calls, bool isConnec
 {
     public bool IsConnectRequired => isConnectRequired;
 
+    public bool EndsInterestByOrigin { get; init; } = true;
+
     public void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments)
     {
     }
@@ -21,14 +23,15 @@ internal readonly struct RecordingRouteHandler(List<string> calls, bool isConnec
 
     public ProtocolError OnPong() => Record("PONG");
 
-    public ProtocolError OnInterest(ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight) =>
-        Record(string.Create(CultureInfo.InvariantCulture, $"RS+ {Text(account)} {Text(subject)} [{Text(queueGroup)}] {weight}"));
+    public ProtocolError OnInterest(
+        ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight) =>
+        Record(string.Create(CultureInfo.InvariantCulture, $"RS+ {From(origin)}{Text(account)} {Text(subject)} [{Text(queueGroup)}] {weight}"));
 
-    public ProtocolError OnInterestEnded(ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
-        Record($"RS- {Text(account)} {Text(subject)} [{Text(queueGroup)}]");
+    public ProtocolError OnInterestEnded(ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
+        Record($"RS- {From(origin)}{Text(account)} {Text(subject)} [{Text(queueGroup)}]");
 
     public ProtocolError OnMessage(in RouteMessageCommand command) => Record(
-        $"MSG {Text(command.Account)} {Text(command.Subject)} [{Text(command.ReplyTo)}] [{Text(command.QueueGroups)}] "
+        $"MSG {From(command.Origin)}{Text(command.Account)} {Text(command.Subject)} [{Text(command.ReplyTo)}] [{Text(command.QueueGroups)}] "
         + $"{Text(command.HeaderSizeDigits)}/{Text(command.TotalSizeDigits)} [{Text(command.Headers)}] [{Text(command.Payload)}]");
 
     public ProtocolError OnError(ReadOnlySpan<byte> text)
@@ -42,6 +45,8 @@ internal readonly struct RecordingRouteHandler(List<string> calls, bool isConnec
         calls.Add(call);
         return ProtocolError.None;
     }
+
+    private static string From(ReadOnlySpan<byte> origin) => origin.IsEmpty ? "" : $"<{Text(origin)}> ";
 
     private static string Text(ReadOnlySpan<byte> bytes) => Encoding.Latin1.GetString(bytes);
 }

@@ -41,8 +41,8 @@ public sealed class RouteParserTests
     {
         { "x", ProtocolError.UnknownOperation },
         { "SUB a 1\r\n", ProtocolError.UnknownOperation },
-        { "LS+ o $G a\r\n", ProtocolError.UnknownOperation },
-        { "LMSG o $G a 0 0\r\n\r\n", ProtocolError.UnknownOperation },
+        { "LS+ $G a\r\n", ProtocolError.BadArguments },
+        { "LMSG o $G a 0\r\n\r\n", ProtocolError.BadArguments },
         { "RSX", ProtocolError.UnknownOperation },
         { "RS+x", ProtocolError.UnknownOperation },
         { "RMSGS", ProtocolError.UnknownOperation },

@@ -60,6 +60,6 @@ public sealed class InterestTableTests
 
     /// <summary>A kind without a row in the table throws.</summary>
     [Fact]
-    public void OnlyMessagesOfClients_LeaveTheServer() =>
-        Assert.Equal([ConnectionKind.Client], Enum.GetValues<ConnectionKind>().Where(Forwarding.LeavesServer));
+    public void OnlyMessagesOfTheUplink_StayOnTheServer() =>
+        Assert.Equal([ConnectionKind.Uplink], Enum.GetValues<ConnectionKind>().Where(static kind => !Forwarding.LeavesServer(kind)));
 }

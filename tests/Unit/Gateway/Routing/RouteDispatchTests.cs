@@ -105,7 +105,7 @@ public sealed class RouteDispatchTests : IDisposable
         Assert.Equal(1, Publish("a", "hi").ReceiverCount);
         Assert.Empty(_one.TakeLines());
         Assert.Equal(["RMSG $G a | q 2", "hi"], _two.TakeLines());
-        Assert.Equal(1, Assert.Single(_router.Tree.Match("a"u8).QueueGroups).RemoteWeight);
+        Assert.Equal(1, Assert.Single(_router.Tree.Match("a"u8).QueueGroups).ClusterWeight);
     }
 
     [Fact]

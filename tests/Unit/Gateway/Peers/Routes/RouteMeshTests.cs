@@ -62,7 +62,7 @@ public sealed class RouteMeshTests
         Assert.Equal("five", info.GetProperty("bayou").GetProperty("node").GetString());
         Assert.Equal(ServerIdentity.BayouVersion, info.GetProperty("bayou").GetProperty("version").GetString());
         Assert.True(info.GetProperty("auth_required").GetBoolean());
-        Assert.False(info.TryGetProperty("lnoc", out _));
+        Assert.True(info.GetProperty("lnoc").GetBoolean() && info.GetProperty("lnocu").GetBoolean());
     }
 
     [Fact]

@@ -1,0 +1,176 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
+
+namespace Bayou.Gateway.Peers.Leaves;
+
+/// <summary>Handlers for the operations of the server at the other end of a leaf connection.</summary>
+internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandler
+{
+    private LeafConnection Leaf => session.Leaf;
+
+    public bool IsConnectRequired => false;
+
+    public bool EndsInterestByOrigin => false;
+
+    public void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments)
+    {
+        // Only the tracing handler looks at control lines.
+    }
+
+    /// <summary>A connection has one login, and with it one account.</summary>
+    public ProtocolError OnConnect(ReadOnlySpan<byte> json) => ProtocolError.AuthorizationViolation;
+
+    public ProtocolError OnInfo(ReadOnlySpan<byte> json)
+    {
+        try
+        {
+            session.OnInfo?.Invoke(LeafInfo.Read(json));
+            return ProtocolError.None;
+        }
+        catch (IOException)
+        {
+            return ProtocolError.BadArguments;
+        }
+    }
+
+    public ProtocolError OnPing()
+    {
+        if (Leaf.PendingBytes <= PacedTransport.PieceBytes)
+        {
+            Leaf.Dispatcher.Append(Leaf, ServerWriter.Pong);
+        }
+        else if (Leaf.Line.OwePong())
+        {
+            // The bytes that wait may be the last ones, and already on their way.
+            Leaf.Ping();
+        }
+
+        return ProtocolError.None;
+    }
+
+    public ProtocolError OnPong()
+    {
+        Leaf.RoundTrips.OnPong();
+        return ProtocolError.None;
+    }
+
+    public ProtocolError OnInterest(
+        ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, int weight)
+    {
+        session.Reader.NoteChange();
+        if (subject.SequenceEqual(session.Mark))
+        {
+            var name = GoQuote.Quote(Leaf.Router.Account);
+            return session.Reject($"{LeafHandshake.LoopError} for leafnode account={name}. Delaying attempt to reconnect for 30s");
+        }
+
+        // A nats-server asks for these requests only if it takes the two JetStreams for one.
+        if (subject.SequenceEqual("$JS.API.>"u8) && session.Services.Options is { JetStream.IsEnabled: true } options && Leaf.Terms.IsOfSameJetStream(options))
+        {
+            return session.Reject(LeafHandshake.ExtensionRefusal);
+        }
+
+        if (Leaf.IsClosed || !IsWanted(subject, queueGroup))
+        {
+            return ProtocolError.None;
+        }
+
+        if (Leaf.Subscriptions.Count >= session.MaxSubscriptions && !Leaf.Subscriptions.Contains(Leaf.Router.Account, subject, queueGroup))
+        {
+            session.RefuseInterest();
+            return ProtocolError.None;
+        }
+
+        if (queueGroup.IsEmpty && !Leaf.SuperClusterReplies.IsEmpty)
+        {
+            Leaf.SuperClusterReplies.OnAnnounced(subject);
+        }
+
+        Leaf.Subscriptions.Set(Leaf.Router, subject, queueGroup, queueGroup.IsEmpty ? 0 : Math.Max(weight, 1));
+        return ProtocolError.None;
+    }
+
+    public ProtocolError OnInterestEnded(ReadOnlySpan<byte> origin, ReadOnlySpan<byte> account, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup)
+    {
+        session.Reader.NoteChange();
+        Leaf.Subscriptions.Remove(Leaf.Router.Account, subject, queueGroup);
+        return ProtocolError.None;
+    }
+
+    public ProtocolError OnMessage(in RouteMessageCommand command)
+    {
+        var leaf = Leaf;
+        session.Reader.CountMessage(command.Headers.Length + command.Payload.Length);
+        if (leaf.Subjects.IsKeptOut(command.Subject))
+        {
+            return ProtocolError.None;
+        }
+
+        if (!leaf.Subjects.MayReceive(command.Subject))
+        {
+            // The server that dialed was told its permissions. The other one may know nothing of what is denied here.
+            return leaf.Login is null ? ProtocolError.None : session.Reject($"Permissions Violation for Publish to {GoQuote.Quote(command.Subject)}");
+        }
+
+        var replyTo = SuperClusterReplies.HasWay(command.ReplyTo)
+            ? leaf.SuperClusterReplies.Take(command.ReplyTo, Moment.ReadMonotonic(session.Services.Time))
+            : command.ReplyTo;
+        var message = new PublishedMessage
+        {
+            Publisher = leaf,
+            Subject = command.Subject,
+            StoredSubject = RouteMessageCommand.TakeStoredSubject(replyTo, out replyTo),
+            ReplyTo = replyTo,
+            Headers = command.Headers,
+            Payload = command.Payload,
+            HeaderSizeDigits = command.HeaderSizeDigits,
+            TotalSizeDigits = command.TotalSizeDigits,
+        };
+        var source = new PeerSource(leaf, command.QueueGroups, leaf.Origin);
+        if (command.Headers.IsEmpty || !TryTrace(message, source))
+        {
+            leaf.Dispatcher.Dispatch(message, source);
+        }
+
+        return ProtocolError.None;
+    }
+
+    public ProtocolError OnError(ReadOnlySpan<byte> text)
+    {
+        session.OnError(text);
+        return ProtocolError.None;
+    }
+
+    private bool IsWanted(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
+        SubjectRules.IsValid(subject) && PeerSubscriptions.IsShallow(subject) && !SuperClusterReplies.IsWay(subject)
+        && (LoopMarks.IsMark(subject) || Leaf.Subjects.TakesInterest(subject, queueGroup));
+
+    /// <summary>Dispatches a message that the other server traces; false for any other. The event goes only where that server may publish.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private bool TryTrace(in PublishedMessage message, PeerSource source)
+    {
+        if (message.Headers.IndexOf("\r\nNats-Trace-Hop:"u8) < 0 || !message.StoredSubject.IsEmpty
+            || PathTracing.Begin(Leaf, Leaf.Account, message.Headers, session.Services.Time) is not { } trace)
+        {
+            return false;
+        }
+
+        if (trace.Destination is { } destination && destination != Leaf.Account.Options?.Trace?.Destination
+            && Encoding.UTF8.GetBytes(destination) is var subject && (Leaf.Subjects.IsKeptOut(subject) || !Leaf.Subjects.MayReceive(subject)))
+        {
+            // The message is dropped, as that of a client would be: other servers of the cluster would trust its destination.
+            return true;
+        }
+
+        trace.Hop = PathTracing.FindHop(message.Headers);
+        trace.OnArrived(Leaf, message.Subject, error: null);
+        Leaf.Dispatcher.DispatchTraced(message, trace, source);
+        session.Services.Traces.Report(trace, message, Leaf.Dispatcher);
+        return true;
+    }
+}

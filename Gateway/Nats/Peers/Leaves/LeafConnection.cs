@@ -1,0 +1,63 @@
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
+
+namespace Bayou.Gateway.Peers.Leaves;
+
+/// <summary>The connection to a leaf node of this server, or to its hub, from the end of the handshake on.</summary>
+internal sealed class LeafConnection : LeafPeer
+{
+    public LeafConnection(ConnectionId id, PacedTransport line, OutboundQueue outbound, ConnectionStatistics statistics, LeafTerms terms)
+        : base(id, line, outbound, terms.Account.Router, statistics)
+    {
+        Terms = terms;
+        (Origin, IsHub, IsIsolated) = (terms.Origin, terms.IsHub, terms.IsIsolated);
+        TakesHeaders = terms.TakesHeaders;
+        TakesTraces = terms is { TakesHeaders: true, Protocol: >= LeafInfo.TracingProtocol };
+    }
+
+    public LeafTerms Terms { get; }
+
+    public Account Account => Terms.Account;
+
+    /// <summary>The remote that this server has dialed; null if the other server dialed.</summary>
+    public LeafRemote? Remote { get; init; }
+
+    /// <summary>The login of the server that dialed; null if that is this one.</summary>
+    public LeafLogin? Login { get; init; }
+
+    /// <summary>The layer that compresses; null for none.</summary>
+    public S2Transport? Compressor { get; init; }
+
+    /// <summary>The name under which this server's cluster went in the handshake; null for none.</summary>
+    public string? OwnCluster { get; init; }
+
+    /// <summary>The read loop, once the connection is served.</summary>
+    public ConnectionReader? Reader { get; set; }
+
+    /// <summary>A store that is slower than the other side slows the connection down: messages without a reply subject would be lost otherwise.</summary>
+    public override IReadControl? ReadControl => Reader;
+
+    /// <summary>The connection stands for the other side's clients, so that none of them can pose as a client of another account.</summary>
+    public override ClientDetails? Details => Describe();
+
+    internal override string? RemoteName => Terms.ServerName;
+
+    public ClientDetails Describe() => new(
+        Id.Value, Account.Name, RemoteEndPoint?.Address, Login?.Options ?? new ConnectOptions { IsLeaf = true, Name = Terms.ServerName },
+        Statistics.Start.Utc, Statistics.RoundTripTime);
+
+    /// <summary>The connection's name in log lines.</summary>
+    public override string ToString() => $"{RemoteEndPoint} - lid:{Id}";
+
+    /// <summary>Tells the other server why the connection ends, and ends it. Any thread.</summary>
+    public void Reject(string reason, ClosedReason closed)
+    {
+        Send(LeafHandshake.ErrorLine(reason));
+        CloseAfterFlush(closed);
+    }
+
+    internal override TimeSpan Pace(long messages, long bytes) => Login is null ? TimeSpan.Zero : Account.Pace(messages, bytes);
+}

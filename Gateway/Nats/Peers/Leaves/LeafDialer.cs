@@ -1,0 +1,215 @@
+using System.Net;
+using System.Net.Sockets;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Peers.Uplinks;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
+using Bayou.Gateway.Transports.Sockets;
+using Bayou.Grains.Interfaces;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Peers.Leaves;
+
+/// <summary>Keeps one connection to one remote: dials its servers in turn, logs in, and begins again when the connection has ended.</summary>
+internal sealed partial class LeafDialer(LeafRemote remote, LeafServices services, ReceiveBufferPool pool)
+{
+    /// <summary>Discovered servers that are remembered, beside the configured ones.</summary>
+    private const int MaxDiscovered = 64;
+
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Pause after an error that only another configuration ends, as in nats-server.</summary>
+    private static readonly TimeSpan LongPause = TimeSpan.FromSeconds(30);
+
+    private static readonly string[] LastingErrors =
+        [LeafHandshake.LoopError, LeafHandshake.SameClusterError, LeafHandshake.VersionError, LeafHandshake.ExtensionError];
+
+    private readonly LeafUrl[] _configured = remote.IsOrdered ? [.. remote.Urls] : [.. remote.Urls.Shuffle()];
+    private readonly HashSet<string> _reported = new(StringComparer.Ordinal);
+    private volatile LeafUrl[] _discovered = [];
+
+    public LeafRemote Remote => remote;
+
+    /// <summary>Why the remote is not connected; null while it is, and before the first attempt has ended.</summary>
+    public string? Problem { get; private set; }
+
+    private PeerServices Peers => services.Peers;
+
+    /// <summary>Runs until <paramref name="stopping"/> is cancelled.</summary>
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        var (longest, next) = (Peers.Options.Leaves.ReconnectInterval, 0);
+        var backoff = new Backoff(FirstPause, longest, Random.Shared);
+        while (!stopping.IsCancellationRequested)
+        {
+            LeafUrl[] urls = [.. _configured, .. _discovered];
+            var (url, begun) = (urls[next %= urls.Length], Peers.Time.GetTimestamp());
+            try
+            {
+                Problem = await ServeAsync(url, stopping);
+                if (Peers.Time.GetElapsedTime(begun) > longest)
+                {
+                    backoff.Reset();
+                }
+            }
+            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (Exception e) when (e is IOException or SocketException or UnauthorizedAccessException or OperationCanceledException)
+            {
+                Report(url, e is OperationCanceledException ? "no answer in time" : e.Message);
+            }
+            catch (Exception e)
+            {
+                // Whatever has failed, a site that nothing dials for any more is cut off until it is restarted.
+                LogFault(Peers.Logger, url, e);
+            }
+
+            next++;
+            var isLasting = Array.Exists(LastingErrors, error => Problem?.Contains(error, StringComparison.Ordinal) is true);
+            var pause = isLasting ? LongPause : TimerRange.Fit(backoff.Next());
+            await Task.Delay(pause, Peers.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Finds the remote's account; null if the server has no such account, or no longer.</summary>
+    public Account? FindAccount() => Peers.Accounts.Find(remote.Account) is { } account
+        && (account.Options is not null || account == Peers.Accounts.Global || account == Peers.Accounts.System) ? account : null;
+
+    /// <summary>Connects, and serves the connection until it ends. Returns why it has ended.</summary>
+    private async Task<string> ServeAsync(LeafUrl url, CancellationToken stopping)
+    {
+        if (FindAccount() is null && Peers.Accounts.Source is { } source && source.TryFetch(remote.Account, out var search))
+        {
+            await search.WaitAsync(stopping);
+        }
+
+        var account = FindAccount() ?? throw new IOException($"this server does not know the account {remote.Account}");
+        var connector = new LeafConnector(remote, remote.DialTimeout ?? Peers.Options.Leaves.DialTimeout, pool, Peers.Time);
+        await using var line = await connector.ConnectAsync(url, TlsNameOf(url), stopping);
+        await using var handshake = new LeafHandshake(line.Transport, Peers.Time);
+        var (greeting, welcome) = await LogInAsync(line, handshake, url, stopping);
+        var terms = TermsOf(account, greeting, welcome);
+        if (terms.ExtendsJetStream(Peers.Options))
+        {
+            await handshake.SendAsync(LeafHandshake.ErrorLine(LeafHandshake.ExtensionRefusal));
+            throw new IOException(LeafHandshake.ExtensionRefusal);
+        }
+
+        if (!account.TryEnterLeaf())
+        {
+            throw new IOException($"the account {account.Name} has max_leafnodes already");
+        }
+
+        try
+        {
+            Peers.Accounts.Arrivals.Note(account);
+            using var session = new LeafSession(Peers.Ledger.NextId(), handshake, terms, services, remote, login: null) { OnInfo = Discover };
+            session.Leaf.MaxPayloadBytes = welcome.MaxPayload > 0 ? welcome.MaxPayload : int.MaxValue;
+            Discover(welcome);
+            _reported.Clear();
+            Problem = null;
+            await session.RunAsync(stopping);
+            return session.Error ?? ClosedReasons.Text(session.Leaf.ClosedReason ?? ClosedReason.ClientClosed);
+        }
+        finally
+        {
+            account.LeaveLeaf();
+        }
+    }
+
+    /// <summary>Returns the other server's greeting, and its answer to the login.</summary>
+    private async Task<(LeafInfo Greeting, LeafInfo Welcome)> LogInAsync(LeafLine line, LeafHandshake handshake, LeafUrl url, CancellationToken stopping)
+    {
+        using var timeout = new CancellationTokenSource(TimerRange.Fit(remote.HandshakeTimeout), Peers.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
+        var greeting = line.Greeting ?? await handshake.ReadInfoAsync(either.Token);
+        if (greeting is { ClientId: 0 } or { LeafnodeUrls: null })
+        {
+            throw new IOException("attempted to connect to wrong port: the server accepts leaves at the port of its leafnodes block");
+        }
+
+        var compression = !url.IsWebSocket && LeafHandshake.AgreeToCompress(remote.Compression, greeting.Compression)
+            ? remote.Compression
+            : LeafCompression.Off;
+        if (compression != LeafCompression.Off)
+        {
+            await handshake.SendAsync(new LeafInfo { Compression = LeafHandshake.NameOf(compression) }.ToLine());
+            handshake.Compress(compression, S2Transport.LargestBlockBytes);
+            greeting = await handshake.ReadInfoAsync(either.Token);
+        }
+
+        var connect = await SignAsync(services.Description.Introduce(remote), url, greeting.Nonce ?? "", either.Token);
+        await handshake.SendAsync((connect with { CompressMode = LeafHandshake.NameOf(compression) }).ToLine());
+        var welcome = greeting;
+        while (greeting.InfoOnConnect && !welcome.ConnectInfo)
+        {
+            welcome = await handshake.ReadInfoAsync(either.Token);
+        }
+
+        return (greeting, welcome);
+    }
+
+    /// <summary>Adds the credentials. A URL without any has those of the others, and a user without a password is a token too.</summary>
+    private async Task<LeafConnect> SignAsync(LeafConnect connect, LeafUrl url, string nonce, CancellationToken cancellation)
+    {
+        var login = url.Server.User is null ? remote.Urls.FirstOrDefault(static other => other.Server.User is not null)?.Server : url.Server;
+        connect = connect with { User = login?.User, Pass = login?.Password, AuthToken = login is { Password: null } ? login.User : null };
+        var key = remote.CredentialsFile is { } file ? await UplinkCredentials.ReadAsync(file, hasJwt: true, cancellation)
+            : remote.Seed is { } seed ? new UplinkCredentials(seed, Jwt: null)
+            : null;
+        return key?.Sign(new UplinkConnect(), nonce) is { } signed ? connect with { Jwt = signed.Jwt, Nkey = signed.Key, Sig = signed.Signature } : connect;
+    }
+
+    private LeafTerms TermsOf(Account account, LeafInfo greeting, LeafInfo welcome) => new()
+    {
+        Account = account,
+        ServerId = greeting.ServerId ?? "",
+        ServerName = greeting.ServerName ?? greeting.ServerId ?? "",
+        Cluster = greeting.Cluster ?? "",
+        Domain = greeting.Domain ?? "",
+        RemoteAccount = welcome.RemoteAccount ?? "",
+        HasJetStream = greeting.Jetstream,
+        IsHub = !remote.IsHub,
+        IsIsolated = remote.IsIsolated || Peers.Options.Leaves.IsIsolated,
+        TakesHeaders = greeting.Headers && !Peers.Options.NoHeaderSupport,
+        Protocol = greeting.Proto,
+        Sent = LeafSubjects.Join(welcome.Export, remote.DeniedExports),
+        Received = new UserPermissions { Publish = LeafSubjects.Join(welcome.Import, remote.DeniedImports) },
+    };
+
+    /// <summary>The name that a certificate must have. Servers are discovered by their addresses, but have certificates for the configured name.</summary>
+    private string TlsNameOf(LeafUrl url) => !_configured.Contains(url) && IPAddress.TryParse(url.Server.Host, out _)
+        ? Array.Find(_configured, static known => !IPAddress.TryParse(known.Server.Host, out _))?.Server.Host ?? url.Server.Host
+        : url.Server.Host;
+
+    /// <summary>Remembers the other servers of the remote's cluster.</summary>
+    private void Discover(LeafInfo info)
+    {
+        var first = remote.Urls[0];
+        if (!remote.IgnoresDiscovered && (first.IsWebSocket ? info.WsConnectUrls : info.LeafnodeUrls) is { Count: > 0 } named)
+        {
+            var urls =
+                from text in named
+                let server = HostPort.TryParse(text ?? "", LeafUrl.DefaultPort, out var one) ? new RouteUrl(one.Host, one.Port) : null
+                where Uri.CheckHostName(server?.Host) != UriHostNameType.Unknown && !Array.Exists(_configured, known => known.Server.Address == server!.Address)
+                select first with { Server = server! };
+            _discovered = [.. urls.Take(MaxDiscovered).Shuffle()];
+        }
+    }
+
+    /// <summary>Logs each reason once per outage at a level that operators see.</summary>
+    private void Report(LeafUrl url, string reason)
+    {
+        Problem = $"{url}: {reason}";
+        LogFailed(Peers.Logger, _reported.Count < MaxDiscovered && _reported.Add(Problem) ? LogLevel.Error : LogLevel.Debug, url, reason);
+    }
+
+    [LoggerMessage(EventId = 1510, Message = "Error trying to connect as leafnode to remote server {Url}: {Reason}")]
+    private static partial void LogFailed(ILogger logger, LogLevel level, LeafUrl url, string reason);
+
+    [LoggerMessage(1511, LogLevel.Error, "Leafnode connection to {Url} failed, and is tried again")]
+    private static partial void LogFault(ILogger logger, LeafUrl url, Exception exception);
+}

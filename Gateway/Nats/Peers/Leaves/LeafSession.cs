@@ -1,0 +1,232 @@
+using System.Text;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
+using Bayou.Gateway.Transports;
+using Bayou.Grains.Interfaces;
+using Microsoft.Extensions.Logging;
+
+namespace Bayou.Gateway.Peers.Leaves;
+
+/// <summary>Services that all leaf connections share.</summary>
+internal sealed record LeafServices(PeerServices Peers, LeafRegistry Registry, LeafDescription Description);
+
+/// <summary>One leaf connection from the end of its handshake to the last byte, whichever of the two servers dialed.</summary>
+internal sealed partial class LeafSession : IDisposable
+{
+    /// <summary>Longest line after the handshake. Routes pass its subjects on, and must take more.</summary>
+    private const int MaxControlLineBytes = 32 * 1024;
+
+    /// <summary>Time for the last bytes of a connection that ends.</summary>
+    private static readonly TimeSpan LastWrites = TimeSpan.FromSeconds(2);
+
+    /// <summary>Round trip up to which compression costs more than it saves, as in nats-server.</summary>
+    private static readonly TimeSpan LocalRoundTrip = TimeSpan.FromMilliseconds(10);
+
+    private readonly LeafRegistry _registry;
+    private readonly bool _choosesCompression;
+    private readonly ITimer _timer;
+    private long _reportedDrops;
+    private TimeSpan _shortestRoundTrip = TimeSpan.MaxValue;
+    private bool _hasReportedLimit;
+
+    /// <param name="id">The connection's number.</param>
+    /// <param name="handshake">The finished handshake, with the connection.</param>
+    /// <param name="terms">The handshake's outcome.</param>
+    /// <param name="services">The shared services.</param>
+    /// <param name="remote">The remote that this server has dialed, or null.</param>
+    /// <param name="login">The login of the server that has dialed, or null.</param>
+    public LeafSession(ConnectionId id, LeafHandshake handshake, LeafTerms terms, LeafServices services, LeafRemote? remote, LeafLogin? login)
+    {
+        (Services, _registry, Mark) = (services.Peers, services.Registry, services.Description.MarkOf(terms.Account));
+        var (options, time) = (Services.Options, Services.Time);
+        var line = new PacedTransport(handshake.Transport, options.MaxPendingBytes / options.WriteDeadline.TotalSeconds, time);
+
+        // No write has a deadline: a line is dead when it shows no sign of life. Beyond the limit for messages there is room for interest and PINGs.
+        var room = 3 * Math.Min(options.MaxPendingBytes, long.MaxValue / 4) + PacedTransport.PieceBytes;
+        var outbound = new OutboundQueue(line, new WriteDeadline(time, TimeSpan.MaxValue, static () => { }), room, time);
+        Leaf = new LeafConnection(id, line, outbound, new ConnectionStatistics(Moment.Now(time)), terms)
+        {
+            Subjects = terms.ToRules(options, services.Description.Streaming),
+            ServiceGroup = terms.IsHub ? services.Description.ServiceGroup : null,
+            MaxPendingBytes = options.MaxPendingBytes,
+            Remote = remote,
+            Login = login,
+            Compressor = handshake.Compressor,
+            OwnCluster = services.Description.Cluster,
+        };
+        Leaf.Trace = Services.CreateTrace(Leaf);
+        Reader = Leaf.Reader = new ConnectionReader(Leaf, line, CreateParser(), Services);
+        _choosesCompression = (remote?.Compression ?? options.Leaves.Compression) == LeafCompression.Auto;
+        _timer = time.CreateTimer(static state => ((LeafSession)state!).Watch(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    public LeafConnection Leaf { get; }
+
+    public PeerServices Services { get; }
+
+    public ConnectionReader Reader { get; }
+
+    /// <summary>This server's subject among the <see cref="LoopMarks"/>.</summary>
+    public byte[] Mark { get; }
+
+    /// <summary>Gets each later INFO of a server that this one has dialed.</summary>
+    public Action<LeafInfo>? OnInfo { get; init; }
+
+    /// <summary>The error for which either side has ended the connection; null for none.</summary>
+    public string? Error { get; private set; }
+
+    /// <summary>The most subscriptions that a server may announce that has dialed this one.</summary>
+    public int MaxSubscriptions => Leaf.Login is not { } login ? int.MaxValue : Math.Min(
+        Services.Options.MaxSubscriptions > 0 ? Services.Options.MaxSubscriptions : int.MaxValue,
+        Math.Min(Leaf.Account.Limits.MaxSubscriptions ?? int.MaxValue, login.Limits?.MaxSubscriptions ?? int.MaxValue));
+
+    /// <summary>The largest message that the other server may send.</summary>
+    public int MaxPayloadBytes => Math.Min(Leaf.Account.LimitPayload(Services.Options.MaxPayloadBytes), Leaf.Login?.Limits?.MaxPayloadBytes ?? int.MaxValue);
+
+    private TimeSpan PingInterval => TimeSpan.FromTicks(Math.Min(Services.Options.PingInterval.Ticks, Services.Options.Leaves.PingInterval.Ticks));
+
+    /// <summary>Serves the other server until either side ends the connection, or <paramref name="stopping"/> is cancelled.</summary>
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        var writing = Leaf.RunWriterAsync();
+        Services.Ledger.Track(Leaf);
+        _registry.Add(Leaf);
+
+        // Last, so that its arrival shows that the interest has arrived.
+        Leaf.Send(LeafWriter.InterestLine(Mark, queueGroup: default, weight: 1));
+        LogCreated(Services.Logger, Leaf, Leaf.Account.Name, Leaf.IsHub ? "hub" : "leaf", Quote(Leaf.Terms.ServerName), Quote(Leaf.Terms.Domain));
+        Watch();
+        await using (stopping.Register(static state => ((LeafConnection)state!).CloseAfterFlush(ClosedReason.ServerShutdown), Leaf))
+        {
+            // A reload between the login and the registration has missed this connection.
+            Leaf.Login?.Attach(Leaf);
+            Leaf.Login?.JudgeAgain();
+            await Reader.RunAsync();
+        }
+
+        await _timer.DisposeAsync();
+        _registry.Remove(Leaf);
+        var reason = Leaf.ClosedReason ?? ClosedReason.ClientClosed;
+        LogClosed(Services.Logger, Leaf, ClosedReasons.Text(reason), Leaf.Account.Name);
+        var ending = Leaf.EndAsync(writing, LastWrites, Services.Time);
+        await ending.WaitAsync(2 * LastWrites, Services.Time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!ending.IsCompleted)
+        {
+            Leaf.Close(reason);
+        }
+
+        await ending;
+        Services.Ledger.Forget(Leaf);
+    }
+
+    public void Dispose()
+    {
+        _timer.Dispose();
+        Leaf.Outbound.Dispose();
+    }
+
+    /// <summary>Ends the connection with an error, which both sides log.</summary>
+    public ProtocolError Reject(string error)
+    {
+        Error = error;
+        LogRejected(Services.Logger, Leaf, error);
+        Leaf.Reject(error, ClosedReason.ProtocolViolation);
+        return ProtocolError.Rejected;
+    }
+
+    /// <summary>Logs an error of the other server, which closes the connection itself if the error is fatal.</summary>
+    public void OnError(ReadOnlySpan<byte> text) => LogError(Services.Logger, Leaf, Error = LeafHandshake.TextOfError(text));
+
+    /// <summary>Tells the other server, once, that it has announced more subscriptions than it may.</summary>
+    public void RefuseInterest()
+    {
+        if (!_hasReportedLimit)
+        {
+            _hasReportedLimit = true;
+            LogTooManySubscriptions(Services.Logger, Leaf, MaxSubscriptions);
+            Leaf.Fail(ProtocolError.MaxSubscriptionsExceeded);
+        }
+    }
+
+    private static string Quote(string text) => GoQuote.Quote(Encoding.UTF8.GetBytes(text));
+
+    /// <summary>Closes a dead connection, and pings a live one. Any byte that arrives is a sign of life, and so is a full line that takes more.</summary>
+    private void Watch()
+    {
+        var (now, interval) = (Moment.ReadMonotonic(Services.Time), PingInterval);
+        var alive = new[] { Leaf.Statistics.LastHeard, Leaf.Line.LastProgress, Leaf.Compressor?.LastHeard ?? default }.Max();
+        if ((now - alive).TotalSeconds > interval.TotalSeconds * Services.Options.Leaves.MaxPingsOut)
+        {
+            Leaf.Close(ClosedReason.StaleConnection);
+            return;
+        }
+
+        if (Leaf.DroppedCount is var dropped && dropped > _reportedDrops)
+        {
+            LogDropped(Services.Logger, Leaf, dropped - _reportedDrops);
+            _reportedDrops = dropped;
+        }
+
+        Leaf.SuperClusterReplies.Expire(now);
+        _ = MeasureAsync();
+        _timer.Change(TimerRange.Fit(interval), Timeout.InfiniteTimeSpan);
+    }
+
+    private async Task MeasureAsync()
+    {
+        var sent = Services.Time.GetTimestamp();
+        await Leaf.SettleAsync();
+        if (!Leaf.IsClosed)
+        {
+            Leaf.Statistics.RoundTripTime = Services.Time.GetElapsedTime(sent);
+            ChooseCompression();
+        }
+    }
+
+    /// <summary>Compresses on a line that is long or slow. The shortest round trip counts, since the PING of a busy local line is late too.</summary>
+    private void ChooseCompression()
+    {
+        if (_choosesCompression)
+        {
+            _shortestRoundTrip = TimeSpan.FromTicks(Math.Min(_shortestRoundTrip.Ticks, Leaf.Statistics.RoundTripTime.Ticks));
+            Leaf.Compressor?.Compresses = _shortestRoundTrip > LocalRoundTrip || Leaf.Line.IsSlow;
+        }
+    }
+
+    private IOperationParser CreateParser()
+    {
+        var commands = new LeafCommands(this);
+        return Leaf.Trace is { } trace ? new Parser<TracingRouteCommands<LeafCommands>>(this, new(commands, trace)) : new Parser<LeafCommands>(this, commands);
+    }
+
+    [LoggerMessage(1502, LogLevel.Information, "{Leaf} - Leafnode connection created for account: {Account}, to the {Role} {Server} with domain {Domain}")]
+    private static partial void LogCreated(ILogger logger, LeafConnection leaf, string account, string role, string server, string domain);
+
+    [LoggerMessage(1503, LogLevel.Information, "{Leaf} - Leafnode connection closed: {Reason} - Account: {Account}")]
+    private static partial void LogClosed(ILogger logger, LeafConnection leaf, string reason, string account);
+
+    [LoggerMessage(1504, LogLevel.Error, "{Leaf} - {Error}")]
+    private static partial void LogRejected(ILogger logger, LeafConnection leaf, string error);
+
+    [LoggerMessage(1505, LogLevel.Error, "{Leaf} - Leafnode Error {Text}")]
+    private static partial void LogError(ILogger logger, LeafConnection leaf, string text);
+
+    [LoggerMessage(1506, LogLevel.Warning, "{Leaf} - Dropped {Count} messages: max_pending bytes wait for the line, or they exceed max_payload there")]
+    private static partial void LogDropped(ILogger logger, LeafConnection leaf, long count);
+
+    [LoggerMessage(1507, LogLevel.Error, "{Leaf} - maximum subscriptions exceeded: the leaf gets no messages for those beyond {Count}")]
+    private static partial void LogTooManySubscriptions(ILogger logger, LeafConnection leaf, int count);
+
+    /// <summary>Parses what the other server sends, within the limits as they are at each read.</summary>
+    private sealed class Parser<THandler>(LeafSession session, THandler handler) : IOperationParser
+        where THandler : struct, IRouteCommandHandler
+    {
+        private THandler _handler = handler;
+
+        public ParseStatus Parse(ReadOnlySpan<byte> input, out int consumed, out int needed, out ProtocolError error) =>
+            new RouteParser<THandler>(MaxControlLineBytes, session.MaxPayloadBytes, isOfLeaf: true)
+                .Parse(input, ref _handler, out consumed, out needed, out error);
+    }
+}

@@ -1,0 +1,81 @@
+using System.Text;
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Permissions;
+using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces;
+
+namespace Bayou.Gateway.Peers.Leaves;
+
+/// <summary>The outcome of a handshake: who is at the other end, and what may pass. The same for both sides, whichever has dialed.</summary>
+internal sealed record LeafTerms
+{
+    private const int MaxOriginBytes = 255;
+
+    private static readonly string[] OfJetStream = ["$JS.API.>", "$KV.>", "$OBJ.>"];
+
+    /// <summary>Subjects by which the servers of a nats-server cluster run their JetStream.</summary>
+    private static readonly string[] OfJetStreamCluster = ["$JSC.>", "$NRG.>"];
+
+    /// <summary>The account on this server.</summary>
+    public required Account Account { get; init; }
+
+    public required string ServerId { get; init; }
+
+    public required string ServerName { get; init; }
+
+    /// <summary>The other server's cluster; empty for none.</summary>
+    public required string Cluster { get; init; }
+
+    /// <summary>The other server's JetStream domain; empty for none.</summary>
+    public required string Domain { get; init; }
+
+    /// <summary>The account on the other server; empty if it does not say.</summary>
+    public required string RemoteAccount { get; init; }
+
+    public required bool HasJetStream { get; init; }
+
+    /// <summary>Whether the other server is the hub.</summary>
+    public required bool IsHub { get; init; }
+
+    public required bool IsIsolated { get; init; }
+
+    public required bool TakesHeaders { get; init; }
+
+    public required int Protocol { get; init; }
+
+    /// <summary>Messages that may go to the other server.</summary>
+    public required SubjectPermissions Sent { get; init; }
+
+    /// <summary>Messages that may come from it, as the subjects to publish to.</summary>
+    public required UserPermissions Received { get; init; }
+
+    /// <summary>The name by which routes know the other side. A server without a cluster has its own, so that nothing returns to it by another.</summary>
+    public byte[] Origin => Encoding.UTF8.GetBytes(Array.Find([Cluster, ServerName, ServerId], IsWord) ?? ServerIdentity.NewName());
+
+    /// <summary>Whether a name can be one argument of a line.</summary>
+    public static bool IsWord(string name) =>
+        name.Length > 0 && Encoding.UTF8.GetByteCount(name) <= MaxOriginBytes && !name.Any(static one => char.IsWhiteSpace(one) || char.IsControl(one));
+
+    /// <summary>Whether a nats-server would make one JetStream of both sides: they share the system account, and have the same domain or none.</summary>
+    public bool ExtendsJetStream(GatewayOptions options) =>
+        IsOfSameJetStream(options) && (Domain.Length > 0 || (options.JetStream.IsEnabled && HasJetStream));
+
+    /// <summary>Whether it would if the other side has JetStream, which a nats-server that dials does not say for this account.</summary>
+    public bool IsOfSameJetStream(GatewayOptions options) => Account.Name == options.SystemAccount && Domain == (options.JetStream.Domain ?? "");
+
+    /// <summary>
+    /// The rules of the connection. Each side keeps its JetStream API and its buckets, which the other reaches by their domain. Requests for this server's NATS
+    /// Streaming stay here, since the other side may have the same cluster id. They come from leaves, but not from a hub, which may have such a server too.
+    /// </summary>
+    public LeafRules ToRules(GatewayOptions options, StreamingOptions? streaming)
+    {
+        var jetStream = Account.Name == options.SystemAccount ? [.. OfJetStream, .. OfJetStreamCluster]
+            : options.DefaultDomains.GetValueOrDefault(Account.Name) is "" ? []
+            : OfJetStream;
+        string[] domain = options.JetStream is { IsEnabled: true, Domain: { } own } ? [$"$JS.{own}.API.>"] : [];
+        string[] channels = streaming is { ClusterId: var id, DiscoverPrefix: var discover }
+            ? [$"_STAN.*.{id}", $"_STAN.*.{id}.>", $"{discover}.{id}", $"{discover}.{id}.pings", $"_INBOX.bayou.{id}.*"]
+            : [];
+        return new LeafRules(Sent, Received, new LeafFence([.. jetStream, .. domain, .. channels], IsHub ? [.. jetStream, .. channels] : jetStream));
+    }
+}

@@ -1,0 +1,59 @@
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
+
+namespace Bayou.Gateway.Permissions;
+
+/// <summary>The subjects that may pass a leaf connection, as this server sees it. Answers to imported services pass always, as in nats-server.</summary>
+/// <param name="sent">Messages that may go to the other server.</param>
+/// <param name="received">Messages that may come from it, and so the interest that it may hear of.</param>
+/// <param name="fence">Subjects that each side keeps for itself.</param>
+internal sealed class LeafRules(SubjectPermissions sent, UserPermissions received, LeafFence fence)
+{
+    private readonly SubscribeRules? _sent = sent.AreUnrestricted ? null : new SubscribeRules(sent);
+    private readonly bool _hasAllowList = sent.Allow.Count > 0;
+
+    /// <summary>Null for all. The sender enforces the queue groups that entries name, so only their subjects count here.</summary>
+    private readonly SubjectPatterns? _allowed = received is { Publish.Allow.Count: 0, Responses: null }
+        ? null
+        : new SubjectPatterns(received.Publish.Allow.Select(static entry => entry.Split(' ')[0]));
+
+    private readonly SubjectPatterns _denied = new(received.Publish.Deny);
+
+    /// <summary>Whether a message may go to the other server, for its plain subscriptions or for a queue group.</summary>
+    public bool MaySend(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
+        !fence.KeptIn.Match(subject) && (_sent is null || IsServiceReply(subject) || _sent.Allow(subject, queueGroup));
+
+    /// <summary>Whether the other server's interest in a pattern can bring it any message.</summary>
+    public bool TakesInterest(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> queueGroup) =>
+        SubjectRules.IsLiteral(pattern) ? MaySend(pattern, queueGroup) : !fence.KeptIn.Cover(pattern) && _sent?.Denied.Cover(pattern) is not true;
+
+    /// <summary>Whether <see cref="MaySend"/> may differ among the subjects of a pattern.</summary>
+    public bool Distinguishes(ReadOnlySpan<byte> pattern) => _hasAllowList || sent.Deny.Count > 0 || fence.KeptIn.Overlap(pattern);
+
+    /// <summary>Whether a message of the other server is for that side alone. Sending it is no violation: it may match a pattern of this side.</summary>
+    public bool IsKeptOut(ReadOnlySpan<byte> subject) => fence.MayKeepOut(subject[0]) && fence.KeptOut.Match(subject);
+
+    public bool MayReceive(ReadOnlySpan<byte> subject) =>
+        (_allowed is null && _denied.IsEmpty) || IsServiceReply(subject) || (_allowed?.Match(subject) is not false && !_denied.Match(subject));
+
+    /// <summary>Whether the other server may send any message that a pattern matches, and so is to hear of interest in it.</summary>
+    public bool MayAnnounce(ReadOnlySpan<byte> pattern) =>
+        !fence.KeptOut.Cover(pattern) && (IsServiceReply(pattern) || (_allowed?.Overlap(pattern) is not false && !_denied.Cover(pattern)));
+
+    private static bool IsServiceReply(ReadOnlySpan<byte> subject) => subject.StartsWith("_R_."u8);
+}
+
+/// <summary>The subjects of the services that both ends of a leaf connection may have, so that a client is answered by one of them only.</summary>
+/// <param name="keptIn">Messages that do not go to the other server.</param>
+/// <param name="keptOut">Messages that are not taken from it.</param>
+internal sealed class LeafFence(IReadOnlyList<string> keptIn, IReadOnlyList<string> keptOut)
+{
+    private readonly bool _areAllReserved = keptOut.All(static pattern => pattern[0] is '$' or '_');
+
+    public SubjectPatterns KeptIn { get; } = new(keptIn);
+
+    public SubjectPatterns KeptOut { get; } = new(keptOut);
+
+    /// <summary>Spares most messages the search: false if no pattern begins like their subject.</summary>
+    public bool MayKeepOut(byte first) => first is (byte)'$' or (byte)'_' || !_areAllReserved;
+}

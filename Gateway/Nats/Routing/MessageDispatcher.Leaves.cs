@@ -1,0 +1,92 @@
+using System.Runtime.CompilerServices;
+using Bayou.Gateway.Protocol;
+using Bayou.Grains.Interfaces.Streams;
+
+namespace Bayou.Gateway.Routing;
+
+/// <summary>The steps for messages to and from leaf connections. None is inlined, so that other messages pay nothing for them.</summary>
+internal sealed partial class MessageDispatcher
+{
+    private const string RequestInfoHeader = "Nats-Request-Info:";
+
+    /// <summary>Queues a message for a leaf connection, or for a route with the name of the leaf cluster that it came from.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void RelayOfLeaf(
+        Peer peer, ReadOnlySpan<byte> origin, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+    {
+        if (peer.Kind == ConnectionKind.Route)
+        {
+            if (TryAppend(peer, origin, message, queueGroups, plainSizeDigits))
+            {
+                tally.Add(peer);
+            }
+
+            return;
+        }
+
+        var leaf = (LeafPeer)peer;
+        if (leaf.Admits(message) && !(leaf.SuperClusterReplies.IsEmpty && message.Headers.IsEmpty
+            ? TryAppend(leaf, origin: default, message, queueGroups, plainSizeDigits)
+            : TryAppendAdapted(leaf, message, queueGroups, plainSizeDigits)))
+        {
+            return;
+        }
+
+        // A consumer waits for its own receiver, however slow. A client would hold up all its other receivers too.
+        if (message.Publisher is not null && leaf.IsLeftBehind)
+        {
+            tally.ReceiverCount++;
+        }
+        else
+        {
+            tally.Add(leaf);
+        }
+    }
+
+    /// <summary>Queues a message for a leaf in an account that imports it. A trace ends here, or the leaf would publish events in that account.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void RelayImported(
+        Peer leaf, StreamImport import, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
+    {
+        if (Trace is not { IsProbe: true } && import.TryBring(message.Subject, out var subject))
+        {
+            var shown = MessageTrace.IsAskedFor(message.Headers) ? Without(message.As(subject), MessageTrace.HeaderPrefix) : message.As(subject);
+            RelayOfLeaf(leaf, origin: default, shown, queueGroups, plainSizeDigits, ref tally);
+        }
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private bool TryAppendAdapted(LeafPeer leaf, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits)
+    {
+        var shown = !leaf.SuperClusterReplies.IsEmpty && leaf.SuperClusterReplies.TryFind(message.Subject, out var way) ? message.As(way) : message;
+
+        // The JetStream of a nats-server would serve the account that this header names, which has no meaning there.
+        if (message.Subject.StartsWith("$JS."u8) && message.StoredSubject.IsEmpty && message.Headers.IndexOf("\r\nNats-Request-Info:"u8) >= 0)
+        {
+            shown = Without(shown, RequestInfoHeader);
+        }
+
+        return TryAppend(leaf, origin: default, shown, queueGroups, plainSizeDigits);
+    }
+
+    private bool TryAppend(
+        Peer peer, ReadOnlySpan<byte> origin, in PublishedMessage message, ReadOnlySpan<byte> queueGroups, ReadOnlySpan<byte> plainSizeDigits)
+    {
+        var encoder = new LeafEncoder(origin, _account, queueGroups, plainSizeDigits, withHeaders: !message.Headers.IsEmpty && peer.TakesHeaders);
+        var result = peer.Outbound.Append(message, ref encoder);
+        if (result == AppendResult.Refused)
+        {
+            return false;
+        }
+
+        peer.Trace?.OnRelayed(_account, message, queueGroups, plainSizeDigits, encoder.WithHeaders);
+        Settle(peer, result);
+        return true;
+    }
+
+    private static PublishedMessage Without(scoped in PublishedMessage message, string header)
+    {
+        var headers = HeaderBlock.Rewrite(message.Headers, "", header);
+        return (message with { Headers = headers }).WithSizes(DigitsOf(headers.Length), DigitsOf(headers.Length + message.Payload.Length));
+    }
+}

@@ -1,0 +1,87 @@
+using System.Diagnostics.CodeAnalysis;
+using Bayou.Gateway.Protocol;
+
+namespace Bayou.Gateway.Routing;
+
+/// <summary>
+/// The ways back of requests that a hub has got from another cluster of its super-cluster. Such a request can be faster than the interest in its reply subject,
+/// so the hub puts the way in front of that: <c>_GR_.cluster.server.reply</c>. Responders see the plain subject. While the hub has announced no interest in it,
+/// this class stands in for that interest, and answers go back with the way in front. Any thread.
+/// </summary>
+internal sealed class SuperClusterReplies(LeafPeer leaf)
+{
+    /// <summary>Length of <c>_GR_.cluster.server.</c>, with two hashes of six characters.</summary>
+    private const int PrefixBytes = 19;
+
+    /// <summary>Requests that are remembered; the oldest are forgotten first.</summary>
+    private const int MaxCount = 16 * 1024;
+
+    /// <summary>Time in which the interest follows its request.</summary>
+    private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<byte[], byte[]> _ways = new(Utf8KeyComparer.Instance);
+    private readonly Queue<(byte[] Subject, TimeSpan Since)> _oldestFirst = new();
+
+    public bool IsEmpty => _ways.Count == 0;
+
+    /// <summary>Whether a subject is one by which the servers of a super-cluster send replies to each other.</summary>
+    public static bool IsWay(ReadOnlySpan<byte> subject) => subject.StartsWith("_GR_."u8) || subject.StartsWith("$GR."u8);
+
+    public static bool HasWay(ReadOnlySpan<byte> replyTo) => replyTo.Length > PrefixBytes && replyTo.StartsWith("_GR_."u8);
+
+    /// <summary>Takes the way off a reply subject, and remembers it if it is needed. On the connection's read loop only.</summary>
+    public ReadOnlySpan<byte> Take(ReadOnlySpan<byte> replyTo, TimeSpan now)
+    {
+        var rest = replyTo[PrefixBytes..];
+        RouteMessageCommand.TakeStoredSubject(rest, out var plain);
+        Expire(now);
+        if (SubjectRules.IsValidLiteral(plain) && PeerSubscriptions.IsShallow(plain) && !leaf.Dispatcher.Match(plain).Peers.Contains(leaf))
+        {
+            lock (_gate)
+            {
+                var subject = plain.ToArray();
+                if (_ways.TryAdd(subject, replyTo[..(PrefixBytes + plain.Length)].ToArray()))
+                {
+                    _oldestFirst.Enqueue((subject, now));
+                    leaf.Subscriptions.Set(leaf.Router, subject, queueGroup: default, weight: 0);
+                }
+            }
+        }
+
+        return rest;
+    }
+
+    /// <summary>Finds the subject under which an answer goes to the hub; false if that is its own.</summary>
+    public bool TryFind(ReadOnlySpan<byte> subject, [NotNullWhen(true)] out byte[]? way)
+    {
+        lock (_gate)
+        {
+            return _ways.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(subject, out way);
+        }
+    }
+
+    /// <summary>Leaves the interest in a subject to the hub, which has announced it.</summary>
+    public void OnAnnounced(ReadOnlySpan<byte> subject)
+    {
+        lock (_gate)
+        {
+            _ways.GetAlternateLookup<ReadOnlySpan<byte>>().Remove(subject);
+        }
+    }
+
+    /// <summary>Forgets the requests whose time is over.</summary>
+    public void Expire(TimeSpan now)
+    {
+        lock (_gate)
+        {
+            while (_oldestFirst.TryPeek(out var oldest) && (_oldestFirst.Count >= MaxCount || now - oldest.Since > Lifetime))
+            {
+                if (_ways.Remove(_oldestFirst.Dequeue().Subject))
+                {
+                    leaf.Subscriptions.Remove(leaf.Router.Account, oldest.Subject, queueGroup: default);
+                }
+            }
+        }
+    }
+}

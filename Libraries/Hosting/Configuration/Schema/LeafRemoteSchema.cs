@@ -1,0 +1,144 @@
+using System.Text;
+using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
+using Bayou.Hosting.Configuration.Language;
+
+namespace Bayou.Hosting.Configuration.Schema;
+
+/// <summary>The list of <c>remotes</c> in <c>leafnodes { }</c>, a block for each.</summary>
+internal static class LeafRemoteSchema
+{
+    private static readonly OptionSchema<LeafProxy> ProxyKeys = new(
+        Option.Checked<LeafProxy>("url", OptionType.String, SetProxy)
+            .Means("Address of the proxy: `http://host:port` or `https://host:port`."),
+        Option.String<LeafProxy>("username", (p, value) => p with { User = value.Length == 0 ? null : value })
+            .Means("User name for the proxy."),
+        Option.String<LeafProxy>("password", (p, value) => p with { Password = value })
+            .Means("Password of that user.").Secret(),
+        Option.Duration<LeafProxy>("timeout", (p, value) => p with { Timeout = value > TimeSpan.Zero ? value : null })
+            .Means("Time until the proxy has connected. Default: `dial_timeout`."));
+
+    public static readonly OptionSchema<LeafRemote> Keys = new(
+        Option.Checked<LeafRemote>("urls", OptionType.Any, AddUrls).Or("url")
+            .Means("One URL or a list, tried in turn: `nats-leaf://user:password@host:7422`, or `tls://`, `ws://`, `wss://`."),
+        Option.String<LeafRemote>("account", (r, value) => r with { Account = value.Length == 0 ? AccountNames.Global : value }).Or("local")
+            .Means("Account on this server that is joined to the user's account there. Default: the global account."),
+        Option.File<LeafRemote>("credentials", (r, value) => r with { CredentialsFile = value.Length == 0 ? null : Expand(value) }).Or("creds")
+            .Means("File with a user's JWT and key. It is read for each connection."),
+        Option.Checked<LeafRemote>("nkey", OptionType.String, SetSeed).Or("seed")
+            .Means("Private key `SU…` of a user."),
+        Option.Block<LeafRemote>("tls", TlsSchema.Remotes, (r, entry, reader) => r with { Tls = TlsSchema.Read(TlsSchema.Remotes, entry, reader) })
+            .Means("Roots to trust and the certificate to present. With this block the connection must be encrypted."),
+        Option.Boolean<LeafRemote>("hub", (r, value) => r with { IsHub = value })
+            .Means("This server is the hub, although it dials.", "false"),
+        Option.Checked<LeafRemote>("deny_imports", OptionType.Any, (r, _, entry, reader) => r with { DeniedImports = ReadSubjects(entry, reader) })
+            .Or("deny_import")
+            .Means("Subjects whose messages do not come in: one, or a list."),
+        Option.Checked<LeafRemote>("deny_exports", OptionType.Any, (r, _, entry, reader) => r with { DeniedExports = ReadSubjects(entry, reader) })
+            .Or("deny_export")
+            .Means("Subjects whose messages do not go out."),
+        Option.Boolean<LeafRemote>("no_randomize", (r, value) => r with { IsOrdered = value }).Or("dont_randomize")
+            .Means("Try the URLs in their order.", "false"),
+        Option.Boolean<LeafRemote>("ignore_discovered_servers", (r, value) => r with { IgnoresDiscovered = value })
+            .Means("Dial only these URLs, and none that the other side names.", "false"),
+        Option.Boolean<LeafRemote>("isolate_leafnode_interest", (r, value) => r with { IsIsolated = value }).Or("isolate")
+            .Means("Do not tell the other side of the subscriptions of this server's leaves.", "false"),
+        Option.Boolean<LeafRemote>("request_isolation", (r, value) => r with { RequestsIsolation = value })
+            .Means("Ask the other side not to tell of the subscriptions of its other leaves.", "false"),
+        Option.Checked<LeafRemote>("compression", OptionType.Any, (r, _, entry, reader) => r with { Compression = LeafSchema.ReadCompression(entry, reader) })
+            .Means("As `leafnodes.compression`. A connection is compressed unless one side has it `off`.", "s2_auto"),
+        Option.Boolean<LeafRemote>("ws_compression", (r, value) => r with { CompressesWebSocket = value })
+            .Or("ws_compress", "websocket_compress", "websocket_compression")
+            .Means("Compress a WebSocket, for which `compression` does not count.", "false"),
+        Option.Duration<LeafRemote>("first_info_timeout", (r, value) => value > TimeSpan.Zero ? r with { HandshakeTimeout = value } : r)
+            .Means("Time for TLS and the other side's greeting, and again for the login.", "10s"),
+        Option.Duration<LeafRemote>("dial_timeout", (r, value) => r with { DialTimeout = value > TimeSpan.Zero ? value : null })
+            .Means("Time for the TCP connection. Default: `leafnodes.dial_timeout`."),
+        Option.Block<LeafRemote>("proxy", ProxyKeys, (r, entry, reader) =>
+            r with { Proxy = reader.ReadBlock(ProxyKeys, entry, "proxy", new LeafProxy()) is { Url: not null } proxy ? proxy : null })
+            .Means("HTTP proxy to connect through."),
+        Option.Boolean<LeafRemote>("disabled", (r, value) => r with { IsDisabled = value })
+            .Means("Do not connect.", "false"),
+        Option.NotYet<LeafRemote>("ws_no_masking", OptionType.Boolean, "frames are always masked").Or("websocket_no_masking"),
+        Option.NotYet<LeafRemote>("jetstream_cluster_migrate", OptionType.Any, "leaders stay where they are").Or("js_cluster_migrate"));
+
+    public static IReadOnlyList<LeafRemote> Read(ConfigEntry entry, SchemaReader reader)
+    {
+        LeafRemote[] remotes = [.. reader.ReadList(Keys, entry, new LeafRemote(), "urls")];
+        if (Array.Exists(remotes, static remote => remote.Urls.Count == 0))
+        {
+            reader.Report.AddWarning(entry.Location, "a remote without urls has no effect");
+        }
+
+        if (Array.Exists(remotes, static remote => remote is { CredentialsFile: not null, Seed: not null }))
+        {
+            reader.AddError(entry, "a remote can have credentials or an nkey, not both");
+        }
+
+        if (Array.Exists(remotes, static remote => remote.Urls.DistinctBy(static url => url.IsWebSocket).Count() > 1))
+        {
+            reader.AddError(entry, "the urls of a remote must all be WebSockets, or none of them");
+        }
+
+        return remotes;
+    }
+
+    private static LeafRemote AddUrls(LeafRemote remote, object value, ConfigEntry entry, SchemaReader reader)
+    {
+        foreach (var (index, text) in reader.ReadStrings(entry, mayBeEmpty: true).Index())
+        {
+            if (LeafUrl.TryParse(text, out var url))
+            {
+                remote = remote with { Urls = [.. remote.Urls, url] };
+            }
+            else
+            {
+                // The message omits the URL, which may contain a password.
+                reader.AddError(entry, $"URL number {index + 1} of a remote is invalid: it must be like nats-leaf://user:password@host:port");
+            }
+        }
+
+        return remote;
+    }
+
+    private static string[] ReadSubjects(ConfigEntry entry, SchemaReader reader)
+    {
+        var subjects = reader.ReadStrings(entry, mayBeEmpty: true);
+        foreach (var subject in subjects.Where(static subject => !SubjectRules.IsValid(Encoding.UTF8.GetBytes(subject))))
+        {
+            reader.AddError(entry, $"{entry.Key} has an invalid subject: \"{subject}\"");
+        }
+
+        return subjects;
+    }
+
+    private static LeafRemote SetSeed(LeafRemote remote, object value, ConfigEntry entry, SchemaReader reader)
+    {
+        if (value is not string { Length: 58 } seed || !seed.StartsWith("SU", StringComparison.Ordinal))
+        {
+            reader.AddError(entry, $"{entry.Key} of a remote must be the private key of a user: it begins with SU");
+            return remote;
+        }
+
+        return remote with { Seed = seed };
+    }
+
+    private static LeafProxy SetProxy(LeafProxy proxy, object value, ConfigEntry entry, SchemaReader reader)
+    {
+        if (Uri.TryCreate((string)value, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", Host.Length: > 0 })
+        {
+            return proxy with { Url = url };
+        }
+
+        if (value is not "")
+        {
+            reader.Refuse(entry, "an address such as \"http://proxy:3128\"");
+        }
+
+        return proxy;
+    }
+
+    /// <summary>Replaces a leading <c>~</c> by the home directory, where the tools of NATS keep credentials.</summary>
+    private static string Expand(string path) =>
+        path.StartsWith("~/", StringComparison.Ordinal) ? Path.Join(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), path[2..]) : path;
+}

@@ -1,0 +1,32 @@
+using Xunit;
+using static Bayou.Unit.Silo.Loading;
+
+namespace Bayou.Unit.Silo;
+
+/// <summary><c>leafnodes { }</c> and <c>default_js_domain</c>.</summary>
+public sealed class LeafConfigTests
+{
+    [Theory]
+    [InlineData("leafnodes { port: 4222 }", "leafnodes.port 4222 is also another port")]
+    [InlineData("leafnodes { port: 7422, min_version: '2.7.0' }", "at least \"2.8.0\"")]
+    [InlineData("leafnodes { port: 7422, compression: zip }", "off, accept, s2_auto or s2_fast")]
+    [InlineData("leafnodes { port: 7422, authorization { user: a, users: [ { user: b } ] } }", "can have user, nkey or users, not several of them")]
+    [InlineData("leafnodes { port: 7422, authorization { users: [ { user: b }, { user: b } ] } }", "user \"b\" is defined twice")]
+    [InlineData("leafnodes { port: 7422, authorization { account: SHOP } }", "the account \"SHOP\", which is none of the accounts")]
+    [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', account: SHOP } ] }", "the account \"SHOP\", which is none of the accounts")]
+    [InlineData("leafnodes { remotes: [ { urls: [ 'nats://hub.test', 'ws://hub.test' ] } ] }", "must all be WebSockets, or none of them")]
+    [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', deny_exports: 'a..b' } ] }", "deny_exports has an invalid subject")]
+    [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', proxy { url: 'socks://proxy.test' } } ] }", "an address such as")]
+    [InlineData("default_js_domain { SHOP: centre }", "default_js_domain names \"SHOP\"")]
+    public void WhatCannotWork_IsAnError(string text, string expected) => Assert.Contains(expected, LoadText(text).ErrorOutput, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("url: 'nats://ann:hidden@hub.test:port'", "URL number 1 of a remote is invalid")]
+    [InlineData("url: 'nats://hub.test', nkey: hidden", "must be the private key of a user")]
+    public void AnError_ShowsNoSecret(string remote, string expected)
+    {
+        var errors = LoadText($"leafnodes {{ remotes: [ {{ {remote} }} ] }}").ErrorOutput;
+        Assert.Contains(expected, errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("hidden", errors, StringComparison.Ordinal);
+    }
+}
