@@ -8,6 +8,7 @@ using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Logging;
 using Bayou.Hosting.Reloading;
 using Bayou.Hosting.Stores;
+using Bayou.Hosting.Takeover;
 using Bayou.Import;
 using Bayou.Postgres;
 using Bayou.Replication;
@@ -50,7 +51,8 @@ internal static class ServerProcess
             {
                 store = null;
             }
-            else if ((store = await OpenStoreAsync(place, options, loaded, source)) is null)
+            else if (!await TakeoverPhase.RunAsync(options, loaded.Configuration, files, place.Notes)
+                || (store = await OpenStoreAsync(place, options, loaded, source)) is null)
             {
                 return 0;
             }
@@ -60,7 +62,11 @@ internal static class ServerProcess
             return await FailAsync($"STREAM: Failed to start: {exception.Message}");
         }
 
-        options = options with { Peers = store is null ? null : options.Peers?.For(store.Identity.Silo) };
+        options = options with
+        {
+            Peers = store is null ? null : options.Peers?.For(store.Identity.Silo),
+            Takeover = options.Takeover with { IsDone = options.Peers is not null && TakeoverNote.Exists(options.Streaming.Directory) },
+        };
         WebApplication built;
         try
         {

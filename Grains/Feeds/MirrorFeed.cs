@@ -23,7 +23,7 @@ internal sealed class MirrorFeed(ChannelReplica channel, StreamSettings stream, 
     /// <summary>The distance from the origin's sequences to the mirror's.</summary>
     private ulong _offset;
 
-    protected override string Key => "mirror ";
+    protected override string Key => CopyMarks.MirrorKey;
 
     protected override async Task<(ulong After, long Timestamp)> BeginAsync(CopyMarks marks)
     {

@@ -12,6 +12,9 @@ namespace Bayou.Grains.Streams;
 /// <param name="From">The first sequence of the copy since the origin was replaced; 0 if it never was.</param>
 internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong PassedTo, ulong From)
 {
+    /// <summary>Stands for the key of the origin in a mirror, which has only one.</summary>
+    public const string MirrorKey = "mirror ";
+
     /// <summary>For an external origin: no message that was copied is newer than this, by the origin's clock; 0 before the first.</summary>
     public long Newest { get; init; }
 

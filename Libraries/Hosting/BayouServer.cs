@@ -7,6 +7,7 @@ using Bayou.Hosting.Embedded;
 using Bayou.Hosting.Logging;
 using Bayou.Hosting.Reloading;
 using Bayou.Hosting.Stores;
+using Bayou.Hosting.Takeover;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -65,6 +66,12 @@ public class BayouServer : IHostedService, IAsyncDisposable
         ProcessImage.AwaitPredecessor();
         var files = FileBudget.Of(FileDescriptors.Measure()?.MaxCount ?? 0);
         _place = StoreLocation.Of(_options, files, DriverIn(_features));
+        if (StoreTakeover.FindDue(_options, _place.Notes.Add) is { } found)
+        {
+            var takeover = new StoreTakeover(_options, TakeoverLog.To(_logging.CreateLogger(ServerHost.LogCategory)));
+            await Task.Run(() => takeover.RunAtStartAsync(found, cancellationToken), cancellationToken);
+        }
+
         var store = await _place.OpenAsync(Stop);
         var options = _options with { Gateway = files.Apply(_options.Gateway, out var tooFew) };
         var source = new ConfigSource(options, files, () => _loaded);

@@ -1,4 +1,5 @@
 using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Stores;
 using Bayou.Postgres;
 using Bayou.Storage;
 

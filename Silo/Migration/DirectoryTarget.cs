@@ -1,3 +1,4 @@
+using Bayou.Hosting.Stores;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
 
@@ -68,14 +69,4 @@ internal sealed class DirectoryTarget : IImportTarget
         _store?.Dispose();
         _store = null;
     }
-}
-
-/// <summary>Store that an import creates: complete, or not at all.</summary>
-internal interface IImportTarget : IAsyncDisposable
-{
-    /// <summary>An empty store to write to.</summary>
-    ISiloStore Store { get; }
-
-    /// <summary>Marks the store as completely written, so that a server may start on it.</summary>
-    Task CompleteAsync();
 }

@@ -9,9 +9,10 @@ namespace Bayou.Silo.Migration;
 /// <summary>The command line of <c>bayou import</c>: its own options, and those of the server that is to run on what was imported.</summary>
 internal sealed record ImportArguments
 {
-    private static readonly Option<string?> FromOption = new("--from")
+    private static readonly Option<string[]> FromOption = new("--from")
     {
-        Description = "Directory of the file store to import, the dir of the old server. It is not changed.",
+        Description = "Directory to import: the store_dir of nats-server, or the dir of a streaming server. It is not changed. "
+            + "Repeat it for each server of a JetStream cluster.",
         HelpName = "dir",
     };
 
@@ -56,7 +57,10 @@ internal sealed record ImportArguments
     private static readonly RootCommand Root = MakeRoot();
 
     /// <summary>Directory of a file store; null if the store is in a database.</summary>
-    public string? From { get; init; }
+    public string? From => Directories is [var first, ..] ? first : null;
+
+    /// <summary>The same, followed by the directories of the other servers of a JetStream cluster.</summary>
+    public IReadOnlyList<string> Directories { get; init; } = [];
 
     /// <summary>Where the database of a SQL store is; null if the store is in files.</summary>
     public string? FromSql { get; init; }
@@ -98,7 +102,7 @@ internal sealed record ImportArguments
         exitCode = 0;
         return new ImportArguments
         {
-            From = parsed.GetValue(FromOption),
+            Directories = parsed.GetValue(FromOption) ?? [],
             FromSql = parsed.GetValue(FromSqlOption),
             RaftLog = parsed.GetValue(RaftLogOption),
             KeyFile = parsed.GetValue(KeyFileOption),
@@ -115,7 +119,7 @@ internal sealed record ImportArguments
         var command = new Command(
             ImportCommand.Name,
             """
-            Create a store from that of a nats-streaming-server, which must be stopped: its directory (--from) or database (--from-sql).
+            Create a store from that of a stopped nats-server or nats-streaming-server: its directory (--from) or database (--from-sql).
 
             Add the options of the server that will use the new store: -c or -sc for its configuration, whose limits apply, -cid for the
             cluster id, and -dir for the directory to create, or -st sql with a database.

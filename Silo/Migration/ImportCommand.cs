@@ -2,14 +2,16 @@ using System.Text;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Migration;
 using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Stores;
 using Bayou.Import;
+using Bayou.Import.JetStream;
 using Bayou.Postgres.Migration;
 
 namespace Bayou.Silo.Migration;
 
 /// <summary>
 /// <c>bayou import</c>: reads the whole store of a nats-streaming-server, reports its content, and only then creates the store on which a Bayou server
-/// continues.
+/// continues. The directory of a nats-server goes to <see cref="NatsImport"/>.
 /// </summary>
 internal static class ImportCommand
 {
@@ -61,7 +63,13 @@ internal static class ImportCommand
             return "The configuration asks for a store in memory, into which nothing can be imported.";
         }
 
-        await using var target = import.DryRun ? null : await NewStore.CreateAsync(options);
+        if (import.Directories.Count > 1 || (import.From is { } from && !SourceStore.Exists(from) && LocalFiles.Find(from) is not null))
+        {
+            await NatsImport.RunAsync(import, options, import.KeyFile is null ? "" : Encoding.UTF8.GetString(KeyOf(import, environment)), output);
+            return null;
+        }
+
+        await using var target = import.DryRun ? null : await ImportTargets.CreateAsync(options);
         var key = KeyOf(import, environment);
         var plan = ImportPlan.Make(report => Open(import, key, report), options.Streaming, TimeProvider.System.GetUtcNow());
         ImportReport.Write(plan, isEncrypting: options.Streaming.EncryptionKey.Length > 0, output);

@@ -3,6 +3,7 @@ using System.Globalization;
 using Bayou.Gateway.JetStream.Backups;
 using Bayou.Grains.Backups;
 using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Stores;
 
 namespace Bayou.Silo.Migration;
 
@@ -44,7 +45,7 @@ internal static class RestoreCommand
             throw new IOException($"The server's cluster id would be \"{options.Streaming.ClusterId}\": configure the same one (-cid).");
         }
 
-        await using var target = await NewStore.CreateAsync(options);
+        await using var target = await ImportTargets.CreateAsync(options);
         var (restored, guessed) = (default(BackupSummary), new List<string>());
         await NewStore.FillAsync(target, options, writer => restored = writer.Restore(backup, stream =>
         {

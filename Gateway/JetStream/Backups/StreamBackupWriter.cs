@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Import.Blocks;
 
 namespace Bayou.Gateway.JetStream.Backups;
 
@@ -30,7 +31,7 @@ internal sealed class StreamBackupWriter : IDisposable
         _stream = stream.Config.Name;
         _keepsAcknowledged = stream.Config.Retention == RetentionPolicy.Limits;
         _tar = new TarWriter(_files, TarEntryFormat.Pax, leaveOpen: true);
-        _hash = NatsBlockFormat.HashOf(_stream, _blockCount);
+        _hash = BlockRecord.HashOf(_stream, _blockCount);
         Output.Write(S2Format.Start);
         AddDescription("", _stream, HeadOf(stream.Created), ApiJson.Write(stream.Config with { IsShown = false }));
     }
@@ -87,7 +88,7 @@ internal sealed class StreamBackupWriter : IDisposable
     {
         Add(string.Create(CultureInfo.InvariantCulture, $"msgs/{_blockCount}.blk"), _block.ToArray());
         _block.SetLength(0);
-        _hash = NatsBlockFormat.HashOf(_stream, ++_blockCount);
+        _hash = BlockRecord.HashOf(_stream, ++_blockCount);
     }
 
     /// <summary>Begins a description with what nats-server writes before the configuration.</summary>

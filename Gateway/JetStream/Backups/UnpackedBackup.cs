@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Bayou.Import.Blocks;
 
 namespace Bayou.Gateway.JetStream.Backups;
 

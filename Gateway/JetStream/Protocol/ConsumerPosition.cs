@@ -1,3 +1,5 @@
+using Bayou.Import.Blocks;
+
 namespace Bayou.Gateway.JetStream.Protocol;
 
 /// <summary>
@@ -38,55 +40,9 @@ internal readonly record struct ConsumerPosition(ulong Deliveries, ulong Sequenc
     /// <exception cref="InvalidDataException">The file is not a valid consumer position.</exception>
     public static ConsumerPosition Read(ReadOnlySpan<byte> file)
     {
-        if (file is not [Magic, var version, .. var rest])
-        {
-            throw new InvalidDataException("the position of a consumer is damaged");
-        }
-
-        var position = new ConsumerPosition(Take(ref rest), Take(ref rest));
-        return version == Version ? position with { FirstGivenUp = FindGivenUp(rest, position.Sequence) } : position;
-    }
-
-    /// <summary>nats-server counts a message's deliveries until it is acknowledged, so a count below the floor of acks marks one as given up.</summary>
-    private static ulong FindGivenUp(ReadOnlySpan<byte> rest, ulong floor)
-    {
-        // Two numbers for the delivered position; then a time, and three numbers for each pending message.
-        Skip(ref rest, 2);
-        var pending = Take(ref rest);
-        Skip(ref rest, pending == 0 ? 0 : 1 + (3 * pending));
-        var first = ulong.MaxValue;
-        for (var count = Take(ref rest); count > 0; count--)
-        {
-            // Sequences are relative to the floor, and wrap around below it.
-            first = Math.Min(first, unchecked(floor + Take(ref rest)));
-            Skip(ref rest, 1);
-        }
-
-        return first <= floor ? first : 0;
-    }
-
-    private static void Skip(ref ReadOnlySpan<byte> source, ulong count)
-    {
-        for (; count > 0; count--)
-        {
-            Take(ref source);
-        }
-    }
-
-    private static ulong Take(ref ReadOnlySpan<byte> source)
-    {
-        var number = 0ul;
-        for (var shift = 0; !source.IsEmpty && shift < 64; shift += 7)
-        {
-            var next = source[0];
-            source = source[1..];
-            number |= (ulong)(next & 0x7f) << shift;
-            if (next < 0x80)
-            {
-                return number;
-            }
-        }
-
-        throw new InvalidDataException("the position of a consumer is damaged");
+        // nats-server counts a message's deliveries until it is acknowledged, so a count below the floor of acks marks one as given up.
+        var state = ConsumerFile.Read(file);
+        var givenUp = state.Redeliveries.Keys.Where(sequence => sequence <= state.AckedSequence);
+        return new(state.AckedDeliveries, state.AckedSequence, givenUp.DefaultIfEmpty().Min());
     }
 }

@@ -23,6 +23,9 @@ public sealed record JetStreamOptions
     /// <summary>Key that encrypts the payloads of streams and channels (<c>encryption_key</c>); empty for none.</summary>
     public string EncryptionKey { get; init; } = "";
 
+    /// <summary>A second key with which the files of nats-server may be encrypted (<c>prev_key</c>); empty for none.</summary>
+    public string PreviousKey { get; init; } = "";
+
     /// <summary>Cipher for payload encryption (<c>cipher</c>); null for the default.</summary>
     public CipherKind? EncryptionCipher { get; init; }
 

@@ -60,6 +60,11 @@ internal sealed partial class PeerAnnouncer(
         description[PeerDescription.LocksKey] = doorkeeper.LocksOwnPorts ? own : 0;
         description[FormedKey] = replicas.Cluster.ToString("N");
         description[EncryptionKey] = _fingerprint;
+        if (options.Takeover.IsDone)
+        {
+            description[PeerDescription.TakenOverKey] = 1;
+        }
+
         return description;
 
         static int BitOf(PortUse use, int configuredPort) => configuredPort > 0 ? 1 << (int)use : 0;
@@ -70,6 +75,13 @@ internal sealed partial class PeerAnnouncer(
         if (IsByRoutes)
         {
             order?.OnPeer(peer, description);
+        }
+
+        if (PeerDescription.Find(description, PeerDescription.TakeoverKey, JsonValueKind.Object) is not null)
+        {
+            // It counts, or a server with a new disk would found an empty cluster meanwhile.
+            census?.Add(peer.ServerId, peer.ServerName, "waits for the files of nats-server to be taken over");
+            return;
         }
 
         // Gateways, servers alone and other streaming clusters may be on the same routes.

@@ -49,6 +49,12 @@ internal static class PeerDescription
     /// <summary>A gateway that is a process of its own.</summary>
     public const string GatewayRole = "gateway";
 
+    /// <summary>The word of a server that waits for the files of nats-server to be taken over. It has no store yet, and is no peer.</summary>
+    public const string TakeoverKey = "takeover";
+
+    /// <summary>Whether the server's cluster has taken over those files.</summary>
+    public const string TakenOverKey = "taken_over";
+
     /// <summary>The address at which a server takes one kind of call; null if it announces none, or has not sent its ticket yet.</summary>
     public static LinkAddress? AddressOf(RoutePeer peer, JsonElement description, PortUse use)
     {
@@ -98,6 +104,7 @@ internal static class PeerDescription
     public static long NumberOf(JsonElement description, string key) =>
         Find(description, key, JsonValueKind.Number) is { } value && value.TryGetInt64(out var number) ? number : 0;
 
-    private static JsonElement? Find(JsonElement description, string key, JsonValueKind kind) =>
+    /// <summary>A value of a kind; null if there is none.</summary>
+    public static JsonElement? Find(JsonElement description, string key, JsonValueKind kind) =>
         description.ValueKind == JsonValueKind.Object && description.TryGetProperty(key, out var value) && value.ValueKind == kind ? value : null;
 }

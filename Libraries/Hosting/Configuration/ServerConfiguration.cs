@@ -101,7 +101,6 @@ internal static class ServerConfiguration
         options = ClusterByRoutes(options, report);
         options = WithoutUnservedMqtt(options, report);
         RefuseUnprotected(options, report);
-        WarnAboutStreamsOfNatsServer(options, report);
         if (report.Errors.Count > 0)
         {
             List<string> errors = [.. report.Errors.Select(static error => error.ToString())];
@@ -280,17 +279,6 @@ internal static class ServerConfiguration
                     $"{setting.Message} is not supported, and the server would run without this protection: {instead}; to start it anyway, set bayou "
                         + $"{{ allow_unprotected: true }}");
             }
-        }
-    }
-
-    /// <summary>Warns that nats-server's streams in <c>store_dir</c> are not read. Users who keep their configuration file would otherwise miss them.</summary>
-    private static void WarnAboutStreamsOfNatsServer(ServerOptions options, ConfigReport report)
-    {
-        if (options.Gateway.JetStream is { IsEnabled: true, StoreDirectory: { } directory }
-            && Path.Combine(directory, "jetstream") is var files && Directory.Exists(files) && Directory.EnumerateDirectories(files).Any())
-        {
-            report.AddWarning(report.LocationOf("jetstream.store_dir"),
-                $"streams of nats-server in \"{files}\" are not read: copy them with \"nats stream backup\" and \"nats stream restore\"");
         }
     }
 

@@ -76,6 +76,8 @@ internal sealed record ServerOptions
     /// <summary>Where metrics are sent.</summary>
     public TelemetryOptions Telemetry { get; init; } = new();
 
+    public TakeoverOptions Takeover { get; init; } = new();
+
     /// <summary>Port of the monitoring pages over TLS, 0 for any; null for none (<c>https_port</c>).</summary>
     public int? SecureMonitoringPort { get; init; }
 
@@ -179,4 +181,17 @@ internal enum ServerRole
 
     /// <summary>The process serves clients and stores nothing; it asks the servers to which it has routes.</summary>
     Gateway,
+}
+
+/// <summary>How the first start takes over the files of nats-server (<c>bayou { takeover { } }</c>).</summary>
+internal sealed record TakeoverOptions
+{
+    /// <summary>Whether what can be read of damaged files is taken over (<c>skip_damaged</c>).</summary>
+    public bool SkipsDamaged { get; init; }
+
+    /// <summary>Names or ids of the servers that a cluster does not wait for (<c>without</c>).</summary>
+    public IReadOnlyList<string> Without { get; init; } = [];
+
+    /// <summary>Whether this server's directory has the note of a takeover. Not a setting.</summary>
+    public bool IsDone { get; init; }
 }

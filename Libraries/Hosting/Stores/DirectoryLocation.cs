@@ -31,6 +31,7 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
     {
         var directory = options.Streaming.Directory;
         var disk = new RealDisk(directory, isShared: options.Streaming.FaultToleranceGroup.Length > 0, Notes.Add);
+        StagedStore.Finish(directory, disk);
         if (SiloStore.Exists(disk) || !SourceStore.Exists(directory))
         {
             return disk;

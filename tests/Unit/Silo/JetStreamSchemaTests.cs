@@ -56,17 +56,6 @@ public sealed class JetStreamSchemaTests
     [InlineData("'8T'", 8L << 40)]
     public void Size_IsANumberOrATextWithAUnit(string size, long? expected) => Assert.Equal(expected, Read($"jetstream {{ max_file: {size} }}").MaxFileBytes);
 
-    [Fact]
-    public void StreamsOfNatsServerInTheDirectory_AreWarnedOf()
-    {
-        using var directory = new TemporaryDirectory();
-        var text = $"jetstream {{ store_dir: '{directory.Path}' }}";
-        Assert.Empty(Loading.LoadText(text).Warnings);
-
-        Directory.CreateDirectory(directory.File("jetstream/$G/streams/ORDERS"));
-        Assert.Contains("nats stream backup", Assert.Single(Loading.LoadText(text).Warnings), StringComparison.Ordinal);
-    }
-
     [Theory]
     [InlineData("jetstream: maybe", "jetstream must be true, false, enabled, disabled or a block, not \"maybe\"")]
     [InlineData("jetstream: 5", "jetstream must be true, false, enabled, disabled or a block, not 5")]

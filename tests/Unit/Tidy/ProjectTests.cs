@@ -13,7 +13,7 @@ public sealed partial class ProjectTests
     {
         ["Records"] = [],
         ["Raft"] = [],
-        ["Import"] = [],
+        ["Import"] = ["Records"],
         ["Client"] = [],
         ["Aspire"] = [],
         ["Links"] = ["Records"],
@@ -25,8 +25,8 @@ public sealed partial class ProjectTests
         ["Gateway"] = ["Grains.Interfaces", "Records"],
         ["Gateway.Channels"] = ["Gateway"],
         ["Gateway.Stan"] = ["Gateway.Channels"],
-        ["Gateway.JetStream"] = ["Gateway.Channels"],
         ["Gateway.Mqtt"] = ["Gateway.JetStream"],
+        ["Gateway.JetStream"] = ["Gateway.Channels", "Import"],
         ["Gateway.Pages"] = ["Gateway.Stan"],
         ["Hosting"] =
         [

@@ -28,7 +28,7 @@ internal static class HelpText
         ("backup", "<file>", "save the messages and durables of all channels"),
         ("restore", "--from <file> [options]", "create a store from a backup"),
         ("recover", "[options]", "make a server a cluster of its own after its peers were lost"),
-        ("import", "--from <dir> [options]", "create a store from that of a nats-streaming-server"),
+        ("import", "--from <dir> [options]", "create a store from that of nats-server or NATS Streaming"),
         ("completion", "<shell>", "print the script with which a shell completes these commands"),
         ("help", "[command]", "describe a command, or print this text"),
     ];

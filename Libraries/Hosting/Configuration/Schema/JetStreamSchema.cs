@@ -73,7 +73,9 @@ internal static class JetStreamSchema
         Option.Checked<JetStreamOptions>("cipher", OptionType.String, SetCipher)
             .Means("Cipher for that key: `AES` or `ChaCha`. Default: that of `streaming.encryption_cipher`."),
         Option.Refused<JetStreamOptions>("tpm", "set an encryption_key", OptionType.Block),
-        Option.NotYet<JetStreamOptions>("prev_encryption_key", OptionType.String, "a store keeps the key that it began with").Or("prev_key", "prev_ek"),
+        Option.String<JetStreamOptions>("prev_encryption_key", (j, value) => j with { PreviousKey = value }).Or("prev_key", "prev_ek")
+            .Means("Opens files of nats-server that are [taken over](../migrate/nats-server.md). A store of Bayou keeps the key that it began with.")
+            .Secret("Gateway.JetStream.PreviousKey"),
         .. TuningOfNatsServer.Select(static name => Option.NotYet<JetStreamOptions>(name)),
     ]);
 

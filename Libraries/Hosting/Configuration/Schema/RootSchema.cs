@@ -10,6 +10,12 @@ internal static class RootSchema
     /// <summary>The name of the block that holds the streaming side.</summary>
     public const string Streaming = "streaming";
 
+    private static readonly OptionSchema<TakeoverOptions> Takeover = new(
+        Option.Boolean<TakeoverOptions>("skip_damaged", (t, value) => t with { SkipsDamaged = value })
+            .Means("Take over what can be read of damaged files, which are refused otherwise.", "false").Reloads("Takeover.SkipsDamaged"),
+        Option.Checked<TakeoverOptions>("without", OptionType.Strings, (t, value, _, _) => t with { Without = (string[])value })
+            .Means("Names or ids of lost servers that the takeover of a cluster does not wait for.").Reloads("Takeover.Without"));
+
     private static readonly OptionSchema<ServerOptions> Bayou = new(
         Option.Boolean<ServerOptions>("allow_unprotected", (o, value) => o with { AllowUnprotected = value })
             .Means("Start although the configuration has a setting that Bayou refuses. The setting has no effect.", "false").Reloads("AllowUnprotected"),
@@ -65,6 +71,8 @@ internal static class RootSchema
                 "true"),
         Option.Block<ServerOptions>("mirror", MirrorSchema.Keys, MirrorSchema.Read)
             .Means("Copy the [channels](../migrate/live-copy.md) or [streams](../migrate/live-streams.md) of a running server."),
+        Option.Block<ServerOptions>("takeover", Takeover, (o, entry, reader) => o with { Takeover = reader.ReadBlock(Takeover, entry, "takeover", o.Takeover) })
+            .Means("How the first start [takes over the files of nats-server](../migrate/nats-server.md)."),
         Option.Block("telemetry", TelemetrySchema.Keys)
             .Means("Export of [metrics, logs and traces](../operate/monitoring.md). The environment variables of OpenTelemetry override it."),
         Option.Boolean<ServerOptions>(

@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.JetStream.Backups;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Import.Blocks;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.JetStream;
@@ -84,7 +85,7 @@ public sealed class BackupTests
     {
         var files = Unpack(Bytes(OfNatsServer));
         var backup = new StreamBackupReader(new MemoryStream(Bytes(OfNatsServer)));
-        var hash = NatsBlockFormat.HashOf("OLD", block: 1);
+        var hash = BlockRecord.HashOf("OLD", block: 1);
         foreach (var message in backup.ReadMessages(first: 1))
         {
             using var written = new MemoryStream();

@@ -2,13 +2,13 @@ using System.Buffers.Binary;
 using System.Numerics;
 using Bayou.Records;
 
-namespace Bayou.Gateway.JetStream.Backups;
+namespace Bayou.Import.Blocks;
 
 /// <summary>
-/// S2, the compression of nats-server's backups: Snappy's frames, with longer blocks and a short form for a copy that repeats the previous distance. This class
+/// S2, the compression of nats-server's files: Snappy's frames, with longer blocks and a short form for a copy that repeats the previous distance. This class
 /// writes frames without compression, which every reader accepts.
 /// </summary>
-internal static class S2Format
+public static class S2Format
 {
     private const int MaxWrittenBlock = 64 * 1024;
 
@@ -22,7 +22,7 @@ internal static class S2Format
     private const byte FirstSkippable = 0x80;
 
     /// <summary>First bytes of a file.</summary>
-    public static readonly byte[] Start = [0xff, 0x06, 0x00, 0x00, .. "S2sTwO"u8];
+    public static ReadOnlySpan<byte> Start => [0xff, 0x06, 0x00, 0x00, (byte)'S', (byte)'2', (byte)'s', (byte)'T', (byte)'w', (byte)'O'];
 
     public static void Write(Stream target, ReadOnlySpan<byte> bytes)
     {
@@ -65,8 +65,44 @@ internal static class S2Format
         }
     }
 
+    /// <summary>Decompresses frames that are in memory, and returns the size of their content.</summary>
+    /// <exception cref="InvalidDataException">The frames are damaged, or their content does not fit.</exception>
+    internal static int Expand(ReadOnlySpan<byte> frames, Span<byte> target)
+    {
+        var size = 0;
+        for (var reader = new FieldReader(frames); !reader.Rest.IsEmpty;)
+        {
+            var head = reader.ReadUInt32();
+            var content = new FieldReader(reader.Read(head >> 8));
+            if ((byte)head is Compressed or Uncompressed)
+            {
+                var checksum = content.ReadUInt32();
+                var length = (byte)head == Compressed ? Decode(content.Rest, target[size..])
+                    : content.Rest.TryCopyTo(target[size..]) ? content.Rest.Length
+                    : throw Damaged();
+                size += checksum == ChecksumOf(target.Slice(size, length)) ? length : throw Damaged();
+            }
+            else if ((byte)head < FirstSkippable)
+            {
+                throw Damaged();
+            }
+        }
+
+        return size;
+    }
+
+    /// <summary>Decompresses a block that has no frame around it.</summary>
+    /// <exception cref="InvalidDataException">The block is damaged, or expands to more than <paramref name="maxBytes"/>.</exception>
+    internal static byte[] Decode(ReadOnlySpan<byte> source, int maxBytes)
+    {
+        var size = new FieldReader(source).ReadNumber();
+        var target = size <= (ulong)maxBytes ? GC.AllocateUninitializedArray<byte>((int)size) : throw Damaged();
+        Decode(source, target);
+        return target;
+    }
+
     /// <summary>Decompresses a block and returns its size.</summary>
-    internal static int Decode(ReadOnlySpan<byte> source, Span<byte> target)
+    private static int Decode(ReadOnlySpan<byte> source, Span<byte> target)
     {
         try
         {
@@ -91,10 +127,12 @@ internal static class S2Format
                     throw Damaged();
                 }
 
-                // Byte by byte, because source and target of the copy may overlap.
-                for (var end = at + length; at < end; at++)
+                // A copy that is longer than its distance repeats what it has just written.
+                for (var (from, end) = (at - distance, at + length); at < end;)
                 {
-                    target[at] = target[at - distance];
+                    var piece = Math.Min(at - from, end - at);
+                    target.Slice(from, piece).CopyTo(target[at..]);
+                    at += piece;
                 }
             }
 
@@ -169,5 +207,5 @@ internal static class S2Format
 
     private static uint ChecksumOf(ReadOnlySpan<byte> bytes) => BitOperations.RotateRight(Checksum.Crc32C(bytes), 15) + 0xa282ead8;
 
-    private static InvalidDataException Damaged() => new("the backup is damaged");
+    private static InvalidDataException Damaged() => new("compressed data are damaged");
 }

@@ -1,28 +1,20 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Migration;
 using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Silos;
+using Bayou.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using Orleans.Storage;
 
-namespace Bayou.Silo.Migration;
+namespace Bayou.Hosting.Stores;
 
-/// <summary>Creates and fills the store for an import or a restore.</summary>
+/// <summary>Fills the store for an import or a restore.</summary>
 internal static class NewStore
 {
-    /// <exception cref="IOException">The store is not empty, or cannot be created.</exception>
-    public static async Task<IImportTarget> CreateAsync(ServerOptions options) => options.Streaming.Store switch
-    {
-        StoreKind.Memory => throw new IOException("An import or a restore needs a store on disk or in PostgreSQL, not in memory."),
-        StoreKind.Sql => await DatabaseTarget.CreateAsync(options),
-        _ => DirectoryTarget.Create(options.Streaming.Directory),
-    };
-
     /// <summary>Fills the store through <paramref name="write"/>, and completes it.</summary>
     public static async Task FillAsync(IImportTarget target, ServerOptions options, Action<ImportWriter> write)
     {
@@ -50,4 +42,14 @@ internal static class NewStore
         RandomNumberGenerator.Fill(bytes);
         return BinaryPrimitives.ReadUInt64LittleEndian(bytes);
     }
+}
+
+/// <summary>Store that an import creates: complete, or not at all.</summary>
+internal interface IImportTarget : IAsyncDisposable
+{
+    /// <summary>An empty store to write to.</summary>
+    ISiloStore Store { get; }
+
+    /// <summary>Marks the store as completely written, so that a server may start on it.</summary>
+    Task CompleteAsync();
 }

@@ -1,0 +1,73 @@
+namespace Bayou.Import.Blocks;
+
+/// <summary>
+/// The progress of a consumer as nats-server keeps it in <c>o.dat</c>. After a magic byte and the version come varints: the floor of acks and the last
+/// delivery, each as a number of deliveries and a sequence; the pending messages; the counts of redeliveries. Sequences in the lists are relative to the floor.
+/// </summary>
+public sealed class ConsumerFile
+{
+    private const byte Magic = 22;
+
+    /// <summary>All deliveries up to this number are acknowledged.</summary>
+    public ulong AckedDeliveries { get; internal set; }
+
+    /// <summary>All messages up to this sequence are acknowledged or given up.</summary>
+    public ulong AckedSequence { get; internal set; }
+
+    public ulong Deliveries { get; internal set; }
+
+    /// <summary>The consumer goes on after this sequence.</summary>
+    public ulong LastSent { get; internal set; }
+
+    /// <summary>Sequences of the messages that wait for their acks.</summary>
+    public SortedSet<ulong> Pending { get; } = [];
+
+    /// <summary>Deliveries beyond the first one, by sequence. A message that is counted here and is not pending was given up.</summary>
+    public Dictionary<ulong, ulong> Redeliveries { get; } = [];
+
+    /// <exception cref="InvalidDataException">The file is damaged, or of an unknown version.</exception>
+    public static ConsumerFile Read(ReadOnlySpan<byte> file)
+    {
+        if (file is not [Magic, var version, .. var rest])
+        {
+            throw new InvalidDataException("the position of a consumer is damaged");
+        }
+
+        if (version is not (1 or 2))
+        {
+            throw new InvalidDataException($"the position of a consumer has version {version}, which is not known");
+        }
+
+        var reader = new FieldReader(rest);
+        var state = new ConsumerFile
+        {
+            AckedDeliveries = reader.ReadNumber(),
+            AckedSequence = reader.ReadNumber(),
+            Deliveries = reader.ReadNumber(),
+            LastSent = reader.ReadNumber(),
+        };
+        if (version == 1)
+        {
+            state.Deliveries += Math.Max(1, state.AckedDeliveries) - 1;
+            state.LastSent += Math.Max(1, state.AckedSequence) - 1;
+        }
+
+        var pending = reader.ReadNumber();
+        reader.SkipNumbers(pending > 0 ? 1 : 0);
+        for (; pending > 0; pending--)
+        {
+            state.Pending.Add(state.AckedSequence + reader.ReadNumber());
+
+            // The time of the delivery, and in version 2 its number.
+            reader.SkipNumbers(version);
+        }
+
+        for (var count = reader.ReadNumber(); count > 0; count--)
+        {
+            // A sequence below the floor wraps around.
+            state.Redeliveries[unchecked(state.AckedSequence + reader.ReadNumber())] = reader.ReadNumber();
+        }
+
+        return state;
+    }
+}

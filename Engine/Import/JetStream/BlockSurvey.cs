@@ -1,0 +1,146 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using Bayou.Import.Blocks;
+
+namespace Bayou.Import.JetStream;
+
+/// <summary>
+/// Finds the deleted messages of a stream whose index is out of date. It takes the blocks from the newest to the oldest, since all that deletes a message
+/// comes after it: a tombstone, a purge, or newer messages that push it over a limit.
+/// </summary>
+internal sealed class BlockSurvey
+{
+    private readonly SequenceBits _deleted;
+    private readonly List<Purge> _purges;
+    private readonly long _maxMessages;
+    private readonly long _maxBytes;
+    private readonly long _maxPerSubject;
+    private readonly Dictionary<string, long> _perSubject = new(StringComparer.Ordinal);
+    private ulong _cutBatchAt;
+    private byte[]? _cutBatch;
+    private ulong _previous = ulong.MaxValue;
+    private bool _isFull;
+
+    /// <param name="config">The settings of the stream.</param>
+    /// <param name="deleted">The messages that are known to be deleted; the survey adds those that it finds.</param>
+    /// <param name="changes">Changes in the Raft log.</param>
+    /// <param name="cutBatchAt">The last sequence, if a kill may have cut an atomic batch short there; else 0.</param>
+    public BlockSurvey(JsonElement config, SequenceBits deleted, LoggedChanges? changes, ulong cutBatchAt)
+    {
+        (_deleted, _purges, _cutBatchAt) = (deleted, changes?.Purges ?? [], cutBatchAt);
+        (_maxMessages, _maxBytes, _maxPerSubject) = (config.Number("max_msgs"), config.Number("max_bytes"), config.Number("max_msgs_per_subject"));
+        changes?.Deleted.ForEach(deleted.Add);
+    }
+
+    public long Count { get; private set; }
+
+    public long Bytes { get; private set; }
+
+    /// <param name="block">The block before the one that was taken last.</param>
+    /// <param name="first">Its records before this sequence are deleted.</param>
+    public void Take(LoadedBlock block, ulong first)
+    {
+        // A compaction may have moved a tombstone in front of its message.
+        for (var place = 0; place < block.Count; place++)
+        {
+            if (block[place] is { IsTombstone: true } tombstone)
+            {
+                _deleted.Add(tombstone.Sequence);
+            }
+        }
+
+        for (var place = block.Count - 1; place >= 0; place--)
+        {
+            var record = block[place];
+            if (!record.IsMessage || record.Sequence < first || record.Sequence == _previous || _deleted.Contains(record.Sequence))
+            {
+                continue;
+            }
+
+            _previous = record.Sequence;
+            if (IsOfCutBatch(record) || IsPurged(record) || IsOverLimit(record))
+            {
+                _deleted.Add(record.Sequence);
+            }
+            else
+            {
+                (Count, Bytes) = (Count + 1, Bytes + record.Length);
+            }
+        }
+    }
+
+    /// <summary>Whether a message belongs to an atomic batch at the end of the stream that lacks its last message. No publisher has an ack for it.</summary>
+    private bool IsOfCutBatch(in BlockRecord record)
+    {
+        if (record.Sequence != _cutBatchAt)
+        {
+            return false;
+        }
+
+        var id = HeaderLines.Find(record.Headers, "Nats-Batch-Id"u8);
+        var isOfIt = !id.IsEmpty && HeaderLines.Find(record.Headers, "Nats-Batch-Commit"u8).IsEmpty && id.SequenceEqual(_cutBatch ??= id.ToArray());
+        _cutBatchAt = isOfIt ? _cutBatchAt - 1 : 0;
+        return isOfIt;
+    }
+
+    private bool IsPurged(in BlockRecord record)
+    {
+        var isPurged = false;
+        foreach (var purge in _purges)
+        {
+            isPurged |= purge.Removes(record);
+        }
+
+        return isPurged;
+    }
+
+    private bool IsOverLimit(in BlockRecord record)
+    {
+        if (_isFull || (_maxPerSubject > 0 && CountSubject(record.Subject) > _maxPerSubject))
+        {
+            return true;
+        }
+
+        return _isFull = (_maxMessages > 0 && Count >= _maxMessages) || (_maxBytes > 0 && Bytes + record.Length > _maxBytes);
+    }
+
+    /// <summary>Subjects need not be UTF-8, so each byte stands for one character.</summary>
+    private long CountSubject(ReadOnlySpan<byte> subject)
+    {
+        var text = subject.Length <= 256 ? stackalloc char[subject.Length] : new char[subject.Length];
+        Encoding.Latin1.GetChars(subject, text);
+        return ++CollectionsMarshal.GetValueRefOrAddDefault(_perSubject.GetAlternateLookup<ReadOnlySpan<char>>(), text, out _);
+    }
+}
+
+/// <summary>Finds the few headers that decide which messages a stream has.</summary>
+internal static class HeaderLines
+{
+    /// <summary>The value of a header; empty if there is none.</summary>
+    public static ReadOnlySpan<byte> Find(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> name)
+    {
+        foreach (var range in headers.Split("\r\n"u8))
+        {
+            if (headers[range].StartsWith(name) && headers[range][name.Length..] is [(byte)':', .. var value])
+            {
+                return value.Trim((byte)' ');
+            }
+        }
+
+        return [];
+    }
+
+    /// <summary>A header block without one of its lines; empty if that was the only one.</summary>
+    public static ReadOnlySpan<byte> Without(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> name)
+    {
+        if (headers.IndexOf([.. "\r\n"u8, .. name, (byte)':']) is not (>= 0 and var start)
+            || headers[(start + 2)..].IndexOf("\r\n"u8) is not (>= 0 and var length))
+        {
+            return headers;
+        }
+
+        byte[] rest = [.. headers[..start], .. headers[(start + 2 + length)..]];
+        return rest.AsSpan().SequenceEqual("NATS/1.0\r\n\r\n"u8) ? [] : rest;
+    }
+}

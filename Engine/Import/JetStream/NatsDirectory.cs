@@ -1,0 +1,125 @@
+using Bayou.Import.Blocks;
+
+namespace Bayou.Import.JetStream;
+
+/// <summary>
+/// Reads the directory of one nats-server, of versions 2.9 to 2.14.
+/// <code>
+///   ACCOUNT/streams/STREAM/meta.inf             settings; beside it their checksum, and the key of an encrypted stream
+///   ACCOUNT/streams/STREAM/msgs/N.blk           messages
+///   ACCOUNT/streams/STREAM/obs/CONSUMER/        settings, and progress in o.dat
+///   SYSTEM_ACCOUNT/_js_/GROUP/                  Raft logs, in a cluster
+/// </code>
+/// </summary>
+/// <param name="files">The directory.</param>
+/// <param name="secrets">The keys with which it may be encrypted.</param>
+/// <param name="report">Takes what cannot be read.</param>
+public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secrets, Action<Damage> report)
+{
+    internal const string MetaGroup = "_meta_";
+
+    private const string ProgressFile = "o.dat";
+
+    private readonly NatsFolder _root = new(files);
+    private readonly Dictionary<string, NatsFolder> _streams = new(StringComparer.Ordinal);
+
+    public string Name => files.Name;
+
+    /// <summary>Whether the server was part of a cluster. Its folders then do not say which streams exist, and may lag behind.</summary>
+    public bool IsOfCluster => Groups is not null;
+
+    /// <summary>The account and name of each stream that has a folder. A leading dot marks one that was being deleted.</summary>
+    internal IEnumerable<(string Account, string Stream)> StreamNames =>
+        _root.Folders.SelectMany(account => StreamsOf(account).Folders.Where(static name => !name.StartsWith('.')).Select(name => (account, name)));
+
+    /// <summary>The folder of the Raft groups; null for a server alone.</summary>
+    internal NatsFolder? Groups =>
+        field ??= _root.Folders.Select(account => _root.Open(account).Open("_js_")).FirstOrDefault(static groups => groups.Has(MetaGroup));
+
+    /// <summary>Reads the streams of a server alone. Their blocks are only looked at as far as it takes to know which messages there are.</summary>
+    /// <exception cref="SourceException">The keys do not fit, or a format is not known.</exception>
+    public IEnumerable<NatsStream> ReadStreams()
+    {
+        foreach (var (account, name) in StreamNames)
+        {
+            if (OpenStream(account, name) is { } found)
+            {
+                found.Messages.Settle(found.Description.Config);
+                var folder = found.Folder.Open("obs");
+                var consumers = folder.Folders.Select(consumer => ReadConsumer(folder, account, name, consumer)).OfType<NatsConsumer>().ToList();
+                yield return new NatsStream(account, name, found.Description, found.Messages, consumers) { IsEncrypted = found.Description.Key is not null };
+            }
+        }
+    }
+
+    /// <summary>Opens the folder of a stream; null if there is none that can be read.</summary>
+    internal StreamFolder? OpenStream(string account, string name)
+    {
+        var (folder, keys) = (StreamsOf(account).Open(name), KeysOf(account));
+        try
+        {
+            if (Description.Read(folder, keys, name) is not { } description)
+            {
+                return BlockFile.AllIn(folder.Open("msgs"), name, keys).TrueForAll(static block => block.Length == 0)
+                    ? null
+                    : throw new InvalidDataException("it is missing, and the stream has messages");
+            }
+
+            if (description.Config.Text("name") != name)
+            {
+                throw new InvalidDataException("it describes another stream than its folder names");
+            }
+
+            if (!Description.IsIntact(folder, name))
+            {
+                report(folder.DamageIn(Description.File, "its checksum is wrong, so the settings may be"));
+            }
+
+            return new StreamFolder(folder, description, new StreamMessages(folder, name, keys, description.Key));
+        }
+        catch (InvalidDataException exception)
+        {
+            report(folder.DamageIn(Description.File, $"{exception.Message}; the stream is left out"));
+            return null;
+        }
+    }
+
+    /// <summary>Reads a consumer in the folder <c>obs</c> of its stream; null if there is none that can be read.</summary>
+    internal NatsConsumer? ReadConsumer(NatsFolder consumers, string account, string stream, string name)
+    {
+        var folder = consumers.Open(name);
+        try
+        {
+            return Description.Read(folder, KeysOf(account), $"{stream}.{name}") is { } description
+                ? new NatsConsumer(name, description, ReadProgress(folder, description.Key))
+                : null;
+        }
+        catch (InvalidDataException exception)
+        {
+            report(folder.DamageIn(Description.File, $"{exception.Message}; the consumer is left out"));
+            return null;
+        }
+    }
+
+    internal StoreKeys KeysOf(string owner) => new(secrets, owner);
+
+    private ConsumerFile? ReadProgress(NatsFolder folder, FileKey? key)
+    {
+        try
+        {
+            return folder.Read(ProgressFile) is { Length: > 0 } file
+                ? ConsumerFile.Read(key is null ? file : key.Cipher.Open(file) ?? throw new InvalidDataException("its key does not open it"))
+                : null;
+        }
+        catch (InvalidDataException exception)
+        {
+            report(folder.DamageIn(ProgressFile, $"{exception.Message}; the consumer begins where its settings say"));
+            return null;
+        }
+    }
+
+    private NatsFolder StreamsOf(string account) =>
+        _streams.TryGetValue(account, out var known) ? known : _streams[account] = _root.Open(account).Open("streams");
+}
+
+internal sealed record StreamFolder(NatsFolder Folder, Description Description, StreamMessages Messages);

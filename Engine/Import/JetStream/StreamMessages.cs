@@ -1,0 +1,208 @@
+using System.Text.Json;
+using Bayou.Import.Blocks;
+
+namespace Bayou.Import.JetStream;
+
+/// <summary>Takes the records of a stream, in the order of their sequences. A message that is gone may still be in its block.</summary>
+public delegate void MessageHandler(in BlockRecord record, bool isGone);
+
+/// <summary>
+/// The messages in the folder of one stream. A block keeps deleted messages until it is compacted. Which ones they are is in the index if that is current;
+/// otherwise a <see cref="BlockSurvey"/> finds out. Only a few blocks are in memory at a time.
+/// </summary>
+public sealed class StreamMessages
+{
+    private readonly NatsFolder _folder;
+    private readonly string _stream;
+    private readonly StoreKeys _keys;
+    private readonly List<BlockFile> _blocks;
+    private readonly StreamIndex _index;
+    private readonly bool _hasStagedBatches;
+    private readonly List<Damage> _damage = [];
+    private bool _isIndexCurrent;
+    private long _maxAge;
+    private bool _hasTtls;
+
+    internal StreamMessages(NatsFolder folder, string stream, StoreKeys keys, FileKey? key)
+    {
+        // A purge makes the new folder first, and then puts it in the place of the old one.
+        _folder = folder.Open("__new_msgs__") is var purged && BlockFile.AllIn(purged, stream, keys).Count > 0 ? purged : folder.Open("msgs");
+        (_stream, _keys, _hasStagedBatches) = (stream, keys, folder.Open("batches").Folders.Any());
+        _blocks = BlockFile.AllIn(_folder, stream, keys);
+        _index = StreamIndex.Read(_folder.Read(StreamIndex.File), stream, key) ?? new StreamIndex();
+        foreach (var block in _index.End is null ? _blocks : [])
+        {
+            _index.AddBlock(block.Number, block.ReadIndex());
+        }
+
+        FindEnd();
+    }
+
+    /// <summary>The highest sequence that the stream has given, whether or not its message is still there.</summary>
+    public ulong LastSequence { get; private set; }
+
+    public long LastTimestamp { get; private set; }
+
+    /// <summary>Number of messages, those that have grown too old since the server stopped included.</summary>
+    public long Count { get; private set; }
+
+    /// <summary>Their bytes as limits count them.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>Reads every block.</summary>
+    /// <param name="now">Messages beyond the stream's age limit at this time, in Unix nanoseconds, are gone.</param>
+    /// <param name="take">Takes the messages.</param>
+    /// <param name="report">Takes what cannot be read.</param>
+    public void Read(long now, MessageHandler take, Action<Damage> report)
+    {
+        _damage.ForEach(report);
+
+        // With TTLs a message may live for ever or leave a marker, so its age is left to the server.
+        var oldest = _maxAge > 0 && !_hasTtls ? now - _maxAge : long.MinValue;
+        var last = 0UL;
+        foreach (var (file, block) in LoadAll(_blocks))
+        {
+            block.Damage.ForEach(report);
+            var first = FirstOf(file);
+            for (var place = 0; place < block.Count; place++)
+            {
+                var record = block[place];
+                if (record.IsMessage && record.Sequence > last && record.Sequence <= LastSequence)
+                {
+                    last = record.Sequence;
+                    take(record, last < first || record.Timestamp < oldest || _index.Deleted.Contains(last));
+                }
+            }
+
+            if (_isIndexCurrent && !_hasTtls && block.Damage.Count == 0 && _index.Blocks.GetValueOrDefault(file.Number) is { Messages: > 0 } known
+                && known.Last > last && !_index.Deleted.Contains(known.Last) && _maxAge == 0)
+            {
+                report(file.DamageAt(file.Length, $"it ends before message {known.Last}"));
+            }
+        }
+    }
+
+    /// <summary>The next time of each schedule, by the sequence of its message. They are saved now and then, so after a kill a time may have passed.</summary>
+    public IReadOnlyDictionary<ulong, long> ReadSchedules()
+    {
+        var times = new Dictionary<ulong, long>();
+        try
+        {
+            var reader = new FieldReader(_folder.Read("sched.db"));
+            var count = reader.Rest is [1, ..] ? (reader.ReadByte(), Count: reader.ReadUInt64(), reader.ReadUInt64()).Count : 0;
+            for (; count > 0; count--)
+            {
+                reader.Read(reader.ReadUInt16());
+                var time = reader.ReadSigned();
+                times[reader.ReadNumber()] = time;
+            }
+        }
+        catch (InvalidDataException)
+        {
+            // The messages themselves say when they are due.
+            times.Clear();
+        }
+
+        return times;
+    }
+
+    /// <summary>Finds out which messages the stream has. Called once, before <see cref="Read"/>.</summary>
+    /// <param name="config">The settings of the stream.</param>
+    /// <param name="changes">Changes in a Raft log that the files may lack.</param>
+    internal void Settle(JsonElement config, LoggedChanges? changes = null)
+    {
+        (_maxAge, _hasTtls) = (config.Number("max_age"), config.Flag("allow_msg_ttl"));
+        FindMissingBlocks(config);
+        if (_isIndexCurrent && changes is null or { IsEmpty: true })
+        {
+            (Count, Bytes) = (_index.Messages, _index.Bytes);
+            return;
+        }
+
+        var survey = new BlockSurvey(config, _index.Deleted, changes, cutBatchAt: _hasStagedBatches && changes is null ? LastSequence : 0);
+        if (changes is not null)
+        {
+            _blocks.Add(BlockFile.Of(changes.Records, _folder, _stream, _keys));
+            Raise(changes.LastSequence, changes.LastTimestamp);
+        }
+
+        foreach (var (file, block) in LoadAll(Enumerable.Reverse(_blocks)))
+        {
+            survey.Take(block, FirstOf(file));
+        }
+
+        (Count, Bytes) = (survey.Count, survey.Bytes);
+    }
+
+    /// <summary>Loads blocks in turn, each while the caller works on the one before.</summary>
+    private static IEnumerable<(BlockFile File, LoadedBlock Block)> LoadAll(IEnumerable<BlockFile> blocks)
+    {
+        var files = blocks.ToList();
+        Task<LoadedBlock>? next = null;
+        for (var i = 0; i < files.Count; i++)
+        {
+            using var block = next?.GetAwaiter().GetResult() ?? files[i].Load();
+            next = i + 1 < files.Count ? Task.Run(files[i + 1].Load) : null;
+            yield return (files[i], block);
+        }
+    }
+
+    /// <summary>The sequence before which the records of a block are deleted. An older block that a current index lacks has no messages.</summary>
+    private ulong FirstOf(BlockFile file) => Math.Max(
+        _index.FirstSequence, _index.Blocks.TryGetValue(file.Number, out var known) ? known.First : _isIndexCurrent && file.Number > 0 ? ulong.MaxValue : 0);
+
+    /// <summary>Finds the last sequence, and whether the index knows of everything up to there.</summary>
+    private void FindEnd()
+    {
+        var hasRecord = false;
+        for (var i = _blocks.Count - 1; i >= 0 && !hasRecord; i--)
+        {
+            using var block = _blocks[i].Load();
+            _isIndexCurrent |= i == _blocks.Count - 1 && _index.End is { } end && end.Block == _blocks[i].Number
+                && (end.Hash == block.LastHash || block.Bytes.IsEmpty);
+            for (var place = 0; place < block.Count; place++)
+            {
+                var record = block[place];
+                hasRecord |= !record.IsTombstone && record.Sequence > 0;
+                Raise(record.Sequence, record.Timestamp);
+            }
+        }
+
+        // nats-server writes the index after the blocks, so no kill explains a message that only the index has.
+        var lost = _index.Blocks.Where(known => known.Value is { Messages: > 0 } block && block.Last > LastSequence && !_index.Deleted.Contains(block.Last));
+        if (_index.End is not null && !_isIndexCurrent && _blocks is [.., var newest] && lost.Any(known => known.Key == newest.Number))
+        {
+            _damage.Add(newest.DamageAt(newest.Length, $"it ends at message {LastSequence}, and the index knows of messages up to {_index.LastSequence}"));
+        }
+
+        if (_isIndexCurrent || _index.LastSequence > LastSequence)
+        {
+            (LastSequence, LastTimestamp) = (Math.Max(LastSequence, _index.LastSequence), _index.LastTimestamp);
+        }
+    }
+
+    /// <summary>
+    /// Finds blocks that were lost. nats-server removes a block without a trace when limits empty it, or with its last message. So only one counts that had
+    /// several messages, and that no limit explains.
+    /// </summary>
+    private void FindMissingBlocks(JsonElement config)
+    {
+        var present = _blocks.Select(static block => block.Number).ToHashSet();
+        var oldest = _maxAge + config.Number("max_msgs") + config.Number("max_bytes") == 0 ? 0 : _blocks.FirstOrDefault()?.Number ?? long.MaxValue;
+        var isCheckable = (_isIndexCurrent || (_index.End is { } end && !present.Any(number => number >= end.Block)))
+            && !_hasTtls && config.Number("max_msgs_per_subject") == 0;
+        var missing = _index.Blocks.Where(known => isCheckable && known.Key > oldest && known.Value.Messages > 1 && !present.Contains(known.Key));
+        foreach (var (number, known) in missing)
+        {
+            _damage.Add(_folder.DamageIn(FormattableString.Invariant($"{number}.blk"), $"it is missing, with messages {known.First} to {known.Last}"));
+        }
+    }
+
+    private void Raise(ulong sequence, long timestamp)
+    {
+        if (sequence > LastSequence)
+        {
+            (LastSequence, LastTimestamp) = (sequence, timestamp == 0 ? LastTimestamp : timestamp);
+        }
+    }
+}

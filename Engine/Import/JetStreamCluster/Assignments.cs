@@ -1,0 +1,104 @@
+using System.Text.Json;
+using Bayou.Import.Blocks;
+using Bayou.Import.JetStream;
+
+namespace Bayou.Import.JetStreamCluster;
+
+/// <summary>The streams and consumers that exist in a cluster, as the log of its metadata says. A folder that the log does not name is a leftover.</summary>
+internal sealed class Assignments
+{
+    private const int MaxSnapshotBytes = 1 << 30;
+    private const int MaxConsumerBytes = 16 << 20;
+
+    private readonly SortedDictionary<string, AssignedStream> _streams = new(StringComparer.Ordinal);
+    private byte[]? _expanded;
+
+    public IEnumerable<AssignedStream> Streams => _streams.Values;
+
+    public bool Has(string account, string stream) => _streams.ContainsKey(KeyOf(account, stream));
+
+    /// <exception cref="InvalidDataException">The entry is malformed, or of an unknown kind.</exception>
+    public void Apply(LogEntry entry)
+    {
+        if (entry.IsSnapshot)
+        {
+            Restore(entry.Data);
+            return;
+        }
+
+        var fields = Json.Parse(entry.Operation == Operation.AssignCompressedConsumer ? Expand(entry.Body) : entry.Body);
+        var ofStream = KeyOf(AccountOf(fields), fields.Field("stream").Text("name"));
+        var owner = _streams.GetValueOrDefault(KeyOf(AccountOf(fields), fields.Text("stream")));
+        switch (entry.Operation)
+        {
+            case Operation.AssignStream:
+            case Operation.UpdateStream when _streams.ContainsKey(ofStream):
+                Put(fields);
+                break;
+            case Operation.UpdateStream:
+                break;
+            case Operation.RemoveStream:
+                _streams.Remove(ofStream);
+                break;
+            case Operation.AssignConsumer or Operation.AssignCompressedConsumer:
+                owner?.Consumers[fields.Text("name")] = Assignment.Of(fields, "consumer");
+                break;
+            case Operation.RemoveConsumer when owner is not null && owner.Consumers.TryGetValue(fields.Text("name"), out var consumer):
+                // A removal that names another group is late, and meant an earlier consumer of that name.
+                if (fields.Field("group").Text("name") is var group && (group.Length == 0 || group == consumer.Group))
+                {
+                    owner.Consumers.Remove(fields.Text("name"));
+                }
+
+                break;
+            case Operation.RemoveConsumer:
+                break;
+            default:
+                throw entry.Unknown();
+        }
+    }
+
+    private static string KeyOf(string account, string stream) => $"{account}/{stream}";
+
+    /// <summary>A request may have come from another account, through an import.</summary>
+    private static string AccountOf(JsonElement fields) =>
+        fields.Field("client").Text("svc") is { Length: > 0 } service ? service : fields.Field("client").Text("acc");
+
+    private ReadOnlySpan<byte> Expand(ReadOnlySpan<byte> frames)
+    {
+        _expanded ??= GC.AllocateUninitializedArray<byte>(MaxConsumerBytes);
+        return _expanded.AsSpan(0, S2Format.Expand(frames, _expanded));
+    }
+
+    private void Restore(byte[] snapshot)
+    {
+        _streams.Clear();
+        var limit = (int)Math.Min(MaxSnapshotBytes, MaxConsumerBytes + (1000L * snapshot.Length));
+        foreach (var fields in snapshot.Length == 0 ? [] : Json.Parse(S2Format.Decode(snapshot, limit), JsonValueKind.Array).Items())
+        {
+            var stream = Put(fields);
+            foreach (var consumer in fields.Field("Consumers").Items())
+            {
+                stream.Consumers[consumer.Text("name")] = Assignment.Of(consumer, "consumer");
+            }
+        }
+    }
+
+    private AssignedStream Put(JsonElement fields)
+    {
+        var (account, name) = (AccountOf(fields), fields.Field("stream").Text("name"));
+        var consumers = _streams.GetValueOrDefault(KeyOf(account, name))?.Consumers ?? new(StringComparer.Ordinal);
+        return _streams[KeyOf(account, name)] = new AssignedStream(account, name, Assignment.Of(fields, "stream"), consumers);
+    }
+}
+
+internal sealed record AssignedStream(string Account, string Name, Assignment Assignment, SortedDictionary<string, Assignment> Consumers);
+
+/// <summary>The settings of a stream or a consumer, and its Raft group, which has a log only if it has several peers.</summary>
+internal sealed record Assignment(Description Description, string Group, int Peers)
+{
+    public static Assignment Of(JsonElement fields, string settings) => new(
+        new Description(fields.Field(settings), fields.Time("created")),
+        fields.Field("group").Text("name"),
+        fields.Field("group").Field("peers").Items().Count());
+}

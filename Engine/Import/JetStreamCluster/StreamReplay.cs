@@ -1,0 +1,241 @@
+using System.Buffers.Text;
+using System.Text;
+using System.Text.Json;
+using Bayou.Import.Blocks;
+using Bayou.Import.JetStream;
+
+namespace Bayou.Import.JetStreamCluster;
+
+/// <summary>Maps a subject by the source and the destination of a stream's transform.</summary>
+public delegate byte[] SubjectMapper(string source, string destination, byte[] subject);
+
+/// <summary>
+/// Finds what the Raft log of a stream has beyond its files. From 2.12 on, nats-server acknowledges a message once it is in the log, and writes the stream's
+/// files later. An entry has the number of the messages before it, those that the stream has refused included.
+/// </summary>
+/// <param name="stream">The stream.</param>
+/// <param name="files">Its messages on the server that has the most.</param>
+/// <param name="log">The furthest copy of its log.</param>
+/// <param name="hasAllReplicas">Whether the files of every replica were looked at.</param>
+/// <param name="map">Applies the stream's transform.</param>
+/// <param name="report">Takes what is lost.</param>
+internal sealed class StreamReplay(AssignedStream stream, StreamMessages files, RaftLog log, bool hasAllReplicas, SubjectMapper map, Action<Damage> report)
+{
+    private const byte StateMagic = 42;
+
+    private readonly LoggedChanges _changes = new(stream.Name, files.LastSequence);
+    private readonly List<LoggedMessage> _batch = [];
+    private string _batchId = "";
+
+    /// <summary>Messages of the log that have no sequence.</summary>
+    private ulong _refused;
+
+    private JsonElement Config => stream.Assignment.Description.Config;
+
+    /// <exception cref="InvalidDataException">An entry is malformed, or of an unknown kind.</exception>
+    public LoggedChanges Run()
+    {
+        var (end, aligned) = (0UL, Align());
+        foreach (var entry in log.Read(report))
+        {
+            if (entry.IsSnapshot)
+            {
+                (end, _refused) = ReadSnapshot(entry.Data);
+                continue;
+            }
+
+            _refused = Math.Max(_refused, aligned);
+            switch (entry.Operation)
+            {
+                case Operation.Message or Operation.CompressedMessage:
+                    Add(LoggedMessage.Read(entry.Data));
+                    break;
+                case Operation.BatchMessage or Operation.BatchCommit:
+                    AddToBatch(entry);
+                    break;
+                case Operation.DeleteMessage:
+                    _changes.Deleted.Add((ulong)Json.Parse(entry.Body).Number("seq"));
+                    break;
+                case Operation.Purge:
+                    AddPurge(Json.Parse(entry.Body));
+                    break;
+                case Operation.DeleteRange when Json.Parse(entry.Body) is var range:
+                    _changes.SkipTo(Math.Max(1, (ulong)range.Number("First") + (ulong)range.Number("Num")) - 1);
+                    break;
+                default:
+                    throw entry.Unknown();
+            }
+        }
+
+        PassTo(end);
+        return _changes;
+    }
+
+    /// <summary>The last sequence of a snapshot, and the number of refused messages up to there.</summary>
+    private static (ulong Last, ulong Refused) ReadSnapshot(byte[] data)
+    {
+        if (data is not [StateMagic, 1, ..])
+        {
+            var fields = data.Length == 0 ? default : Json.Parse(data);
+            return ((ulong)fields.Number("last_seq"), (ulong)fields.Number("clfs"));
+        }
+
+        var reader = new FieldReader(data.AsSpan(2));
+        reader.SkipNumbers(3);
+        return (reader.ReadNumber(), reader.ReadNumber());
+    }
+
+    /// <summary>Counts the refused messages up to the last one in the files, which its time shows in the log; 0 if the log does not have it.</summary>
+    private ulong Align()
+    {
+        ulong? refused = null;
+        foreach (var entry in log.Read(report).Where(static entry => !entry.IsSnapshot))
+        {
+            var message = entry.Operation switch
+            {
+                Operation.Message or Operation.CompressedMessage => LoggedMessage.Read(entry.Data),
+                Operation.BatchMessage or Operation.BatchCommit => LoggedMessage.ReadOfBatch(entry.Body).Message,
+                _ => null,
+            };
+            if (message is { Timestamp: not 0 } && message.Timestamp == files.LastTimestamp && message.Number >= files.LastSequence)
+            {
+                refused ??= message.Number - files.LastSequence;
+            }
+        }
+
+        return refused ?? 0;
+    }
+
+    private void AddToBatch(LogEntry entry)
+    {
+        var (id, place, message) = LoggedMessage.ReadOfBatch(entry.Body);
+        if (id != _batchId || place == 1)
+        {
+            _batch.Clear();
+        }
+
+        _batchId = id;
+        _batch.Add(message);
+
+        // The beginning of a batch may lie before the snapshot, and is in the files then.
+        if (entry.Operation == Operation.BatchCommit && (place == (ulong)_batch.Count || _batch[0].Number - _refused <= _changes.LastSequence + 1))
+        {
+            _batch.ForEach(Add);
+            _batch.Clear();
+        }
+    }
+
+    private void Add(LoggedMessage message)
+    {
+        if (message.IsControl || message.Number <= _refused || message.Number - _refused <= _changes.LastSequence)
+        {
+            return;
+        }
+
+        if (!IsSureToBeStored(message))
+        {
+            // Versions that judge so late write their files before they answer. So only a server that is left out can have stored it.
+            if (!hasAllReplicas)
+            {
+                report(log.DamageOf($"a message of stream {stream.Name} after {_changes.LastSequence} is only in the log, and may have been refused"));
+            }
+
+            _refused++;
+            return;
+        }
+
+        var sequence = message.Number - _refused;
+        PassTo(sequence - 1);
+        if (message.Subject.Length == 0)
+        {
+            _changes.SkipTo(sequence);
+            return;
+        }
+
+        var transform = Config.Field("subject_transform");
+        var subject = transform.Text("dest").Length > 0 ? map(transform.Text("src"), transform.Text("dest"), message.Subject) : message.Subject;
+        _changes.Add(message.Timestamp, subject, HeaderLines.Without(message.Headers, "Nats-Request-Info"u8), message.Payload);
+        AddRollup(sequence, subject, message.Headers);
+    }
+
+    /// <summary>Whether a message was judged before it went into the log, or has nothing that the stream could refuse it for.</summary>
+    private bool IsSureToBeStored(LoggedMessage message) => message.IsJudged
+        ? !Utf8Parser.TryParse(HeaderLines.Find(message.Headers, "Nats-Expected-Last-Sequence"u8), out ulong expected, out _)
+            || expected == _changes.LastSequence
+        : message.Headers.AsSpan().IndexOf("\r\nNats-"u8) < 0 && Config.Text("discard") != "new" && Config.Number("max_msg_size") == 0
+            && !Config.Flag("sealed");
+
+    private void AddRollup(ulong sequence, byte[] subject, byte[] headers)
+    {
+        var rollup = HeaderLines.Find(headers, "Nats-Rollup"u8);
+        if (Config.Flag("allow_rollup_hdrs") && !rollup.IsEmpty)
+        {
+            _changes.Purges.Add(new Purge(sequence, Ascii.EqualsIgnoreCase(rollup, "all"u8) ? [] : subject, keep: 0) { IsLiteral = true });
+        }
+
+        // The last copy of a schedule ends it.
+        if (Config.Flag("allow_msg_schedules") && HeaderLines.Find(headers, "Nats-Schedule-Next"u8).SequenceEqual("purge"u8)
+            && HeaderLines.Find(headers, "Nats-Scheduler"u8) is { IsEmpty: false } schedule)
+        {
+            _changes.Purges.Add(new Purge(sequence, schedule.ToArray(), keep: 0) { IsLiteral = true });
+        }
+    }
+
+    /// <summary>A purge takes no message that came after its request.</summary>
+    private void AddPurge(JsonElement purge)
+    {
+        var (request, next) = (purge.Field("request"), (ulong)purge.Number("last_seq") + 1);
+        var before = request.Number("seq") > 0 ? Math.Min((ulong)request.Number("seq"), next) : next;
+        _changes.Purges.Add(new Purge(before, Encoding.UTF8.GetBytes(request.Text("filter")), request.Number("keep")));
+    }
+
+    /// <summary>Goes on after sequences that the log knows of, and whose messages no file has. A stream may begin at any sequence.</summary>
+    private void PassTo(ulong last)
+    {
+        if (last > _changes.LastSequence && (_changes.LastSequence > 0 || Config.Field("mirror").ValueKind != JsonValueKind.Object))
+        {
+            report(log.DamageOf($"no server has the messages {_changes.LastSequence + 1} to {last} of stream {stream.Name}"));
+        }
+
+        _changes.SkipTo(last);
+    }
+}
+
+/// <summary>A message in the log of a stream.</summary>
+/// <param name="Number">Its place among the stream's stored and refused messages, from 1.</param>
+/// <param name="Timestamp">Its time.</param>
+/// <param name="Subject">Empty for one that only takes a sequence.</param>
+/// <param name="Headers">Its header block.</param>
+/// <param name="Payload">Its content.</param>
+internal sealed record LoggedMessage(ulong Number, long Timestamp, byte[] Subject, byte[] Headers, byte[] Payload)
+{
+    private const int MaxBytes = 80 << 20;
+
+    /// <summary>Whether it is flow control of a mirror or a source, which is not stored.</summary>
+    public bool IsControl { get; private init; }
+
+    /// <summary>Whether the leader has checked its conditions already. The versions that do so end the entry with flags.</summary>
+    public bool IsJudged { get; private init; }
+
+    /// <summary>Reads an entry, beginning with its operation.</summary>
+    public static LoggedMessage Read(ReadOnlySpan<byte> entry)
+    {
+        var outer = new FieldReader(entry);
+        var reader = new FieldReader((Operation)outer.ReadByte() == Operation.CompressedMessage ? S2Format.Decode(outer.Rest, MaxBytes) : outer.Rest);
+        var (number, timestamp, subject) = (reader.ReadUInt64() + 1, (long)reader.ReadUInt64(), reader.Read(reader.ReadUInt16()).ToArray());
+        var hasReply = !reader.Read(reader.ReadUInt16()).IsEmpty;
+        var (headers, payload) = (reader.Read(reader.ReadUInt16()).ToArray(), reader.Read(reader.ReadUInt32()).ToArray());
+        return new LoggedMessage(
+            number < BlockRecord.TombstoneFlag ? number : throw new InvalidDataException("a sequence is too high"), timestamp, subject, headers, payload)
+        {
+            IsControl = hasReply && payload.Length == 0 && headers.AsSpan().StartsWith("NATS/1.0 100 "u8),
+            IsJudged = !reader.Rest.IsEmpty,
+        };
+    }
+
+    public static (string Id, ulong Place, LoggedMessage Message) ReadOfBatch(ReadOnlySpan<byte> body)
+    {
+        var reader = new FieldReader(body);
+        return (Encoding.Latin1.GetString(reader.Read(reader.ReadUInt16())), reader.ReadNumber(), Read(reader.Rest));
+    }
+}

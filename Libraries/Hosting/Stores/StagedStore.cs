@@ -1,0 +1,112 @@
+using Bayou.Storage;
+using Bayou.Storage.Disk;
+
+namespace Bayou.Hosting.Stores;
+
+/// <summary>
+/// A new store in a directory that has other files, and may be a volume of its own, so that it cannot be renamed as a whole. The store is filled in a folder
+/// within. One rename marks it as complete, and then its files move up; a start after a crash moves the rest. Until that rename a crash leaves only a folder
+/// that the next attempt removes.
+/// </summary>
+internal sealed class StagedStore : IImportTarget
+{
+    private const string Filling = "import.partial";
+    private const string Filled = "import.complete";
+    private const string LockFile = "LOCK";
+
+    /// <summary>The files by which a directory counts as a store. They move last.</summary>
+    private const string IdentityFiles = "IDENT.";
+
+    private readonly string _directory;
+    private readonly RealDisk _disk;
+    private SiloStore? _store;
+
+    /// <summary>Locks the directory.</summary>
+    /// <exception cref="IOException">A server has the directory open, or it has a store.</exception>
+    public StagedStore(string directory)
+    {
+        (_directory, _disk) = (Path.GetFullPath(directory), new RealDisk(directory));
+        if (Exists(_directory))
+        {
+            _disk.Dispose();
+            throw new IOException($"{_directory} has a store of Bayou already, and nothing is merged into it. Name another directory with -dir.");
+        }
+
+        Discard();
+    }
+
+    public long FreeBytes => _disk.FreeBytes;
+
+    /// <summary>Nothing reads what is written here, so no batches are kept in memory.</summary>
+    public ISiloStore Store => _store ??= SiloStore.Open(new RealDisk(Folder), new StorageOptions { TailCacheBytes = 1 << 20 }, static _ => { });
+
+    /// <summary>The folder of the store while it is filled. A file that is put there appears together with the store.</summary>
+    public string Folder => Path.Combine(_directory, Filling);
+
+    /// <summary>Whether a directory has a store, or a complete one that has yet to move up.</summary>
+    public static bool Exists(string directory) =>
+        Directory.Exists(Path.Combine(directory, Filled)) || (Directory.Exists(directory) && Directory.EnumerateFiles(directory, IdentityFiles + "?").Any());
+
+    /// <summary>Moves a complete store up into its directory, if one is waiting. The caller has the directory's lock.</summary>
+    public static void Finish(string directory, RealDisk disk)
+    {
+        var filled = new DirectoryInfo(Path.Combine(directory, Filled));
+        if (!filled.Exists)
+        {
+            return;
+        }
+
+        var entries = filled.GetFileSystemInfos().Where(static entry => entry.Name != LockFile);
+        foreach (var step in entries.GroupBy(static entry => entry.Name.StartsWith(IdentityFiles, StringComparison.Ordinal)).OrderBy(static step => step.Key))
+        {
+            foreach (var entry in step)
+            {
+                var target = Path.Combine(directory, entry.Name);
+                if (entry is FileInfo file)
+                {
+                    file.MoveTo(target, overwrite: true);
+                }
+                else
+                {
+                    Directory.Move(entry.FullName, target);
+                }
+            }
+
+            disk.SyncDirectory(string.Empty);
+        }
+
+        filled.Delete(recursive: true);
+        disk.SyncDirectory(string.Empty);
+    }
+
+    public Task CompleteAsync()
+    {
+        CloseStore();
+        RealDisk.MoveDirectory(Folder, Path.Combine(_directory, Filled));
+        Finish(_directory, _disk);
+        return Task.CompletedTask;
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        Discard();
+        _disk.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    /// <summary>Removes what has been written of a store that is not complete.</summary>
+    public void Discard()
+    {
+        CloseStore();
+        if (Directory.Exists(Folder))
+        {
+            Directory.Delete(Folder, recursive: true);
+        }
+    }
+
+    private void CloseStore()
+    {
+        _store?.Dispose();
+        _store = null;
+    }
+}

@@ -1,0 +1,98 @@
+using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Stores;
+using Bayou.Import;
+using Bayou.Import.JetStream;
+using Bayou.Import.JetStreamCluster;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace Bayou.Hosting.Takeover;
+
+/// <summary>
+/// One server's part in the takeover of a cluster. One of them reads the files of all, and makes the only store, as a cluster of one. The others lend it their
+/// files, and then join it with empty stores and get their replicas from it. So there is one moment at which the streams appear, whole, for all servers.
+/// </summary>
+internal sealed class ClusterTakeover
+{
+    private const int LooksPerAnnouncement = 10;
+
+    private static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ReminderPause = TimeSpan.FromSeconds(30);
+
+    private readonly ServerOptions _options;
+    private readonly LocalFiles _files;
+    private readonly TakeoverPeers _peers;
+
+    private ClusterTakeover(ServerOptions options, LocalFiles files, TakeoverPeers peers) => (_options, _files, _peers) = (options, files, peers);
+
+    /// <summary>Describes this server to the others; the host must have it before its routes start.</summary>
+    public IRouteInfoExtension Description => _peers;
+
+    /// <summary>Null unless the files are those of a server in a cluster, and this server is to be in one too.</summary>
+    /// <exception cref="SourceException">The others could not tell which server this one is.</exception>
+    public static ClusterTakeover? Of(ServerOptions options, LocalFiles files)
+    {
+        if (options.Peers is not { ByRoutes: true } || new NatsDirectory(files, [], static _ => { }) is not { IsOfCluster: true } directory)
+        {
+            return null;
+        }
+
+        return options.Gateway.ServerName is { Length: > 0 } name
+            ? new ClusterTakeover(options, files, new TakeoverPeers(name, NatsCluster.PeersOf(directory), options.Takeover.Without))
+            : throw new SourceException($"{files.Name} is of a server in a cluster. Set the server_name that nats-server had, by which the others know it.");
+    }
+
+    /// <summary>Completes when this server may start: on the store that it has made, or on an empty one with which it joins.</summary>
+    /// <param name="host">The services of a host that has the server's routes.</param>
+    /// <param name="log">Takes what happens.</param>
+    /// <param name="cancellation">Ends the takeover, and leaves no store.</param>
+    public async Task RunAsync(IServiceProvider host, TakeoverLog log, CancellationToken cancellation)
+    {
+        var (mesh, time) = (host.GetRequiredService<RouteMesh>(), host.GetRequiredService<TimeProvider>());
+        await using var target = new StagedStore(_options.Streaming.Directory);
+        using var exchange = new FileExchange(host.GetRequiredService<AccountTable>(), _peers.Name, _files);
+        using var timer = new PeriodicTimer(LookPause, time);
+        var (looks, told, toldAt) = (0, "", time.GetTimestamp());
+        while (await timer.WaitForNextTickAsync(cancellation) && _peers.Look() is { IsDone: false } outlook)
+        {
+            // Again and again, since a route that is being made at that moment misses the news.
+            if (outlook.Reader != _peers.Announced || ++looks % LooksPerAnnouncement == 0)
+            {
+                _peers.Announced = outlook.Reader;
+                mesh.Announce();
+            }
+
+            var others = outlook.Servers.Where(server => server != _peers.Name).ToList();
+            var obstacle = outlook.Obstacle ?? (others.Find(server => !exchange.Reaches(server)) is { } silent ? $"for {silent} to offer its files" : null);
+            if (obstacle is null && await TryTakeOverAsync(others.ConvertAll(server => exchange.FilesOf(server, cancellation)), target, log, cancellation))
+            {
+                return;
+            }
+
+            if (obstacle is not null && (obstacle != told || time.GetElapsedTime(toldAt) >= ReminderPause))
+            {
+                (told, toldAt) = (obstacle, time.GetTimestamp());
+                log.Tell(string.Join("; ", mesh.Survey().Failures.Prepend($"Takeover of the cluster: waiting {obstacle}")));
+            }
+        }
+
+        TakeoverNote.Write(_options.Streaming.Directory, _files);
+        log.Tell("The streams of the cluster have been taken over. This server joins it, and gets its replicas from there");
+    }
+
+    private async Task<bool> TryTakeOverAsync(List<IStoreFiles> others, StagedStore target, TakeoverLog log, CancellationToken cancellation)
+    {
+        try
+        {
+            await new StoreTakeover(_options, log) { KnowsWhoIsMissing = true }.RunAsync([_files, .. others], target, cancellation);
+            return true;
+        }
+        catch (TimeoutException exception)
+        {
+            log.Warn($"The takeover begins again when all servers are there: {exception.Message}");
+            target.Discard();
+            return false;
+        }
+    }
+}

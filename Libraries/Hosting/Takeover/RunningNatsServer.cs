@@ -1,0 +1,82 @@
+using System.Net;
+using System.Net.Sockets;
+using Bayou.Gateway.Settings;
+using Bayou.Hosting.Configuration;
+using Bayou.Import;
+using Bayou.Import.JetStream;
+
+namespace Bayou.Hosting.Takeover;
+
+/// <summary>
+/// Looks for a nats-server that still runs on a directory. It takes no lock, and closes its files when it is idle, so there are only signs: its process, its
+/// port, and files that change while they are read.
+/// </summary>
+internal static class RunningNatsServer
+{
+    private const string Processes = "/proc";
+
+    /// <summary>Looks among the processes that this one may see; only Linux shows them so.</summary>
+    /// <exception cref="SourceException">There is such a server.</exception>
+    public static void RequireNone(LocalFiles files)
+    {
+        var folders = OperatingSystem.IsLinux() && Directory.Exists(Processes) ? Directory.EnumerateDirectories(Processes) : [];
+        if (folders.FirstOrDefault(folder => char.IsAsciiDigit(Path.GetFileName(folder)[0]) && Uses(folder, files)) is { } process)
+        {
+            throw new SourceException($"nats-server is still running on {files.Name}, as process {Path.GetFileName(process)}. Stop it first.");
+        }
+    }
+
+    /// <summary>With the same configuration, a nats-server that still runs has the port for clients.</summary>
+    /// <exception cref="SourceException">The port is taken.</exception>
+    public static void RequireFreePort(GatewayOptions options)
+    {
+        using var socket = new Socket(options.Host.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            socket.Bind(new IPEndPoint(options.Host, Math.Max(0, options.Port)));
+        }
+        catch (SocketException exception)
+        {
+            throw new SourceException(
+                $"Cannot listen on port {options.Port}: {exception.Message}. If nats-server is still running, stop it before its files are taken over.",
+                exception);
+        }
+    }
+
+    private static bool Uses(string process, LocalFiles files)
+    {
+        try
+        {
+            if (File.ReadAllText(Path.Combine(process, "cmdline")).Split('\0') is not [var program, .. var arguments]
+                || !Path.GetFileName(program).Contains("nats-server", StringComparison.Ordinal) || Path.GetFileName(process) == $"{Environment.ProcessId}")
+            {
+                return false;
+            }
+
+            // A process in a container has other files under the same paths.
+            var (folder, root) = (LinkOf(Path.Combine(process, "cwd")), LinkOf(Path.Combine(process, "ns", "mnt")));
+            var open = Directory.EnumerateFileSystemEntries(Path.Combine(process, "fd")).Select(LinkOf);
+            return root == LinkOf($"{Processes}/self/ns/mnt")
+                && (open.Any(file => file.StartsWith(files.Name + '/', StringComparison.Ordinal))
+                    || (StoreOf(arguments, folder) is { } store && LocalFiles.Find(Path.GetFullPath(store, folder))?.Name == files.Name));
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            // The process has ended, or is another user's.
+            return false;
+        }
+    }
+
+    private static string LinkOf(string path) => new FileInfo(path).LinkTarget ?? string.Empty;
+
+    /// <summary>The <c>store_dir</c> that a command line of nats-server names, itself or by its configuration file.</summary>
+    private static string? StoreOf(string[] arguments, string folder)
+    {
+        var words = arguments.SelectMany(static argument => argument.StartsWith('-') ? argument.Split('=', 2) : [argument]).ToList();
+        return ValueOf("sd", "store_dir") ?? (ValueOf("c", "config") is { } file
+            ? ServerConfiguration.Load(["-c", Path.GetFullPath(file, folder)]).Options?.Gateway.JetStream.StoreDirectory
+            : null);
+
+        string? ValueOf(params string[] flags) => words.SkipWhile(word => !(word.StartsWith('-') && flags.Contains(word.TrimStart('-')))).ElementAtOrDefault(1);
+    }
+}

@@ -1,0 +1,208 @@
+using System.Globalization;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Stores;
+using Bayou.Import;
+using Bayou.Import.JetStream;
+using Bayou.Import.JetStreamCluster;
+using Bayou.Records;
+
+namespace Bayou.Hosting.Takeover;
+
+/// <summary>Makes a store from the files of nats-server, which are only read. The store appears whole or not at all. For one use.</summary>
+internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
+{
+    private static readonly TimeSpan ProgressPause = TimeSpan.FromSeconds(5);
+
+    private readonly TimeProvider _time = TimeProvider.System;
+    private readonly HashSet<string> _problems = new(StringComparer.Ordinal);
+
+    /// <summary>Whether the operator has named the servers of a cluster whose files are not at hand, so that their absence is no damage.</summary>
+    public bool KnowsWhoIsMissing { get; init; }
+
+    /// <summary>The keys with which the files may be encrypted.</summary>
+    private string[] Secrets =>
+        [.. ((string[])[options.Gateway.JetStream.EncryptionKey, options.Gateway.JetStream.PreviousKey]).Where(static key => key.Length > 0)];
+
+    private long Now => UnixTime.ToNanoseconds(_time.GetUtcNow());
+
+    /// <summary>
+    /// The files of nats-server that a start has to take over; null if there are none. If there are some that it must leave alone, the operator is warned.
+    /// </summary>
+    public static LocalFiles? FindDue(ServerOptions options, Action<string> warn)
+    {
+        if (options is not { Role: ServerRole.Server, Gateway.JetStream: { IsEnabled: true, StoreDirectory: { } source } })
+        {
+            return null;
+        }
+
+        var directory = options.Streaming.Directory;
+        var isPossible = options is { Streaming.Store: StoreKind.File, Peers: null or { ByRoutes: true } };
+        if (isPossible && !StagedStore.Exists(directory))
+        {
+            return LocalFiles.Find(source);
+        }
+
+        try
+        {
+            if (LocalFiles.Find(source) is { } files && !(TakeoverNote.Exists(directory) && TakeoverNote.Matches(directory, files)))
+            {
+                var sight = TakeoverNote.Exists(directory) ? "nats-server has written there since they were taken over"
+                    : isPossible ? $"{Path.GetFullPath(directory)} has a store of Bayou already"
+                    : "a start takes them over only into files, and not in a cluster of streaming.cluster";
+                warn($"The streams of nats-server in {files.Name} are not read: {sight}. Nothing is merged. To make a new store from them, run "
+                    + $"\"bayou import --from {source} -dir NEW\" with the flags of this server, and start it with -dir NEW. "
+                    + "If they are not needed, remove them.");
+            }
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            warn($"The files of nats-server in {source} cannot be looked at: {exception.Message}");
+        }
+
+        return null;
+    }
+
+    /// <summary>Takes over the files of a server alone into the server's directory.</summary>
+    /// <inheritdoc cref="RunAsync" path="/exception"/>
+    public async Task RunAtStartAsync(LocalFiles files, CancellationToken cancellation)
+    {
+        RunningNatsServer.RequireFreePort(options.Gateway);
+        await using var target = new StagedStore(options.Streaming.Directory);
+        await RunAsync([files], target, cancellation);
+    }
+
+    /// <summary>Reads the files and fills the target.</summary>
+    /// <param name="servers">The files of one server, or of those of a cluster. The first ones are on this machine.</param>
+    /// <param name="target">Null to read the files just the same, and write nothing.</param>
+    /// <param name="cancellation">Ends the takeover.</param>
+    /// <exception cref="SourceException">The files are refused.</exception>
+    /// <exception cref="IOException">A file cannot be read or written.</exception>
+    public async Task RunAsync(IReadOnlyList<IStoreFiles> servers, IImportTarget? target, CancellationToken cancellation)
+    {
+        var local = servers.OfType<LocalFiles>().ToList();
+        local.ForEach(RunningNatsServer.RequireNone);
+        var (begun, before) = (_time.GetTimestamp(), local.ConvertAll(static files => files.Fingerprint(withTimes: true)));
+        log.Tell($"Reading the streams of nats-server in {string.Join(", ", servers.Select(static files => files.Name))}");
+        var plan = MakePlan(Read([.. servers.Select(files => new NatsDirectory(files, Secrets, Report))]), cancellation);
+        if (target is null)
+        {
+            foreach (var stream in plan.Streams)
+            {
+                stream.Source.Messages?.Read(Now, static (in _, _) => { }, Report);
+            }
+
+            Conclude();
+            return;
+        }
+
+        RequireNoProblems();
+        if (target is StagedStore { FreeBytes: var free } && free < plan.NeededBytes)
+        {
+            throw new SourceException(
+                $"The new store needs about {TakeoverLog.SizeOf(plan.NeededBytes)}, and {options.StoreLocation} has {TakeoverLog.SizeOf(free)} free. "
+                    + "The files of nats-server stay, so make room, or name a directory on another disk with -dir.");
+        }
+
+        await NewStore.FillAsync(target, options, writer =>
+        {
+            writer.AddStreams(plan.Streams, Now, Report, Progress(plan.Bytes, cancellation));
+            Conclude();
+            if (target is StagedStore staged)
+            {
+                TakeoverNote.Write(staged.Folder, local[0]);
+            }
+        });
+        var seconds = _time.GetElapsedTime(begun).TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
+        log.Tell($"Took over {plan.Streams.Count} streams into {options.StoreLocation} in {seconds} s. The files of nats-server are unchanged");
+
+        void Conclude()
+        {
+            // A server that is writing explains what looks like damage, so it is named first.
+            if (local.Where((files, place) => files.Fingerprint(withTimes: true) != before[place]).FirstOrDefault() is { } files)
+            {
+                throw new SourceException($"The files in {files.Name} have changed while they were read. nats-server is still running: stop it first.");
+            }
+
+            RequireNoProblems();
+        }
+    }
+
+    private static byte[] Map(string source, string destination, byte[] subject) =>
+        SubjectTransform.Parse(source, destination, out var transform) is null && transform!.TryApply(subject, out var mapped) ? mapped.ToArray() : subject;
+
+    private IEnumerable<NatsStream> Read(List<NatsDirectory> servers)
+    {
+        if (servers.Find(static server => !server.IsOfCluster) is { } alone)
+        {
+            return servers.Count == 1 ? alone.ReadStreams() : throw new SourceException($"{alone.Name} is of no cluster, so it cannot be taken with others.");
+        }
+
+        var cluster = new NatsCluster(servers, Map, Report, log.Warn);
+        if (servers.Count < cluster.Size)
+        {
+            var lack = $"The cluster had {cluster.Size} servers, and {servers.Count} are read. Streams and messages that only the others had will be missing";
+            (KnowsWhoIsMissing ? log.Warn : (Action<string>)Report)(KnowsWhoIsMissing ? lack : $"{lack}: give \"bayou import\" a --from for each server");
+        }
+
+        return cluster.ReadStreams();
+    }
+
+    private TakeoverPlan MakePlan(IEnumerable<NatsStream> streams, CancellationToken cancellation)
+    {
+        var isEncrypting = options.Streaming.EncryptionKey.Length > 0;
+        var plan = new TakeoverPlan(isEncrypting, options.Gateway.JetStream.Domain, log, Report);
+        foreach (var stream in streams)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            plan.Add(stream.IsEncrypted && !isEncrypting
+                ? throw new SourceException($"Stream {stream} is encrypted, and the new store would not be: set jetstream {{ key }} for it.")
+                : stream);
+        }
+
+        if (plan.Streams.Any(static stream => stream.Source.IsEncrypted))
+        {
+            log.Warn("Payloads and headers stay encrypted. Subjects, message ids and settings will be readable on the disk");
+        }
+
+        log.Tell($"Found {plan.Streams.Count} streams with {plan.MessageCount} messages and {TakeoverLog.SizeOf(plan.Bytes)}. "
+            + $"The new store needs about {TakeoverLog.SizeOf(plan.NeededBytes)}");
+        return plan;
+    }
+
+    private Action<long> Progress(long total, CancellationToken cancellation)
+    {
+        var (done, told) = (0L, _time.GetTimestamp());
+        return bytes =>
+        {
+            cancellation.ThrowIfCancellationRequested();
+            done += bytes;
+            if (_time.GetElapsedTime(told) >= ProgressPause)
+            {
+                told = _time.GetTimestamp();
+                log.Tell($"Taking over: {TakeoverLog.SizeOf(done)} of {TakeoverLog.SizeOf(total)}");
+            }
+        };
+    }
+
+    private void Report(Damage damage) => Report($"DAMAGED {damage}");
+
+    private void Report(string problem)
+    {
+        if (_problems.Add(problem))
+        {
+            log.Warn(problem);
+        }
+    }
+
+    private void RequireNoProblems()
+    {
+        if (_problems.Count > 0 && !options.Takeover.SkipsDamaged)
+        {
+            throw new SourceException(
+                $"{_problems.Count} parts of nats-server's store are damaged or cannot be taken over, and nothing was written. To go on without them, run "
+                    + "\"bayou import\" with --skip-damaged, or start with bayou { takeover { skip_damaged: true } }.");
+        }
+    }
+}

@@ -1,0 +1,81 @@
+using Bayou.Gateway.JetStream.Backups;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Migration;
+using Bayou.Import.JetStream;
+using Bayou.Records.Encryption;
+
+namespace Bayou.Hosting.Takeover;
+
+/// <summary>The streams that a takeover will write, with the settings that they get. Each is listed for the operator as it is added.</summary>
+/// <param name="isEncrypting">Whether the new store has a key.</param>
+/// <param name="domain">The server's JetStream domain.</param>
+/// <param name="log">Takes the list.</param>
+/// <param name="refuse">Takes what cannot be taken over.</param>
+internal sealed class TakeoverPlan(bool isEncrypting, string? domain, TakeoverLog log, Action<string> refuse)
+{
+    /// <summary>Bytes that a message takes here beyond its size in nats-server: it keeps its time, and so gets a batch of its own.</summary>
+    private const int MessageOverheadBytes = 80;
+
+    private const int StreamOverheadBytes = 16 * 1024;
+    private const int StoreOverheadBytes = 16 << 20;
+
+    private readonly List<ImportedStream> _streams = [];
+    private readonly Dictionary<(string Account, string Folded), string> _names = [];
+
+    public IReadOnlyList<ImportedStream> Streams => _streams;
+
+    public long MessageCount => _streams.Sum(static stream => stream.Source.Messages?.Count ?? 0);
+
+    public long Bytes => _streams.Sum(static stream => stream.Source.Messages?.Bytes ?? 0);
+
+    /// <summary>About the room that the new store takes; a tenth is for ids and indexes.</summary>
+    public long NeededBytes => (Bytes * 11 / 10) + (MessageCount * (MessageOverheadBytes + (isEncrypting ? 2 * PayloadCipher.OverheadBytes : 0)))
+        + ((long)_streams.Count * StreamOverheadBytes) + StoreOverheadBytes;
+
+    public void Add(NatsStream stream)
+    {
+        var notes = new List<string>();
+        try
+        {
+            var settings = ImportedSettings.Of(stream, notes.Add);
+            var folded = (stream.Account, stream.Name.ToUpperInvariant());
+            if (!_names.TryAdd(folded, stream.Name))
+            {
+                throw new InvalidDataException($"its name differs only in letter case from {_names[folded]}");
+            }
+
+            var consumers = stream.Consumers.Select(consumer => Convert(consumer, stream, settings)).OfType<ImportedConsumer>().ToList();
+            notes.AddRange(consumers.Where(static consumer => consumer.Progress is null)
+                .Select(static consumer => $"consumer {consumer.Settings.Name} begins where its settings say, since no file has its progress"));
+            if (isEncrypting && settings.MaxBytes > 0)
+            {
+                notes.Add($"each encrypted message counts at least {PayloadCipher.OverheadBytes} bytes more against max_bytes");
+            }
+
+            _streams.Add(new ImportedStream(stream, settings, consumers));
+            (stream.Messages is null ? log.Warn : (Action<string>)log.Tell)($"Stream {stream}: {Describe(stream)}, consumers: {consumers.Count}");
+            notes.ForEach(note => log.Warn($"Stream {stream}: {note}"));
+        }
+        catch (InvalidDataException exception)
+        {
+            refuse($"stream {stream} cannot be taken over: {exception.Message}");
+        }
+    }
+
+    private static string Describe(NatsStream stream) => stream.Messages is not { } messages ? "created empty, since no file has its messages"
+        : $"{messages.Count} messages up to sequence {messages.LastSequence}, {TakeoverLog.SizeOf(messages.Bytes)}"
+            + (stream.Server.Length > 0 ? $", from {stream.Server}" : "");
+
+    private ImportedConsumer? Convert(NatsConsumer consumer, NatsStream stream, StreamSettings owner)
+    {
+        try
+        {
+            return ImportedSettings.Of(consumer, owner, domain) is { } settings ? new ImportedConsumer(settings, consumer.Progress) : null;
+        }
+        catch (InvalidDataException exception)
+        {
+            refuse($"consumer {consumer.Name} of stream {stream} cannot be taken over: {exception.Message}");
+            return null;
+        }
+    }
+}

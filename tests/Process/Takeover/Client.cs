@@ -1,0 +1,84 @@
+using System.Text;
+using System.Text.Json;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+
+namespace Bayou.ProcessTests.Takeover;
+
+/// <summary>Requests of the tests of the takeover to a server, be it nats-server or Bayou.</summary>
+internal static class Client
+{
+    public static Task<JsonElement> CreateStreamAsync(this NatsConnection client, string name, string settings = "") =>
+        client.AskJetStreamAsync($"STREAM.CREATE.{name}", $$"""{"name":"{{name}}","subjects":["{{name}}.>"]{{settings}} }""");
+
+    public static Task<JsonElement> CreateConsumerAsync(this NatsConnection client, string stream, string name, string settings = "") =>
+        client.AskJetStreamAsync(
+            $"CONSUMER.DURABLE.CREATE.{stream}.{name}",
+            $$"""{"stream_name":"{{stream}}","config":{"durable_name":"{{name}}","ack_wait":3600000000000{{settings}} } }""");
+
+    /// <summary>Publishes, and returns the answer of the stream.</summary>
+    public static async Task<JsonElement> StoreAsync(this NatsConnection client, string subject, string payload, string header = "")
+    {
+        var inbox = client.Subscribe(UniqueName.Inbox());
+        var headers = header.Length > 0 ? $"NATS/1.0\r\n{header}\r\n\r\n" : "";
+        client.Send(headers.Length == 0 ? Operations.Publish(subject, inbox.Subject, Encoding.UTF8.GetBytes(payload))
+            : Encoding.UTF8.GetBytes($"HPUB {subject} {inbox.Subject} {headers.Length} {headers.Length + payload.Length}\r\n{headers}{payload}\r\n"));
+        var answer = await inbox.NextAsync();
+        client.Unsubscribe(inbox);
+        return JsonElement.Parse(answer.Payload);
+    }
+
+    /// <summary>Pulls the messages that a consumer has at once, up to a number.</summary>
+    public static async Task<List<NatsMessage>> PullAsync(this NatsConnection client, string stream, string consumer, int count)
+    {
+        var (inbox, messages) = (client.Subscribe(UniqueName.Inbox()), new List<NatsMessage>());
+        client.Publish($"$JS.API.CONSUMER.MSG.NEXT.{stream}.{consumer}", Encoding.UTF8.GetBytes($$"""{"batch":{{count}},"no_wait":true}"""), inbox.Subject);
+        while (messages.Count < count && await NextAsync() is { ReplyTo.Length: > 0 } message)
+        {
+            messages.Add(message);
+        }
+
+        client.Unsubscribe(inbox);
+        return messages;
+
+        // nats-server 2.9 leaves such a pull unanswered if it has counted deleted messages as pending. Its answer to a request comes after any delivery.
+        async Task<NatsMessage?> NextAsync()
+        {
+            if (await inbox.NextOrNullAsync(Site.NatsVersion < new Version(2, 10) ? Timeouts.Silence : Timeouts.Long) is { } message)
+            {
+                return message;
+            }
+
+            await client.AskJetStreamAsync($"CONSUMER.INFO.{stream}.{consumer}");
+            return await inbox.NextOrNullAsync(Timeouts.Silence);
+        }
+    }
+
+    /// <summary>Sends an ack of any kind, and waits until the server has it.</summary>
+    public static Task AnswerAsync(this NatsConnection client, NatsMessage delivery, string answer) =>
+        client.RequestAsync(delivery.ReplyTo, Encoding.ASCII.GetBytes(answer));
+
+    public static async Task<JsonElement> StateOfAsync(this NatsConnection client, string stream) =>
+        (await client.AskJetStreamAsync($"STREAM.INFO.{stream}")).GetProperty("state");
+
+    public static long Number(this JsonElement owner, string name) => owner.TryGetProperty(name, out var value) ? value.GetInt64() : 0;
+
+    /// <summary>The answer to a request; null if there is none soon, as in a cluster that is electing its leaders.</summary>
+    public static async Task<JsonElement?> TryAsync(this NatsConnection client, string subject, string body = "")
+    {
+        var inbox = client.Subscribe(UniqueName.Inbox());
+        client.Publish(subject, Encoding.UTF8.GetBytes(body), inbox.Subject);
+        var answer = await inbox.NextOrNullAsync(TimeSpan.FromSeconds(3));
+        client.Unsubscribe(inbox);
+        return answer is { IsNoResponders: false } ? JsonElement.Parse(answer.Payload) : null;
+    }
+
+    public static async Task UntilAsync(Func<Task<bool>> isSo)
+    {
+        using var limit = new CancellationTokenSource(Timeouts.Long);
+        while (!await isSo())
+        {
+            await Task.Delay(50, limit.Token);
+        }
+    }
+}

@@ -1,0 +1,159 @@
+using System.Text.Json;
+using Bayou.ProcessTests.Importing;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Xunit;
+
+namespace Bayou.ProcessTests.Takeover;
+
+/// <summary>Three nats-servers are stopped, and Bayou starts on their files.</summary>
+[Trait("Stage", "long")]
+public sealed class ClusterTests : IAsyncDisposable
+{
+    private readonly int[] _routePorts = [FreePort.Find(), FreePort.Find(), FreePort.Find()];
+    private readonly Site[] _sites = [new(), new(), new()];
+    private readonly List<ServerProcess> _started = [];
+
+    [Theory]
+    [InlineData(false, "")]
+    [InlineData(true, "key: \"the first secret\"")]
+    public async Task Cluster_answers_as_nats_server_did_before_it_stopped(bool isKilled, string encryption)
+    {
+        Configure(encryption);
+        var history = new RandomHistory(TestSeed.Value, encryption.Length > 0, replicas: 3);
+        var nats = await StartNatsServersAsync();
+        await using (var client = await NatsConnection.ConnectAsync(_sites[0].Port))
+        {
+            await history.RunAsync(client, steps: 500);
+        }
+
+        await Task.WhenAll(nats.Select(server => isKilled ? server.KillAsync() : server.InterruptAsync()));
+        var files = _sites.SelectMany(static site => site.ListNatsFiles()).ToList();
+        var bayous = await Task.WhenAll(_sites.Select(site => KeepAsync(site.StartBayouAsync())));
+        List<string> ofBayou;
+        await using (var client = await NatsConnection.ConnectAsync(_sites[2].Port))
+        {
+            await UntilReplicatedAsync(client);
+            ofBayou = await history.ObserveAsync(client);
+        }
+
+        await Task.WhenAll(bayous.Select(static server => server.KillAsync()));
+        Assert.Equal(files, _sites.SelectMany(static site => site.ListNatsFiles()));
+        await StartNatsServersAsync();
+        await using var again = await NatsConnection.ConnectAsync(_sites[0].Port);
+        await UntilReplicatedAsync(again);
+        HistoryTests.AssertSame(await history.ObserveAsync(again), ofBayou, TestSeed.Value);
+    }
+
+    [Fact]
+    public async Task Server_that_lags_brings_nothing_back_and_one_that_is_lost_can_be_left_out()
+    {
+        Configure();
+        var nats = await StartNatsServersAsync();
+        await using (var client = await NatsConnection.ConnectAsync(_sites[0].Port))
+        {
+            await client.CreateStreamAsync("ORDERS", ""","num_replicas":3""");
+            await client.CreateStreamAsync("GONE", ""","num_replicas":3""");
+            await client.CreateStreamAsync("CACHE", ""","num_replicas":3,"storage":"memory" """);
+            for (var server = 0; server < _sites.Length; server++)
+            {
+                await client.CreateStreamAsync($"ON{server}", $$""","placement":{"tags":["n{{server}}"]}""");
+                await client.StoreAsync($"ON{server}.a", "only here");
+            }
+
+            await client.StoreAsync("ORDERS.a", "early");
+            await client.StoreAsync("GONE.a", "early");
+            await nats[2].InterruptAsync();
+            await DeleteAsync(client, "GONE");
+            await Client.UntilAsync(async () => (await client.TryAsync("$JS.API.STREAM.INFO.ORDERS"))?.TryGetProperty("state", out _) == true);
+            Assert.Equal(2, (await client.StoreAsync("ORDERS.a", "late")).Number("seq"));
+        }
+
+        await Task.WhenAll(nats[..2].Select(static server => server.KillAsync()));
+
+        // By hand, with the directories of all servers.
+        var whole = await ImportProcess.RunAsync(key: null, [.. _sites.SelectMany(static site => (string[])["--from", site.Store]), "--dry-run"]);
+        Assert.Contains("Stream $G > ON1: 1 messages", whole.Output, StringComparison.Ordinal);
+        var part = await ImportProcess.RunAsync(key: null, ["--from", _sites[0].Store, "--dry-run"]);
+        Assert.Equal((0, 1), (whole.ExitCode, part.ExitCode));
+        Assert.Contains("The cluster had 3 servers", part.Output, StringComparison.Ordinal);
+
+        var first = await KeepAsync(Task.FromResult(_sites[0].BeginBayou()));
+        await first.WaitForLogAsync("for n2 and n1 to start as Bayou; here are n0");
+        Configure(more: "bayou { takeover { without: [ n1 ] } }");
+        var third = await KeepAsync(_sites[2].StartBayouAsync());
+        await first.ReadyAsync();
+        Assert.Contains("Stream $G > GONE in ", first.Log + third.Log, StringComparison.Ordinal);
+        Assert.Contains("Stream $G > CACHE: created empty", first.Log + third.Log, StringComparison.Ordinal);
+
+        // The server that was left out joins when it comes after all.
+        await KeepAsync(_sites[1].StartBayouAsync());
+        await using var late = await NatsConnection.ConnectAsync(_sites[1].Port);
+        var streams = (await late.AskJetStreamAsync("STREAM.LIST")).GetProperty("streams").EnumerateArray();
+        Assert.Equal(
+            ["CACHE 0", "ON0 1", "ON1 0", "ON2 1", "ORDERS 2"],
+            streams.Select(static stream => $"{stream.GetProperty("config").GetProperty("name")} {stream.GetProperty("state").Number("messages")}"));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var server in _started)
+        {
+            await server.DisposeAsync();
+        }
+
+        Array.ForEach(_sites, static site => site.Dispose());
+    }
+
+    /// <summary>Waits until each stream and consumer has a leader, and two other replicas that are current.</summary>
+    private static async Task UntilReplicatedAsync(NatsConnection client)
+    {
+        foreach (var request in RandomHistory.InfoRequests)
+        {
+            await Client.UntilAsync(async () => await client.TryAsync(request) is { } info && info.TryGetProperty("cluster", out var cluster)
+                && cluster.TryGetProperty("leader", out _) && cluster.TryGetProperty("replicas", out var replicas)
+                && replicas.EnumerateArray().Count(static replica => replica.GetProperty("current").GetBoolean()) == 2);
+        }
+    }
+
+    private static Task DeleteAsync(NatsConnection client, string stream) => Client.UntilAsync(async () =>
+        await client.TryAsync($"$JS.API.STREAM.DELETE.{stream}") is { } answer
+        && (!answer.TryGetProperty("error", out var error) || error.Number("code") == 404));
+
+    private void Configure(string jetStream = "", string more = "")
+    {
+        var routes = string.Join(", ", _routePorts.Select(static port => $"\"nats://127.0.0.1:{port}\""));
+        foreach (var (place, site) in _sites.Index())
+        {
+            site.Configure(jetStream, $$"""
+                server_name: n{{place}}
+                server_tags: [ n{{place}} ]
+                cluster { name: here, listen: "127.0.0.1:{{_routePorts[place]}}", routes: [ {{routes}} ] }
+                {{more}}
+                """);
+        }
+    }
+
+    private async Task<ServerProcess[]> StartNatsServersAsync()
+    {
+        var servers = await Task.WhenAll(_sites.Select(site => KeepAsync(site.StartNatsServerAsync())));
+        await using var client = await NatsConnection.ConnectAsync(_sites[0].Port);
+
+        // Only a cluster that knows all its servers makes a stream with three replicas.
+        var probe = JsonSerializer.Serialize(new { name = "PROBE", num_replicas = 3 });
+        await Client.UntilAsync(async () => (await client.TryAsync("$JS.API.STREAM.CREATE.PROBE", probe))?.TryGetProperty("error", out _) == false);
+        await DeleteAsync(client, "PROBE");
+        return servers;
+    }
+
+    private async Task<ServerProcess> KeepAsync(Task<ServerProcess> starting)
+    {
+        var server = await starting;
+        lock (_started)
+        {
+            _started.Add(server);
+        }
+
+        return server;
+    }
+}

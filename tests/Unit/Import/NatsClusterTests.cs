@@ -1,0 +1,173 @@
+using System.Text;
+using System.Text.Json;
+using Bayou.Gateway.JetStream.Backups;
+using Bayou.Gateway.Peers.Routes;
+using Bayou.Hosting.Takeover;
+using Bayou.Import;
+using Bayou.Import.JetStream;
+using Bayou.Import.JetStreamCluster;
+using Xunit;
+using static Bayou.Unit.Import.NatsFiles;
+
+namespace Bayou.Unit.Import;
+
+public sealed class NatsClusterTests
+{
+    private const string Assigned = """{"client":{"acc":"$G"},"created":"2026-01-01T00:00:00Z","group":{"name":"SG","peers":["a","b"]},""";
+
+    private static readonly byte[] AssignStream = Entry(Operation.AssignStream, Assigned + """ "stream":{"name":"S","allow_rollup_hdrs":true} }""");
+
+    private static readonly byte[] AssignConsumer = Entry(
+        Operation.AssignConsumer, Assigned.Replace("SG", "CG") + """ "name":"c","stream":"S","consumer":{"ack_policy":"explicit"} }""");
+
+    private readonly List<Damage> _damage = [];
+
+    [Fact]
+    public void Stream_ComesFromTheFurthestFilesWithTheRestOfTheFurthestLog()
+    {
+        var behind = Server("behind", stored: [1], Message(1), Message(2), Message(3), Message(4, "b"), Entry(Operation.DeleteMessage, """{"seq":1}"""));
+        var stream = Read(behind, Server("ahead", stored: [1, 2], Message(1), Message(2))).Single();
+
+        Assert.Equal("ahead", stream.Server);
+        Assert.Equal([2, 3, 4], SequencesOf(stream, _damage.Add));
+        Assert.Empty(_damage);
+    }
+
+    [Fact]
+    public void LogOfALaterTerm_BeatsALongerOne()
+    {
+        var (deposed, elected) = (Server("deposed", stored: [1], Message(1), Message(2), Message(3)), Server("elected", stored: [1]));
+        Log(elected, "SG", term: 2, Message(1), Message(2));
+        Assert.Equal([1, 2], SequencesOf(Read(deposed, elected).Single(), _damage.Add));
+    }
+
+    [Fact]
+    public void PurgesRollupsAndWholeBatchesOfTheLog_AreApplied()
+    {
+        var server = Server(
+            "n1", stored: [1, 2], Message(1), Message(2), Entry(Operation.Purge, """{"last_seq":2,"request":{"filter":"*","keep":1}}"""),
+            Message(3, "b"), Message(4, "b", "Nats-Rollup: sub"), OfBatch(1, Message(5)), OfBatch(2, Message(6), isLast: true), OfBatch(1, Message(7)));
+        Assert.Equal([2, 4, 5, 6], SequencesOf(Read(server).Single(), _damage.Add));
+    }
+
+    [Fact]
+    public void MessagesThatAnOldVersionMayHaveRefused_AreNotStored()
+    {
+        // The second entry was refused, so the third has sequence 2.
+        byte[][] log = [Message(1)[..^1], Message(2, time: 77)[..^1], Message(3, time: 2)[..^1], Message(4, header: "Nats-Msg-Id: x")[..^1], Message(5)[..^1]];
+        Assert.Equal([1, 2, 3], SequencesOf(Read(Server("n1", stored: [1, 2], log), Server("n2", stored: [1])).Single(), _damage.Add));
+        Assert.Empty(_damage);
+
+        Read(Server("n1", stored: [1, 2], log));
+        Assert.Contains("may have been refused", Assert.Single(_damage).Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void MessagesThatNoServerHas_AreDamage()
+    {
+        Read(Server("n1", stored: [1], Message(4)));
+        Assert.Equal("no server has the messages 2 to 3 of stream S", Assert.Single(_damage).Reason);
+    }
+
+    [Fact]
+    public void FolderOfAnEarlierStreamOfTheSameName_DoesNotComeBack()
+    {
+        var stale = Server("stale", stored: [1, 2, 3]).WithStream(created: "2025-01-01T00:00:00Z");
+        stale.Files.Remove("$SYS/_js_/SG/msgs/1.blk");
+        Assert.Equal([1], SequencesOf(Read(stale, Server("n2", stored: [1])).Single(), _damage.Add));
+
+        Log(stale, "_meta_", term: 1, AssignStream, AssignConsumer, Entry(Operation.RemoveStream, Assigned + """ "stream":{"name":"S"} }"""));
+        Assert.Empty(Read(Server("n2", stored: [1]), stale));
+    }
+
+    [Fact]
+    public void Consumer_HasTheDeliveriesAndAcksOfItsLog()
+    {
+        var progress = Read(Whole()).Single().Consumers.Single().Progress!;
+        Assert.Equal((4UL, 3UL), (progress.Deliveries, progress.LastSent));
+        Assert.Equal([2, 3], progress.Pending);
+        Assert.Equal(KeyValuePair.Create(2UL, 1UL), Assert.Single(progress.Redeliveries));
+    }
+
+    [Fact]
+    public void AnyBytes_GiveStreamsOrARefusalWithinALimitOfMemory() => Mutations.Of(Whole).ForAll(
+        files => Mutations.Survive(() =>
+        {
+            foreach (var sequences in Read(files).Select(static stream => SequencesOf(stream, static _ => { })))
+            {
+                Assert.Equal(sequences.Distinct().Order(), sequences);
+            }
+        }),
+        PropertyCases.Count / 5);
+
+    [Theory]
+    [InlineData("a b c", "", 1)]
+    [InlineData("a b", "", 0)]
+    [InlineData("a b", "c", 1)]
+    [InlineData("b c", "a", 1)]
+    [InlineData("a b c", "a", 1)]
+    [InlineData("a", "b c", 0)]
+    public void OneServerBegins_WhenAllThatAreWaitedForAreThereAndAMajority(string present, string without, int beginning)
+    {
+        var ids = Array.ConvertAll(["a", "b", "c"], ImportedSettings.IdOf);
+        var servers = present.Split(' ').Select((name, place) => new TakeoverPeers(name, ids, place == 0 ? without.Split(' ') : [])).ToList();
+        for (var round = 0; round < 2; round++)
+        {
+            Assert.Equal(0, servers.Count(static server => server.Look().Obstacle is null));
+            foreach (var (from, to) in servers.SelectMany(from => servers.Where(to => to != from).Select(to => (from, to))))
+            {
+                to.OnPeer(new RoutePeer(from.Name, from.Name, Address: null), JsonSerializer.SerializeToElement(from.Describe()));
+            }
+
+            servers.ForEach(static server => server.Announced = server.Look().Reader);
+        }
+
+        Assert.Equal(beginning, servers.Count(static server => server.Look().Obstacle is null));
+    }
+
+    private static NatsFiles Whole()
+    {
+        var server = Server(
+            "n1", stored: [1], Message(1), Message(2, header: "Nats-Request-Info: {}"), OfBatch(1, Message(3), isLast: true),
+            Entry(Operation.Purge, """{"last_seq":1}"""), Entry(Operation.DeleteRange, """{"First":4,"Num":2}"""));
+        Log(server, "CG", term: 1, Delivered(1, 1, 1), Delivered(2, 2, 1), [(byte)Operation.Acknowledged, 1, 1], Delivered(3, 2, 2), Delivered(4, 3, 1));
+        server.Files["$SYS/_js_/SG/snapshots/snap.1.0"] = Sign("SG", [.. BitConverter.GetBytes(1L), .. new byte[12], 42, 1, .. Numbers(0, 0, 0, 0, 0, 0)]);
+        return server.With("obs/c/meta.inf", "{}"u8.ToArray());
+
+        static byte[] Delivered(ulong delivery, ulong sequence, ulong count) => [(byte)Operation.Delivered, .. Numbers(delivery, sequence, count, 0)];
+    }
+
+    private static NatsFiles Server(string name, ulong[] stored, params byte[][] log)
+    {
+        var server = new NatsFiles(name).WithStream().With("msgs/1.blk", BlockOf(1, stored));
+        server.Files["$SYS/_js_/_meta_/peers.idx"] = [2, 0, 0, 0, 2, 0, 0, 0, .. "aaaaaaaabbbbbbbb"u8];
+        Log(server, "_meta_", term: 1, AssignStream, AssignConsumer);
+        Log(server, "SG", term: 1, log);
+        return server;
+    }
+
+    private static void Log(NatsFiles server, string group, long term, params byte[][] entries) => server.Files[$"$SYS/_js_/{group}/msgs/1.blk"] =
+    [
+        .. entries.SelectMany((entry, place) => NatsFiles.Stored(1, (ulong)place + 1, "", "", stream: group, payload:
+            [.. new byte[8], .. BitConverter.GetBytes(term), .. new byte[24], 1, 0, .. BitConverter.GetBytes(entry.Length + 1), 0, .. entry])),
+    ];
+
+    private static byte[] Entry(Operation operation, string json) => [(byte)operation, .. Encoding.ASCII.GetBytes(json)];
+
+    /// <summary>The entry for a message, which ends with a byte of flags.</summary>
+    private static byte[] Message(long number, string subject = "a", string header = "", long? time = null)
+    {
+        var headers = Encoding.ASCII.GetBytes(header.Length == 0 ? "" : $"NATS/1.0\r\n{header}\r\n\r\n");
+        return
+        [
+            (byte)Operation.Message, .. BitConverter.GetBytes(number - 1), .. BitConverter.GetBytes(time ?? number), 1, 0, (byte)subject[0], 0, 0,
+            (byte)headers.Length, 0, .. headers, 1, 0, 0, 0, 7, 0,
+        ];
+    }
+
+    private static byte[] OfBatch(byte place, byte[] message, bool isLast = false) =>
+        [(byte)(isLast ? Operation.BatchCommit : Operation.BatchMessage), 1, 0, (byte)'x', place, .. message];
+
+    private List<NatsStream> Read(params NatsFiles[] servers) =>
+        [.. new NatsCluster([.. servers.Select(static one => one.Open())], static (_, _, subject) => subject, _damage.Add, static _ => { }).ReadStreams()];
+}

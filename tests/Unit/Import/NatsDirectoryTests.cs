@@ -1,0 +1,182 @@
+using Bayou.Gateway.JetStream.Backups;
+using Bayou.Import;
+using Bayou.Import.Blocks;
+using CsCheck;
+using Xunit;
+using static Bayou.Unit.Import.NatsFiles;
+
+namespace Bayou.Unit.Import;
+
+public sealed class NatsDirectoryTests
+{
+    private const ulong Tombstone = 1UL << 62;
+
+    [Fact]
+    public void WithoutIndex_TombstonesAndLimitsDecide()
+    {
+        var files = new NatsFiles().WithStream(""","max_msgs":3,"max_msgs_per_subject":2""")
+            .With("msgs/1.blk", [.. Stored(1, 1, "c"), .. Stored(1, 2, "b"), .. Stored(1, 3, "b"), .. Stored(1, 4)])
+            .With("msgs/2.blk", Compress([.. BlockOf(2, 5, 6), .. Stored(2, 3 | Tombstone), .. Stored(2, 7 | BlockRecord.ErasedFlag)]));
+
+        Assert.Equal([2, 5, 6], files.ReadSequences());
+        Assert.Equal(7UL, files.Open().ReadStreams().Single().Messages!.LastSequence);
+        Assert.Empty(files.Damage);
+    }
+
+    [Fact]
+    public void OutdatedIndex_StillSaysWhatIsDeleted() =>
+        Assert.Equal([3, 4, 5], new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2, 3)).WithIndex(4, (3, 3)).With("msgs/2.blk", BlockOf(2, 4, 5))
+            .ReadSequences());
+
+    [Fact]
+    public void TornTail_IsNoDamageAtAnyLength() => Assert.All(Enumerable.Range(0, Stored(1, 3).Length), length =>
+    {
+        var files = new NatsFiles().WithStream().With("msgs/1.blk", [.. BlockOf(1, 1, 2), .. Stored(1, 3)[..length]]);
+        Assert.Equal([1, 2], files.ReadSequences());
+        Assert.Empty(files.Damage);
+    });
+
+    /// <summary>The hash leaves out the length of the subject, which is byte 20 of these records of 34 bytes.</summary>
+    [Fact]
+    public void AnyFlippedBit_IsReportedAndCostsOneMessage() => Assert.All(Enumerable.Range(0, 3 * 34 * 8).Where(static bit => bit / 8 % 34 != 20), bit =>
+    {
+        var files = Stopped();
+        files.Files[$"{NatsFiles.Stream}/msgs/2.blk"][bit / 8] ^= (byte)(1 << (bit % 8));
+        Assert.Equal(5, files.ReadSequences().Count);
+        Assert.All(files.Damage.DefaultIfEmpty(), static damage => Assert.Equal("n1/$G/streams/S/msgs/2.blk", damage?.File));
+    });
+
+    [Theory]
+    [InlineData(1, -1, "it is missing, with messages 1 to 3")]
+    [InlineData(2, -1, "it is missing, with messages 4 to 6")]
+    [InlineData(1, 34, "it ends before message 3")]
+    [InlineData(1, 40, "the last 6 bytes cannot be read")]
+    [InlineData(2, 40, "it ends at message 4, and the index knows of messages up to 6")]
+    public void BlockThatIsShorterThanTheIndexKnows_IsDamage(int block, int length, string reason)
+    {
+        var (files, path) = (Stopped(), $"{NatsFiles.Stream}/msgs/{block}.blk");
+        files.Files.Remove(path, out var whole);
+        if (length >= 0)
+        {
+            files.Files[path] = whole![..length];
+        }
+
+        files.ReadSequences();
+        Assert.Equal(reason, Assert.Single(files.Damage).Reason);
+    }
+
+    [Fact]
+    public void AtomicBatchWithoutItsEnd_IsLeftOut()
+    {
+        byte[] whole = [.. Stored(1, 1, header: "Nats-Batch-Id: x"), .. Stored(1, 2, header: "Nats-Batch-Id: x\r\nNats-Batch-Commit: 1")];
+        var files = new NatsFiles().WithStream().With("batches/x/meta.inf", [])
+            .With("msgs/1.blk", [.. whole, .. Stored(1, 3, header: "Nats-Batch-Id: x"), .. Stored(1, 4, header: "Nats-Batch-Id: x")]);
+        Assert.Equal([1, 2], files.ReadSequences());
+    }
+
+    [Fact]
+    public void UnknownFormats_AreRefusedByName()
+    {
+        Assert.Contains("version 5", Assert.Throws<SourceException>(Stopped().WithIndex(5, (1, 3), (4, 6)).ReadSequences).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "algorithm 7", Assert.Throws<SourceException>(Stopped().With("msgs/1.blk", [.. "cmp"u8, 7, 9]).ReadSequences).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(""","teleport":true""", "unknown field \"teleport\"")]
+    [InlineData(""","metadata":{"_nats.req.level":"99"}""", "level 99")]
+    [InlineData(""","subjects":["a..b"]""", "subject")]
+    public void UnknownSettings_AreRefusedByName(string settings, string reason)
+    {
+        var stream = new NatsFiles().WithStream(settings).Open().ReadStreams().Single();
+        Assert.Contains(reason, Assert.Throws<InvalidDataException>(() => ImportedSettings.Of(stream, static _ => { })).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void AnyBytes_GiveStreamsOrARefusalWithinALimitOfMemory() => Mutations.Of(Whole).ForAll(
+        static files => Mutations.Survive(() =>
+        {
+            foreach (var stream in files.Open().ReadStreams())
+            {
+                var sequences = SequencesOf(stream, static _ => { });
+                Assert.Equal(sequences.Distinct().Order(), sequences);
+                stream.Messages!.ReadSchedules();
+                try
+                {
+                    var settings = ImportedSettings.Of(stream, static _ => { });
+                    _ = stream.Consumers.Select(consumer => ImportedSettings.Of(consumer, settings)).ToList();
+                }
+                catch (InvalidDataException)
+                {
+                    // The settings are refused.
+                }
+            }
+        }),
+        PropertyCases.Count / 5);
+
+    private static NatsFiles Stopped() =>
+        new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2, 3)).With("msgs/2.blk", BlockOf(2, 4, 5, 6)).WithIndex(4, (1, 3), (4, 6));
+
+    private static NatsFiles Whole() => Stopped().WithStream(""","subjects":["a"],"max_msgs_per_subject":4,"sources":[{"name":"T"}]""")
+        .With("msgs/1.blk", Compress([.. BlockOf(1, 1, 2), .. Stored(1, 3, header: "Nats-Msg-Id: 1"), .. Stored(1, 2 | Tombstone)]))
+        .With("msgs/1.idx", [22, 1, .. Numbers(2, 0, 1, 0, 3, 0, 1), .. new byte[8], 1])
+        .With("msgs/3.key", new byte[72])
+        .With("msgs/sched.db", [1, .. BitConverter.GetBytes(1L), .. new byte[8], 1, 0, 97, 2, 1])
+        .With("obs/c/meta.inf", """{"Name":"c","durable_name":"c","ack_policy":"explicit","backoff":[1000]}"""u8.ToArray())
+        .With("obs/c/o.dat", [22, 2, .. Numbers(1, 1, 3, 3, 1, 0, 1, 1, 0, 1, 1, 1)]);
+}
+
+/// <summary>Damages the files of a directory. Some get the checksums of their new bytes, so that these reach the code behind the check.</summary>
+internal static class Mutations
+{
+    /// <summary>A block may claim 80 MiB, and two are loaded at a time.</summary>
+    private const long MaxAllocatedBytes = 400 << 20;
+
+    public static Gen<NatsFiles> Of(Func<NatsFiles> make) => Gen.Select(Gen.Int[0, 999], Gen.Int[0, 9999], Gen.Int[0, 9], Gen.Byte.Array[0, 9], Gen.Int[0, 4])
+        .Array[1, 4].Select(changes =>
+        {
+            var files = make();
+            foreach (var (file, place, removed, added, kind) in changes)
+            {
+                var (path, bytes) = files.Files.ElementAt(file % files.Files.Count);
+                var at = place % (bytes.Length + 1);
+                var changed = kind switch
+                {
+                    0 => bytes[..at],
+                    1 => [.. bytes[..at], .. added, .. bytes.Skip(at + removed)],
+                    2 => [.. bytes[..at], .. added.Select(static _ => byte.MaxValue), .. bytes.Skip(at + added.Length)],
+                    _ => [.. bytes[..at], .. added.Take(1), .. bytes.Skip(at + 1)],
+                };
+                files.Files[path] = removed % 3 == 0 || changed.Length < 8 ? changed : SignAgain(path, changed);
+            }
+
+            return files;
+        });
+
+    /// <summary>Runs a read, which may only end well or with a refusal.</summary>
+    public static void Survive(Action read)
+    {
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        var failure = Xunit.Record.Exception(read);
+        Assert.True(failure is null or SourceException, $"{failure}");
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, MaxAllocatedBytes);
+    }
+
+    private static byte[] SignAgain(string path, byte[] bytes)
+    {
+        var parts = path.Split('/');
+        if (!path.EndsWith(".blk", StringComparison.Ordinal))
+        {
+            return parts[^1] == "index.db" || parts[^2] == "snapshots" ? Sign(parts[^3], bytes[..^8]) : bytes;
+        }
+
+        using var signed = new MemoryStream();
+        var hash = BlockRecord.HashOf(parts[^3], parts[^1][0] - '0');
+        for (var rest = bytes.AsSpan(); BlockRecord.TryRead(rest, out var record); rest = rest[record.Length..])
+        {
+            BlockRecord.Write(signed, BitConverter.ToUInt64(rest[4..]), record.Timestamp, record.Subject, record.Headers, record.Payload, hash);
+        }
+
+        return signed.Length > 0 ? signed.ToArray() : bytes;
+    }
+}
