@@ -1,0 +1,63 @@
+using Bayou.TestKit;
+using Xunit;
+using static Bayou.MqttTests.Wire;
+
+namespace Bayou.MqttTests;
+
+[Trait("Stage", "long")]
+public sealed class LeafTests
+{
+    [Fact]
+    public async Task Sessions_on_both_sides_of_a_leaf_of_nats_server_get_each_message_once()
+    {
+        var program = Environment.GetEnvironmentVariable("BAYOU_NATS_SERVER") is { Length: > 0 } named ? named : Programs.Find("nats-server");
+        Assert.SkipWhen(program is null, "nats-server is not installed.");
+        var (leafPort, edgePort) = (FreePort.Find(), FreePort.Find());
+        await using var hub = new MqttServer { More = $"leafnodes {{ listen: \"127.0.0.1:{leafPort}\", authorization {{ timeout: 60 }} }}" };
+        var hubPort = await hub.GetPortAsync();
+        using var directory = new TemporaryDirectory();
+        var launch = new ServerLaunch { Program = program, IsStreaming = false, Directory = directory.Path, ConfigurationFile = directory.File("edge.conf") };
+        await File.WriteAllTextAsync(launch.ConfigurationFile, $$"""
+            server_name: edge
+            listen: "127.0.0.1:{{launch.Port}}"
+            jetstream { store_dir: "{{directory.File("store")}}", domain: edge }
+            mqtt { listen: "127.0.0.1:{{edgePort}}" }
+            leafnodes { remotes: [ { url: "nats://127.0.0.1:{{leafPort}}" } ] }
+            """);
+        await using var edge = await ServerProcess.StartAsync(launch);
+
+        foreach (var (from, to, topic) in (ValueTuple<int, int, string>[])[(edgePort, hubPort, "up"), (hubPort, edgePort, "down")])
+        {
+            var hello = Hello.Lasting();
+            using var first = await ConnectAsync(to, hello);
+            await first.SubscribeAsync([($"{topic}/a", 1), ($"probe/{topic}", 0)]);
+            using var publisher = await ConnectAsync(from);
+
+            // Interest travels in order, so that in the copies is known once that in the probe is.
+            var probe = first.ReceiveAsync();
+            await Eventually.HoldsAsync(async () =>
+            {
+                await publisher.PublishAsync($"probe/{topic}", "", qos: 0);
+                return probe.IsCompleted;
+            });
+            await probe;
+            first.EndOutput();
+            while (await first.ReadAsync() is not null)
+            {
+                // Probes that were under way.
+            }
+
+            await publisher.PublishAsync($"{topic}/a", "away");
+            using var second = await ConnectAsync(to, hello);
+            await publisher.PublishAsync($"{topic}/a", "live");
+            await publisher.PublishAsync($"{topic}/a", "last");
+            List<(string, int)> received = [];
+            while (received.Count < 3 && await second.ReceiveAsync() is var message)
+            {
+                received.AddRange(message.Payload.Length > 0 ? [(message.Payload, message.Qos)] : (ValueTuple<string, int>[])[]);
+            }
+
+            Assert.Equal([("away", 1), ("live", 1), ("last", 1)], received);
+        }
+    }
+}
