@@ -12,7 +12,10 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
     /// <summary>After this silence the origin is asked whether the consumer is still there.</summary>
     private static readonly TimeSpan Silence = 3 * PushSession.Heartbeat;
 
-    /// <summary>A consumer is given up if not even that is answered for so long. The limit doubles each time: a large message may fill a slow line.</summary>
+    /// <summary>
+    /// A consumer is given up if not even that is answered for so long. The limit grows if the request for the next one times out too, because then a large
+    /// message, or the messages of another copy, may be filling a slow line.
+    /// </summary>
     private static readonly TimeSpan FirstPatience = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan LongestPatience = TimeSpan.FromMinutes(10);
@@ -26,6 +29,7 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
     private long _heard;
     private long _heardCount;
     private bool _isUnheard;
+    private bool _hasTimedOut;
 
     public SourceStats Stats { get; private set; } = new();
 
@@ -43,6 +47,7 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
         catch (IOException exception)
         {
             Stats = Stats with { Trouble = exception.Message };
+            _hasTimedOut |= exception.InnerException is TimeoutException;
             await RewindAsync();
             throw;
         }
@@ -79,6 +84,7 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
         _opened = api.Time.GetTimestamp();
         (_session, after) = await consumers.OpenAsync(after, since, newest, end);
         (_heard, _heardCount) = (api.Time.GetTimestamp(), 0);
+        (_patience, _hasTimedOut) = (_hasTimedOut ? TimeSpan.FromTicks(Math.Min(4 * _patience.Ticks, LongestPatience.Ticks)) : FirstPatience, false);
         return after;
     }
 
@@ -97,7 +103,6 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
         Stats = Stats with { Lag = pendingCount + (ulong)messages.Count };
         if (messages.Count > 0)
         {
-            _patience = FirstPatience;
             return new StreamExcerpt([.. messages.Select(stored.Seal)], messages[^1].Sequence, pendingCount) { IsOfWorkQueue = session.Acknowledges };
         }
 
@@ -139,9 +144,8 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
             return;
         }
 
-        _patience = exists is null && _patience < LongestPatience ? 2 * _patience : _patience;
         await RewindAsync();
-        if (exists == true)
+        if (exists == true && _heardCount == 0)
         {
             throw new IOException("the origin answers, but its deliveries do not arrive: the subjects below \"deliver\" must be imported and permitted");
         }

@@ -49,7 +49,8 @@ public sealed class ExternalOriginTests(ExternalOriginTests.Server running) : IC
     {
         await FillAsync(Queue, "a", "large", "c");
         await PutSourceAsync("\"max_msg_size\":2,");
-        Assert.Equal(2, (await UntilTroubleAsync("message 2 of the origin cannot be stored: it is larger than max_msg_size")).GetProperty("lag").GetInt32());
+        await UntilTroubleAsync("message 2 of the origin cannot be stored: it is larger than max_msg_size");
+        await UntilTroubleAsync("\"lag\":2,");
         await PutSourceAsync("\"max_msgs\":2,\"discard\":\"new\",", verb: "UPDATE");
         await UntilTroubleAsync("message 3 of the origin cannot be stored: the stream is full");
         Assert.Equal("c", (await Shop.ReadAsync(_origin))[^1].Payload);

@@ -1,12 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
-using Bayou.TestKit;
 
-namespace Bayou.Conformance.Leaves;
+namespace Bayou.TestKit;
 
 /// <summary>The line between a leaf and one port of this machine, which a test can slow down, silence and cut. It can pose as an HTTP proxy.</summary>
-internal sealed class Wire : IDisposable
+public sealed class Wire : IDisposable
 {
     private const int SmallBuffer = 16 * 1024;
 

@@ -1,0 +1,115 @@
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Xunit;
+using static Bayou.ProcessTests.Streams.ConfiguredServers;
+
+namespace Bayou.ProcessTests.Streams;
+
+/// <summary>The centre copies the streams of a shop, which is its leaf, while the line between them breaks.</summary>
+[Trait("Stage", "long")]
+public sealed class LeafOriginTests : IAsyncDisposable
+{
+    private const int Count = 3000;
+    private const string External = """ "external":{"api":"$JS.shop.API"} """;
+
+    private readonly ConfiguredServers _servers = new();
+
+    public ValueTask DisposeAsync() => _servers.DisposeAsync();
+
+    [Theory]
+    [InlineData(BayouServer, BayouServer)]
+    [InlineData(BayouServer, NatsServer)]
+    [InlineData(NatsServer, BayouServer)]
+    public async Task Copies_get_each_message_once_and_in_order(string centreKind, string shopKind)
+    {
+        var port = FreePort.Find();
+        using var wire = new Wire(port) { BytesPerSecond = 400_000 };
+        var hub = await _servers.StartAsync(
+            centreKind, $"leafnodes {{ listen: \"127.0.0.1:{port}\", advertise: \"127.0.0.1:{wire.Port}\" }}", "domain: centre");
+        var leaf = await _servers.StartAsync(shopKind, $"leafnodes {{ remotes: [ {{ url: {wire.Url} }} ] }}", "domain: shop");
+        var (centre, shop) = (await _servers.ConnectAsync(hub), await _servers.ConnectAsync(leaf));
+        await hub.WaitForPageAsync("/leafz", static page => page.GetProperty("leafnodes").GetInt32() == 1);
+
+        // An older nats-server does not acknowledge what it copies.
+        var isOlder = centreKind == NatsServer && Version.Parse((await hub.GetPageAsync("/varz")).GetProperty("version").GetString()!) < new Version(2, 14);
+        string[] retentions = isOlder ? ["limits"] : ["limits", "workqueue", "interest"];
+        foreach (var retention in retentions)
+        {
+            await shop.CreateAsync(retention, $"\"retention\":\"{retention}\",");
+            await centre.PutCopyAsync($"S{retention}", $$""" "sources":[{"name":"{{retention}}",{{External}} }], """);
+            await shop.PublishAsync($"{retention}.x", "0");
+        }
+
+        await centre.PutCopyAsync("M", $$""" "mirror":{"name":"limits",{{External}} }, """);
+        if (!isOlder)
+        {
+            // The first message of interest is dropped unless the consumer was there before it.
+            await UntilAsync(
+                () => shop.Connection.AskJetStreamAsync("CONSUMER.NAMES.interest"),
+                static names => names.GetProperty("consumers").EnumerateArray().Any(static name => !name.ToString().EndsWith("_KEEP", StringComparison.Ordinal))
+                    && names.GetProperty("total").GetInt32() == 1);
+            await UntilAsync(centre, "Sinterest", static info => info.GetProperty("sources")[0].GetProperty("active").GetInt64() >= 0);
+        }
+
+        await PublishAsync(shop, retentions);
+        for (var cuts = 0; cuts < 2; cuts++)
+        {
+            var carried = wire.CarriedBytes;
+            await UntilAsync(() => Task.FromResult(wire.CarriedBytes), bytes => bytes > carried + 100_000);
+            wire.Cut();
+        }
+
+        if (centreKind == BayouServer)
+        {
+            await hub.KillAsync();
+            centre = await _servers.ConnectAsync(await _servers.RestartAsync(hub));
+        }
+
+        wire.BytesPerSecond = int.MaxValue;
+        foreach (var copy in retentions.Select(static retention => $"S{retention}").Append("M"))
+        {
+            await UntilAsync(centre, copy, static info => StateOf(info, "messages") >= Count);
+            await UntilAsync(async () => (await centre.ReadAsync(copy))[^1].Payload, static last => last.StartsWith($"{Count} ", StringComparison.Ordinal));
+            var numbers = (await centre.ReadAsync(copy)).Select(static message => int.Parse(message.Payload.Split(' ')[0])).Where(static number => number > 0);
+            Assert.Equal(Enumerable.Range(1, Count), numbers);
+        }
+
+        foreach (var retention in retentions.Skip(1))
+        {
+            await shop.ExpectAsync(retention, "");
+        }
+
+        if (centreKind == BayouServer)
+        {
+            await ExpectNewBeginningAsync(centre, shop);
+            wire.Dispose();
+            await UntilAsync(centre, "M", static info => info.GetProperty("mirror").ToString().Contains("no responders on", StringComparison.Ordinal));
+        }
+    }
+
+    /// <summary>The payloads do not compress, so that most of them are still on their way when the line breaks.</summary>
+    private static async Task PublishAsync(StreamClient shop, string[] streams)
+    {
+        var random = new Random(TestSeed.Value);
+        foreach (var number in Enumerable.Range(1, Count))
+        {
+            Array.ForEach(streams, stream => shop.Send($"{stream}.x", $"{number} {random.GetHexString(1500)}"));
+        }
+
+        await shop.Connection.RoundTripAsync();
+    }
+
+    private static async Task ExpectNewBeginningAsync(StreamClient centre, StreamClient shop)
+    {
+        foreach (var retention in (string[])["limits", "workqueue"])
+        {
+            var advisories = centre.Connection.Subscribe($"$JS.EVENT.ADVISORY.STREAM.ORIGIN_REPLACED.S{retention}");
+            await centre.Connection.RoundTripAsync();
+            await shop.Connection.AskJetStreamAsync($"STREAM.DELETE.{retention}");
+            await shop.CreateAsync(retention, $"\"retention\":\"{retention}\",");
+            await shop.PublishAsync($"{retention}.x", "new");
+            await advisories.NextAsync();
+            await UntilAsync(centre, $"S{retention}", static info => StateOf(info, "messages") == Count + 2);
+        }
+    }
+}
