@@ -79,6 +79,9 @@ internal sealed class RaftLog
         }
 
         var last = _snapshotIndex;
+
+        // nats-server 2.9 may write a snapshot of index 0, and drop the first entry with it, which only names the peers.
+        var spared = _snapshot is not null && last == 0 ? 1UL : 0;
         foreach (var file in _blocks)
         {
             using var block = file.Load();
@@ -90,7 +93,7 @@ internal sealed class RaftLog
                     continue;
                 }
 
-                if (index > last + 1)
+                if (index > Math.Max(last, spared) + 1)
                 {
                     report(file.DamageAt(0, $"the entries {last + 1} to {index - 1} of the Raft log are missing"));
                 }

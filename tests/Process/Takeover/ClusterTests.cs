@@ -42,7 +42,10 @@ public sealed class ClusterTests : IAsyncDisposable
         await StartNatsServersAsync();
         await using var again = await NatsConnection.ConnectAsync(_sites[0].Port);
         await UntilReplicatedAsync(again);
-        HistoryTests.AssertSame(await history.ObserveAsync(again), ofBayou, TestSeed.Value);
+        HistoryTests.AssertSame((await history.ObserveAsync(again)).FindAll(IsLasting), ofBayou.FindAll(IsLasting), TestSeed.Value);
+
+        // After a restart each server of nats-server 2.9 shows a creation time of its own.
+        static bool IsLasting(string line) => Site.NatsVersion >= new Version(2, 10) || !line.Contains(" created ", StringComparison.Ordinal);
     }
 
     [Fact]
