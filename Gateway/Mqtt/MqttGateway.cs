@@ -46,7 +46,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
             return null;
         }
 
-        var headers = HeaderBlock.Rewrite(message.Headers, $"Nmqtt-Pub:{qos}\r\n", "Nmqtt-Qos:", "Nmqtt-Pub:");
+        var headers = HeaderBlock.Rewrite(message.Headers, $"Nmqtt-Pub:{qos}\r\n", "Nmqtt-Qos:", "Nmqtt-Pub:", "Nats-Stream:");
         return account.Stores.Publish(publisher.Dispatcher, message with { Headers = headers }, retains);
     }
 

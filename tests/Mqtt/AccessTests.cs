@@ -72,6 +72,7 @@ public sealed class AccessTests(SharedServer server)
         Assert.Equal([0x87, 0x87, 0], await client.SubscribeAsync([("$MQTT/#", 1), ("$share/g/$MQTT/to/+", 1), ("$MQTT/events/none", 0)]));
         using var forger = await ConnectAsync(server.Port, new Hello(5) { WillTopic = "$JS/EVENT/ADVISORY/x" }, code: 0x87);
         using var sensor = await ConnectAsync(server.Port, new Hello(5) { Login = ("sensor", "s"), WillTopic = "closed" }, code: 0x87);
+        using var mapped = await ConnectAsync(server.Port, new Hello(5) { Login = ("sensor", "s"), WillTopic = "open/moved" }, code: 0x87);
     }
 
     [Fact]

@@ -72,7 +72,7 @@ public sealed class SharedServer : MqttServer
               HOME {
                 jetstream: enabled
                 exports: [ { stream: "exported.>" } ]
-                mappings { "old.*": "new.{{wildcard(1)}}" }
+                mappings { "old.*": "new.{{wildcard(1)}}", "open.moved": "closed.moved" }
                 users: [
                   { user: home }
                   { user: sensor, password: s, permissions { publish: "open.>", subscribe { allow: "open.>", deny: "open.*.secret" } } }

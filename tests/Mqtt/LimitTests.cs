@@ -17,6 +17,48 @@ public sealed class LimitTests(SharedServer server)
         await (await server.GetAsync()).WaitForLogAsync($"MQTT subscription to \"{topic}/20\" is refused");
     }
 
+    [Theory, InlineData(64, 0), InlineData(65, 0x8F)]
+    public async Task A_filter_has_at_most_64_levels(int levels, int reason)
+    {
+        using var client = await ConnectAsync(await server.GetPortAsync(), 5);
+        Assert.Equal(reason, await client.SubscribeAsync(string.Join('/', Enumerable.Repeat("level", levels))));
+    }
+
+    [Fact]
+    public async Task Retained_messages_beyond_the_window_come_on_the_next_connection()
+    {
+        var (topic, hello) = (UniqueName.Next("retained"), Hello.Lasting(5));
+        using var publisher = await ConnectAsync(await server.GetPortAsync());
+        for (var i = 0; i < 5; i++)
+        {
+            await publisher.PublishAsync($"{topic}/{i}", $"{i}", retain: true);
+        }
+
+        // A Receive Maximum of 1.
+        using var first = await ConnectAsync(server.Port, hello with { Properties = [.. hello.Properties, 0x21, .. Two(1)] });
+        await first.SubscribeAsync($"{topic}/#", 1);
+        await first.ReceiveAsync();
+        await first.DisconnectAsync();
+        await publisher.PublishAsync($"{topic}/live", "5");
+        using var second = await ConnectAsync(server.Port, hello);
+        for (var i = 0; i <= 5; i++)
+        {
+            Assert.Equal($"{i}", await second.TakeAsync());
+        }
+    }
+
+    [Fact]
+    public async Task A_user_property_does_not_make_a_message_look_republished()
+    {
+        var topic = UniqueName.Next("property");
+        using var client = await ConnectAsync(await server.GetPortAsync(), 5);
+        using var publisher = await ConnectAsync(server.Port, 5);
+        await client.SubscribeAsync(topic, 1);
+        await publisher.PublishAsync(topic, "once", properties: [0x26, .. Text("Nats-Stream"), .. Text("ORDERS")]);
+        await publisher.PublishAsync(topic, "next");
+        Assert.Equal(("once", "next"), (await client.TakeAsync(), await client.TakeAsync()));
+    }
+
     [Fact]
     public async Task A_session_that_is_away_keeps_its_newest_messages()
     {

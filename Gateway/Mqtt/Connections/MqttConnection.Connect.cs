@@ -129,8 +129,7 @@ internal sealed partial class MqttConnection
             throw new MqttException(ReasonCode.QosNotSupported, "the will has QoS 2, which reject_qos2_publish forbids");
         }
 
-        if (!IsReserved(subject) && !subject.AsSpan().StartsWith("$JS."u8) && !subject.AsSpan().StartsWith("$SYS."u8)
-            && Connection.Permissions?.AllowPublish(subject) != false)
+        if (!IsReserved(subject) && Connection.Account.Router.Tree.FindDestinations(subject).TrueForAll(destination => MayBeWill(destination.Subject)))
         {
             return new WillRecord(Encoding.UTF8.GetString(subject), block.WrittenSpan.ToArray(), will.Payload, properties.WillDelay);
         }
@@ -138,6 +137,9 @@ internal sealed partial class MqttConnection
         client.RefusePublish(subject);
         return _isVersion5 ? throw new MqttException(ReasonCode.NotAuthorized, "the user may not publish the will") : null;
     }
+
+    private bool MayBeWill(ReadOnlySpan<byte> subject) =>
+        !IsReserved(subject) && !subject.StartsWith("$JS."u8) && !subject.StartsWith("$SYS."u8) && Connection.Permissions?.AllowPublish(subject) != false;
 
     private byte[] DescribeServer(ConnectPacket connect, SessionRecord session)
     {

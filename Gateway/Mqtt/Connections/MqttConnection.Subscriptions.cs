@@ -15,6 +15,9 @@ namespace Bayou.Gateway.Mqtt.Connections;
 /// </summary>
 internal sealed partial class MqttConnection
 {
+    /// <summary>Each level of each filter takes a node in the indexes of all servers, also while the client is away.</summary>
+    private const int MaxFilterLevels = 64;
+
     public AppendResult Deliver(ClientSubscription subscription, in PublishedMessage message)
     {
         var record = (SubscriptionRecord)subscription.Options!;
@@ -63,6 +66,11 @@ internal sealed partial class MqttConnection
         }
 
         _session!.Subscribe([.. subscriptions], end);
+        if (subscriptions.FindAll(static subscription => subscription.Record.RetainedAfter is not null) is [_, ..] unfinished)
+        {
+            _session.Pause();
+            _session.Resume(unfinished);
+        }
     }
 
     private async Task SubscribeAsync(SubscribePacket packet)
@@ -159,6 +167,11 @@ internal sealed partial class MqttConnection
         if (TopicFilter.Parse(record.Filter) is not { } filter || Encoding.UTF8.GetByteCount(filter.Patterns[0] + filter.Group) > _maxSubjectBytes)
         {
             return Refuse(record, ReasonCode.TopicFilterInvalid, "it is no topic filter, or longer than max_control_line");
+        }
+
+        if (filter.Patterns[0].AsSpan().Count('.') >= MaxFilterLevels)
+        {
+            return Refuse(record, ReasonCode.TopicFilterInvalid, $"it has more than {MaxFilterLevels} levels");
         }
 
         if (filter.Patterns[0].StartsWith("$MQTT.", StringComparison.Ordinal) && !filter.Patterns[0].StartsWith(DeviceEvent.Prefix, StringComparison.Ordinal))

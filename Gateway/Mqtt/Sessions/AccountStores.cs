@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
@@ -109,7 +110,12 @@ internal sealed class AccountStores : IInternalSubscriber
     {
         var sender = message.Publisher is ClientConnection client ? StreamingConnection.Of(client) : Log.Stream.Server;
         var headers = InboxHeaders(message, subscription);
-        Log.Stream.Add(sender, NewRecord.Of(SessionSubscription.InboxSubjectOf(key), replyTo: [], messageId: [], headers, message.Payload), leavesSoon: true);
+
+        // A repetition of QoS 2 may choose another member, so the id names the group and its filter.
+        var own = HeaderBlock.Find(message.Headers, MqttHeaders.MessageId);
+        var id = own.StartsWith(MqttHeaders.OwnIdPrefix) ? SHA256.HashData([.. own, (byte)' ', .. Encoding.UTF8.GetBytes(subscription.Filter)]) : [];
+        id = Encoding.ASCII.GetBytes(Convert.ToHexString(id));
+        Log.Stream.Add(sender, NewRecord.Of(SessionSubscription.InboxSubjectOf(key), replyTo: [], id, headers, message.Payload), leavesSoon: true);
     }
 
     /// <summary>The headers of a copy in an inbox, which say all that its subscription would.</summary>
@@ -128,6 +134,7 @@ internal sealed class AccountStores : IInternalSubscriber
     void IInternalSubscriber.OnMessage(in PublishedMessage message)
     {
         var subject = message.Subject[CopyPrefix.Length..];
+        subject = message.Publisher is { Kind: ConnectionKind.Leaf } && Account.Router.Tree.IsMapped(subject) ? DrawDestination(subject) : subject;
         if (message.Publisher is { Kind: not ConnectionKind.Client } peer && MqttHeaders.ReadQos(message.Headers) > 0 && MayStore(subject))
         {
             AddToLog(StreamingConnection.Of(peer), subject, message with { ReplyTo = default }, id: []);
@@ -142,6 +149,13 @@ internal sealed class AccountStores : IInternalSubscriber
     /// <summary>A mapping may have dropped the message, and a NATS client may publish to a subject that no filter can match.</summary>
     private static bool MayStore(ReadOnlySpan<byte> subject) =>
         subject.Length <= MaxSubjectBytes && SubjectRules.IsValidLiteral(subject) && !subject.StartsWith(TopicNames.OwnPrefix);
+
+    /// <summary>The subject that a mapping gives the copy of a leaf, as it gives one to the message itself; empty if it drops the copy.</summary>
+    private byte[] DrawDestination(ReadOnlySpan<byte> subject)
+    {
+        var choice = Random.Shared.Next(100);
+        return Account.Router.Tree.FindDestinations(subject).Find(destination => (choice -= destination.Weight) < 0).Subject ?? [];
+    }
 
     private void AddToLog(StreamingConnection? sender, scoped ReadOnlySpan<byte> subject, in PublishedMessage message, scoped ReadOnlySpan<byte> id) =>
         Log.Stream.Add(

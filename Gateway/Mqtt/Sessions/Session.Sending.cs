@@ -25,7 +25,9 @@ internal sealed partial class Session : ILogReader
     private readonly Queue<Waiting> _queue = new();
     private readonly Dictionary<ushort, Delivery> _inFlight = [];
     private readonly Queue<Delivery> _resends = new();
-    private readonly Queue<RetainedRead> _retainedReads = new();
+
+    /// <summary>By filter, so that a client which subscribes again and again adds none.</summary>
+    private readonly OrderedDictionary<string, RetainedRead> _retainedReads = new(StringComparer.Ordinal);
 
     /// <summary>Packet ids whose PUBREL is to be sent.</summary>
     private readonly List<ushort> _releases = [];
@@ -50,6 +52,9 @@ internal sealed partial class Session : ILogReader
 
     /// <summary>The number of SUBSCRIBEs whose retained messages are not all sent. The log waits for them.</summary>
     private int _pauseCount;
+
+    /// <summary>Those of them that end once <see cref="_retainedReads"/> is empty.</summary>
+    private int _resumeCount;
 
     /// <summary>The messages that the log had left for this session when it was last read.</summary>
     private ulong _unreadCount;
@@ -90,10 +95,10 @@ internal sealed partial class Session : ILogReader
         {
             foreach (var subscription in subscriptions)
             {
-                _retainedReads.Enqueue(new RetainedRead(subscription));
+                _retainedReads[subscription.Record.Filter] = new RetainedRead(subscription) { After = subscription.Record.RetainedAfter ?? 0 };
             }
 
-            _retainedReads.Enqueue(new RetainedRead(subscription: null));
+            _resumeCount++;
         }
 
         _wake.Set();
@@ -106,6 +111,10 @@ internal sealed partial class Session : ILogReader
         {
             Advance();
             _subscriptions = subscriptions;
+            foreach (var ended in _retainedReads.Keys.Except(subscriptions.Select(static one => one.Record.Filter), StringComparer.Ordinal).ToList())
+            {
+                _retainedReads.Remove(ended);
+            }
         }
 
         MarksOrigin = Array.Exists(subscriptions, static subscription => subscription.Record.NoLocal);
@@ -347,7 +356,8 @@ internal sealed partial class Session : ILogReader
         {
             fill = _queue.Count > 0 ? null
                 : _resends.TryDequeue(out var delivery) ? () => ReadAgainAsync(delivery)
-                : _retainedReads.TryPeek(out var read) ? () => ReadRetainedAsync(read)
+                : _retainedReads.Count > 0 && _retainedReads.GetAt(0).Value is var read ? () => ReadRetainedAsync(read)
+                : _resumeCount > 0 ? () => Task.FromResult(EndPause())
                 : _isBehind && _pauseCount == 0 ? CatchUpAsync
                 : null;
         }
@@ -382,33 +392,68 @@ internal sealed partial class Session : ILogReader
 
     private async Task<bool> ReadRetainedAsync(RetainedRead read)
     {
-        var (messages, next) = read.Subscription is null ? ([], null) : await _stores.Retained.ReadAsync(read.Subscription.Filter.Patterns, read.After);
-        if (read.Subscription is null)
-        {
-            _output.Release();
-        }
-
+        var record = read.Subscription.Record;
+        var (messages, next) = await _stores.Retained.ReadAsync(read.Subscription.Filter.Patterns, read.After);
         lock (_gate)
         {
+            if (_retainedReads.GetValueOrDefault(record.Filter) != read)
+            {
+                // The subscription has ended, or has begun again.
+                return true;
+            }
+
             foreach (var message in messages)
             {
-                if (message.EncodeSubject() is var subject && read.Subscription!.Matches(subject) && read.Subscription.Record is var record)
+                if (message.EncodeSubject() is var subject && read.Subscription.Matches(subject))
                 {
                     Enqueue(new Waiting(message, subject)
                     {
                         Qos = Math.Min(record.Qos, MqttHeaders.ReadQos(message.Headers)),
                         IsRetained = true,
+                        Filter = record.Filter,
                         ShowsRetain = true,
                         Identifiers = record.Identifier == 0 ? [] : [record.Identifier],
                     });
                 }
             }
 
-            _pauseCount -= read.Subscription is null ? 1 : 0;
-            read.After = next ?? _retainedReads.Dequeue().After;
+            if (next is { } after)
+            {
+                read.After = after;
+            }
+            else
+            {
+                _retainedReads.Remove(record.Filter);
+            }
         }
 
         return true;
+    }
+
+    private bool EndPause()
+    {
+        _output.Release();
+        lock (_gate)
+        {
+            _pauseCount--;
+            _resumeCount--;
+        }
+
+        return true;
+    }
+
+    /// <summary>Under the lock: the subscriptions, each with its place in the retained messages if it has not been sent all of them.</summary>
+    private SubscriptionRecord[] RecordSubscriptions()
+    {
+        var places = _retainedReads.ToDictionary(static read => read.Key, static read => (ulong?)read.Value.After, StringComparer.Ordinal);
+        if (_queue.FirstOrDefault(static waiting => waiting.Filter is not null) is { } first)
+        {
+            // The queue is filled only when it is empty, so its retained messages are of one subscription.
+            places[first.Filter!] = Math.Min(first.Message.Sequence - 1, places.GetValueOrDefault(first.Filter!) ?? ulong.MaxValue);
+        }
+
+        return Array.ConvertAll(
+            _subscriptions, one => one.Record with { RetainedAfter = one.Record.Qos > 0 ? places.GetValueOrDefault(one.Record.Filter) : null });
     }
 
     /// <summary>Reads the next messages that the session has missed. It takes offers again once a read has seen all that it was offered.</summary>
@@ -490,6 +535,9 @@ internal sealed partial class Session : ILogReader
         /// <summary>Whether it is one of the retained messages, and not of the log.</summary>
         public bool IsRetained { get; init; }
 
+        /// <summary>The filter that has asked for a retained message; null for a repetition, and for a message of the log.</summary>
+        public string? Filter { get; init; }
+
         public bool ShowsRetain { get; set; }
 
         public int[] Identifiers { get; set; } = [];
@@ -511,10 +559,10 @@ internal sealed partial class Session : ILogReader
         public bool IsOpen { get; set; }
     }
 
-    /// <summary>The retained messages that a subscription has yet to get. Without a subscription it marks the end of a SUBSCRIBE.</summary>
-    private sealed class RetainedRead(SessionSubscription? subscription)
+    /// <summary>The retained messages that a subscription has yet to get.</summary>
+    private sealed class RetainedRead(SessionSubscription subscription)
     {
-        public SessionSubscription? Subscription => subscription;
+        public SessionSubscription Subscription => subscription;
 
         public ulong After { get; set; }
     }

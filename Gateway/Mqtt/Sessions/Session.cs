@@ -183,7 +183,7 @@ internal sealed partial class Session : IDisposable
         Advance();
         return _record with
         {
-            Subscriptions = Array.ConvertAll(_subscriptions, static subscription => subscription.Record),
+            Subscriptions = RecordSubscriptions(),
             Position = _queue.FirstOrDefault(static waiting => !waiting.IsRetained && waiting.Again is null) is { } next ? next.Message.Sequence - 1 : _read,
             Sent = [.. _inFlight.Values.OrderBy(static delivery => delivery.Order).Select(static delivery => delivery.Record)],
             LastId = _lastId,

@@ -28,6 +28,10 @@ internal interface ISessionOwner
 internal sealed class SessionOwners(AccountStores stores, string server) : IInternalSubscriber
 {
     private const string Prefix = "$MQTT.server.";
+
+    /// <summary>Services that may answer requests at all may publish to inboxes, while the server's own subjects are best denied to them.</summary>
+    private const string ReplyPrefix = "_INBOX.mqtt.";
+
     private const int MaxTries = 8;
 
     /// <summary>A longer delay of a will is left to the sweeper, and needs no timer.</summary>
@@ -41,7 +45,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
     private long _askedCount;
 
     /// <summary>The subjects to subscribe this object to: one by which other servers see that this one lives, and those on which they reach it.</summary>
-    public string[] Subjects => [$"{Prefix}{server}", $"{Prefix}{server}.>"];
+    public string[] Subjects => [$"{Prefix}{server}", $"{Prefix}{server}.>", $"{ReplyPrefix}{server}.reply.>"];
 
     /// <summary>The id of this server.</summary>
     public string Server => server;
@@ -58,7 +62,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
     }
 
     /// <summary>The reply subject that leads to <see cref="ISessionOwner.Reply"/>.</summary>
-    public string ReplySubjectOf(string key, string request) => $"{Prefix}{server}.reply.{key}.{request}";
+    public string ReplySubjectOf(string key, string request) => $"{ReplyPrefix}{server}.reply.{key}.{request}";
 
     public ISessionOwner? Find(string key)
     {

@@ -80,6 +80,9 @@ internal sealed record SubscriptionRecord
 
     /// <summary>The end of the log when the subscription began.</summary>
     public ulong Since { get; init; }
+
+    /// <summary>The sequence after which retained messages are still to be sent; null if none are.</summary>
+    public ulong? RetainedAfter { get; init; }
 }
 
 /// <summary>A message that was sent with QoS 1 or 2.</summary>

@@ -166,9 +166,13 @@ internal static class MessageProperties
         return Base64.DecodeFromUtf8(text, bytes, out _, out var length) == OperationStatus.Done ? bytes[..length] : null;
     }
 
-    /// <summary>A trace would be published with rights that nothing checks here, so its headers are not made either.</summary>
+    /// <summary>
+    /// A trace would be published with rights that nothing checks here, so its headers are not made either. Nor is the one that marks what a stream
+    /// republishes, which sessions do not look for in the log.
+    /// </summary>
     private static bool IsName(ReadOnlySpan<byte> name) => !name.IsEmpty && !name.ContainsAnyExcept(NameLetters)
-        && !name.StartsWith(MqttHeaders.Prefix) && !name.StartsWith("Nats-Trace-"u8) && !name.SequenceEqual(MqttHeaders.ContentType);
+        && !name.StartsWith(MqttHeaders.Prefix) && !name.StartsWith("Nats-Trace-"u8) && !name.SequenceEqual(MqttHeaders.ContentType)
+        && !name.SequenceEqual("Nats-Stream"u8);
 
     private static bool IsValue(ReadOnlySpan<byte> value) =>
         value is not ([] or [(byte)' ', ..] or [.., (byte)' ']) && !value.ContainsAnyInRange((byte)0, (byte)0x1F);

@@ -43,7 +43,7 @@ public sealed class ConnectionPermissions : IPublishRights
             return false;
         }
 
-        if (_hidden is null && !_rules.Subscribe.Denied.IsEmpty && !SubjectRules.IsLiteral(subject))
+        if (_hidden is null && !_rules.Subscribe.Denied.IsEmpty && (!SubjectRules.IsLiteral(subject) || !SubjectRules.OriginalOf(subject).IsEmpty))
         {
             _hidden = _rules.Subscribe.Denied;
         }
@@ -55,7 +55,8 @@ public sealed class ConnectionPermissions : IPublishRights
     [MethodImpl(MethodImplOptions.NoInlining)]
     public bool AllowDelivery(in PublishedMessage message)
     {
-        if (_hidden is { } hidden && hidden.Match(message.Subject))
+        if (_hidden is { } hidden
+            && (hidden.Match(message.Subject) || (SubjectRules.OriginalOf(message.Subject) is { IsEmpty: false } original && hidden.Match(original))))
         {
             return false;
         }

@@ -21,7 +21,8 @@ internal sealed class LeafRules(SubjectPermissions sent, UserPermissions receive
 
     /// <summary>Whether a message may go to the other server, for its plain subscriptions or for a queue group.</summary>
     public bool MaySend(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
-        !fence.KeptIn.Match(subject) && (_sent is null || IsServiceReply(subject) || _sent.Allow(subject, queueGroup));
+        !fence.KeptIn.Match(subject) && (_sent is null || IsServiceReply(subject) || (_sent.Allow(subject, queueGroup)
+            && (SubjectRules.OriginalOf(subject) is not { IsEmpty: false } original || _sent.Allow(original, queueGroup: []))));
 
     /// <summary>Whether the other server's interest in a pattern can bring it any message.</summary>
     public bool TakesInterest(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> queueGroup) =>
@@ -30,8 +31,12 @@ internal sealed class LeafRules(SubjectPermissions sent, UserPermissions receive
     /// <summary>Whether <see cref="MaySend"/> may differ among the subjects of a pattern.</summary>
     public bool Distinguishes(ReadOnlySpan<byte> pattern) => _hasAllowList || sent.Deny.Count > 0 || fence.KeptIn.Overlap(pattern);
 
-    /// <summary>Whether a message of the other server is for that side alone. Sending it is no violation: it may match a pattern of this side.</summary>
-    public bool IsKeptOut(ReadOnlySpan<byte> subject) => fence.MayKeepOut(subject[0]) && fence.KeptOut.Match(subject);
+    /// <summary>
+    /// Whether a message of the other server is for that side alone. Sending it is no violation: it may match a pattern of this side, and a nats-server
+    /// sends its copies of MQTT messages whatever their own subjects are.
+    /// </summary>
+    public bool IsKeptOut(ReadOnlySpan<byte> subject) => fence.MayKeepOut(subject[0])
+        && (fence.KeptOut.Match(subject) || (SubjectRules.OriginalOf(subject) is { IsEmpty: false } original && !MayReceive(original)));
 
     public bool MayReceive(ReadOnlySpan<byte> subject) =>
         (_allowed is null && _denied.IsEmpty) || IsServiceReply(subject) || (_allowed?.Match(subject) is not false && !_denied.Match(subject));

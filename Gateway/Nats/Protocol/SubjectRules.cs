@@ -81,6 +81,10 @@ public static class SubjectRules
     /// <summary>Whether the queue group is one that servers keep for themselves.</summary>
     public static bool IsReservedQueueGroup(ReadOnlySpan<byte> queueGroup) => queueGroup.SequenceEqual("_sys_"u8);
 
+    /// <summary>The subject behind <c>$MQTT.msgs.</c>, on which a message of QoS 1 or 2 travels a second time; empty for any other subject.</summary>
+    public static ReadOnlySpan<byte> OriginalOf(ReadOnlySpan<byte> subject) =>
+        subject.StartsWith("$MQTT.msgs."u8) ? subject["$MQTT.msgs."u8.Length..] : default;
+
     public static int CountTokens(ReadOnlySpan<byte> subject) => subject.Count(Separator) + 1;
 
     internal static MemoryExtensions.SpanSplitEnumerator<byte> Tokens(ReadOnlySpan<byte> subject) => subject.Split(Separator);

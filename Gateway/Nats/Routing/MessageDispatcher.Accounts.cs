@@ -66,6 +66,9 @@ internal sealed partial class MessageDispatcher
         bool allowsTrace = false)
     {
         headers = MessageTrace.IsAskedFor(headers) ? HeaderBlock.Rewrite(headers, "", MessageTrace.HeaderPrefix) : headers;
+
+        // This header makes MQTT sessions take the message from their account's log, and that of the other account does not have it.
+        headers = headers.IndexOf("\r\nNmqtt-Pub:"u8) >= 0 ? HeaderBlock.Rewrite(headers, "", "Nmqtt-Pub:") : headers;
         Span<byte> digits = stackalloc byte[2 * MaxSizeDigits];
         Utf8Formatter.TryFormat(headers.Length + message.Payload.Length, digits, out var totalCount);
         Utf8Formatter.TryFormat(headers.Length, digits[totalCount..], out var headerCount);

@@ -34,6 +34,9 @@ internal sealed class SubjectMappings
         return null;
     }
 
+    /// <summary>The subjects to which messages on a subject go, each with its share in percent; null if the subject is not mapped.</summary>
+    public List<(byte[] Subject, int Weight)>? FindDestinations(ReadOnlySpan<byte> subject) => (Find(subject)?.Forwarder as Mapping)?.Apply(subject);
+
     private sealed class Mapping : IForwarder
     {
         private const int All = 100;
@@ -82,6 +85,21 @@ internal sealed class SubjectMappings
 
             // The weights leave this share of the messages to be dropped on purpose.
             return default;
+        }
+
+        public List<(byte[] Subject, int Weight)> Apply(ReadOnlySpan<byte> source)
+        {
+            List<(byte[] Subject, int Weight)> destinations = [];
+            foreach (var (transform, weight) in _destinations)
+            {
+                var subject = source;
+                if (weight > 0 && (transform is null || transform.TryApply(source, out subject)))
+                {
+                    destinations.Add((subject.ToArray(), weight));
+                }
+            }
+
+            return destinations;
         }
 
         /// <summary>Builds the transform for a destination; null if the subject is mapped to itself.</summary>

@@ -114,6 +114,10 @@ internal sealed class SubjectTree
     /// <summary>Whether a mapping redirects clients' messages on this subject.</summary>
     public bool IsMapped(ReadOnlySpan<byte> subject) => _mappings?.Find(subject) is not null;
 
+    /// <summary>The subjects to which a client's messages on a subject go, each with its share in percent.</summary>
+    public List<(byte[] Subject, int Weight)> FindDestinations(ReadOnlySpan<byte> subject) =>
+        _mappings?.FindDestinations(subject) ?? [(subject.ToArray(), 100)];
+
     /// <summary>The match for a client's message: only the mapping, if the subject has one.</summary>
     public MatchResult MatchPublished(ReadOnlySpan<byte> subject) =>
         _mappings?.Find(subject) is { } mapping ? new MatchResult(subject.ToArray(), [], [], [mapping], []) : Match(subject);
