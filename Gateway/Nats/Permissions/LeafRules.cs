@@ -3,11 +3,14 @@ using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.Permissions;
 
-/// <summary>The subjects that may pass a leaf connection, as this server sees it. Answers to imported services pass always, as in nats-server.</summary>
+/// <summary>The subjects that may pass a leaf connection, as this server sees it. Answers to imported services are always taken.</summary>
 /// <param name="sent">Messages that may go to the other server.</param>
 /// <param name="received">Messages that may come from it, and so the interest that it may hear of.</param>
 /// <param name="fence">Subjects that each side keeps for itself.</param>
-internal sealed class LeafRules(SubjectPermissions sent, UserPermissions received, LeafFence fence)
+/// <param name="hasDialed">
+/// Whether this server has dialed, and so may send such answers beyond its allow list. The other way round they could be those of any account.
+/// </param>
+internal sealed class LeafRules(SubjectPermissions sent, UserPermissions received, LeafFence fence, bool hasDialed)
 {
     private readonly SubscribeRules? _sent = sent.AreUnrestricted ? null : new SubscribeRules(sent);
     private readonly bool _hasAllowList = sent.Allow.Count > 0;
@@ -21,8 +24,8 @@ internal sealed class LeafRules(SubjectPermissions sent, UserPermissions receive
 
     /// <summary>Whether a message may go to the other server, for its plain subscriptions or for a queue group.</summary>
     public bool MaySend(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
-        !fence.KeptIn.Match(subject) && (_sent is null || IsServiceReply(subject) || (_sent.Allow(subject, queueGroup)
-            && (SubjectRules.OriginalOf(subject) is not { IsEmpty: false } original || _sent.Allow(original, queueGroup: []))));
+        !fence.KeptIn.Match(subject) && (_sent is null || (hasDialed && IsServiceReply(subject) && !_sent.Denied.Match(subject))
+            || (_sent.Allow(subject, queueGroup) && (SubjectRules.OriginalOf(subject) is not { IsEmpty: false } original || _sent.Allow(original, []))));
 
     /// <summary>Whether the other server's interest in a pattern can bring it any message.</summary>
     public bool TakesInterest(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> queueGroup) =>

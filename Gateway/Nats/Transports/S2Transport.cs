@@ -25,6 +25,9 @@ internal sealed class S2Transport : IConnectionTransport, IAsyncDisposable
     /// <summary>Smaller blocks are not worth compressing.</summary>
     private const int SmallestCompressed = 128;
 
+    /// <summary>After this much, other connections get the thread: one read can unpack to ten thousand times its size.</summary>
+    private const int TurnBytes = 1 << 20;
+
     private readonly IConnectionTransport _inner;
     private readonly TimeProvider _time;
     private readonly Task _receiving;
@@ -113,9 +116,16 @@ internal sealed class S2Transport : IConnectionTransport, IAsyncDisposable
                 LastHeard = Moment.ReadMonotonic(_time);
                 try
                 {
+                    var unpacked = 0L;
                     while (goesOn && TryUnpack(ref buffer, output))
                     {
+                        unpacked += output.UnflushedBytes;
                         goesOn = !(await output.FlushAsync()).IsCompleted;
+                        if (unpacked >= TurnBytes)
+                        {
+                            unpacked = 0;
+                            await Task.Yield();
+                        }
                     }
                 }
                 finally

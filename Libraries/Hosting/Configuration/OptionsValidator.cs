@@ -449,7 +449,13 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             report.AddWarning(block, "leafnodes has no effect beside nats_server_url: this server is a client of that system");
         }
 
-        if (leaves.Port is { } port and not 0 && new[] { gateway.Port, gateway.MonitoringPort, gateway.WebSocket.Port, options.ClusterPort }.Contains(port))
+        (IPAddress Host, int? Port)[] others =
+        [
+            (gateway.Host, gateway.Port), (gateway.MonitoringHost ?? gateway.Host, gateway.MonitoringPort), (gateway.WebSocket.Host, gateway.WebSocket.Port),
+            (gateway.Cluster?.Host ?? IPAddress.Any, options.ClusterPort),
+        ];
+        if (leaves.Port is { } port and not 0 && Array.Exists(others, other => other.Port == port
+            && (other.Host.Equals(leaves.Host) || other.Host.Equals(IPAddress.Any) || leaves.Host.Equals(IPAddress.Any))))
         {
             Add("leafnodes", $"leafnodes.port {port} is also another port of this server: each needs one of its own");
         }

@@ -58,6 +58,16 @@ public sealed class AcceptTests(OneHub fixture) : IClassFixture<OneHub>
         Assert.StartsWith($"-ERR '{error}", await leaf.ReadToEndAsync(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_handshake_has_room_for_few_other_lines()
+    {
+        using var leaf = await RawClient.ConnectAsync(Hub.LeafPort);
+
+        await leaf.SendAsync(string.Concat(Enumerable.Repeat("+OK\r\n", 100)) + Connect("a", ""));
+
+        Assert.DoesNotContain("LS+", await leaf.ReadToEndAsync(), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("LS+ >\r\n")]
     [InlineData("LMSG a 1\r\nx\r\n")]

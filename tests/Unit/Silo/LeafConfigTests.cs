@@ -21,6 +21,12 @@ public sealed class LeafConfigTests
     public void WhatCannotWork_IsAnError(string text, string expected) => Assert.Contains(expected, LoadText(text).ErrorOutput, StringComparison.Ordinal);
 
     [Theory]
+    [InlineData("listen: '127.0.0.1:7999', leafnodes { listen: '127.0.0.2:7999' }")]
+    [InlineData("leafnodes { remotes: [ { url: '' } ] }")]
+    [InlineData("leafnodes { remotes: [ { url: 'nats://:7422' } ] }")]
+    public void WhatNatsServerStartsWith_IsNoError(string text) => Assert.NotNull(LoadText(text).Options);
+
+    [Theory]
     [InlineData("url: 'nats://ann:hidden@hub.test:port'", "URL number 1 of a remote is invalid")]
     [InlineData("url: 'nats://hub.test', nkey: hidden", "must be the private key of a user")]
     public void AnError_ShowsNoSecret(string remote, string expected)

@@ -106,7 +106,7 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
     {
         var leaf = Leaf;
         session.Reader.CountMessage(command.Headers.Length + command.Payload.Length);
-        if (leaf.Subjects.IsKeptOut(command.Subject))
+        if (leaf.Subjects.IsKeptOut(command.Subject) || IsTooLong(command.Subject.Length + command.ReplyTo.Length + command.QueueGroups.Length))
         {
             return ProtocolError.None;
         }
@@ -114,7 +114,10 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
         if (!leaf.Subjects.MayReceive(command.Subject))
         {
             // The server that dialed was told its permissions. The other one may know nothing of what is denied here.
-            return leaf.Login is null ? ProtocolError.None : session.Reject($"Permissions Violation for Publish to {GoQuote.Quote(command.Subject)}");
+            // A nats-server does not apply its allow list to these two kinds of subjects.
+            return leaf.Login is null || command.Subject.StartsWith("$MQTT."u8) || command.Subject.StartsWith("$JS.ACK."u8)
+                ? ProtocolError.None
+                : session.Reject($"Permissions Violation for Publish to {GoQuote.Quote(command.Subject)}");
         }
 
         var replyTo = SuperClusterReplies.HasWay(command.ReplyTo)
@@ -146,8 +149,12 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
         return ProtocolError.None;
     }
 
+    /// <summary>Whether the names in a line are more than can be passed on.</summary>
+    private static bool IsTooLong(int bytes) => bytes > LeafSession.MaxControlLineBytes;
+
     private bool IsWanted(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup) =>
-        SubjectRules.IsValid(subject) && PeerSubscriptions.IsShallow(subject) && !SuperClusterReplies.IsWay(subject)
+        !IsTooLong(subject.Length + queueGroup.Length)
+        && SubjectRules.IsValid(subject) && PeerSubscriptions.IsShallow(subject) && !SuperClusterReplies.IsWay(subject)
         && (LoopMarks.IsMark(subject) || Leaf.Subjects.TakesInterest(subject, queueGroup));
 
     /// <summary>Dispatches a message that the other server traces; false for any other. The event goes only where that server may publish.</summary>

@@ -28,6 +28,9 @@ internal sealed class LeafHandshake(IConnectionTransport transport, TimeProvider
     public const string ExtensionRefusal = ExtensionError + ": give each side a domain of its own, as in jetstream { domain: shop }, and reach the other "
         + "by $JS.<domain>.API; or remove the remote of the system account";
 
+    /// <summary>Compressed, a few bytes of a stranger can stand for millions of lines that need no answer.</summary>
+    private const int MaxSkippedLines = 16;
+
     /// <summary>The connection, with its compression once that has begun.</summary>
     public IConnectionTransport Transport => Compressor ?? transport;
 
@@ -56,10 +59,10 @@ internal sealed class LeafHandshake(IConnectionTransport transport, TimeProvider
     public ValueTask SendAsync(byte[] line) => Transport.WriteAsync(line);
 
     /// <summary>Reads the next operation but PING and PONG: its verb in upper case, and the rest of its line.</summary>
-    /// <exception cref="IOException">The connection has ended, or the line is too long.</exception>
+    /// <exception cref="IOException">The connection has ended, the line is too long, or too many others come first.</exception>
     public async Task<(string Verb, byte[] Arguments)> ReadAsync(CancellationToken cancellation)
     {
-        while (true)
+        for (var skipped = 0; skipped <= MaxSkippedLines; skipped++)
         {
             var line = await ReadLineAsync(cancellation);
             var end = line.AsSpan().IndexOfAny(" \t\r{"u8) is >= 0 and var blank ? blank : line.Length;
@@ -73,6 +76,8 @@ internal sealed class LeafHandshake(IConnectionTransport transport, TimeProvider
                 return (verb, line.AsSpan(end).Trim(" \t\r"u8).ToArray());
             }
         }
+
+        throw new IOException("the other side does not go on with the handshake");
     }
 
     /// <summary>Reads an INFO.</summary>

@@ -16,7 +16,10 @@ internal sealed record LeafServices(PeerServices Peers, LeafRegistry Registry, L
 internal sealed partial class LeafSession : IDisposable
 {
     /// <summary>Longest line after the handshake. Routes pass its subjects on, and must take more.</summary>
-    private const int MaxControlLineBytes = 32 * 1024;
+    public const int MaxControlLineBytes = 32 * 1024;
+
+    /// <summary>The same from a server that this one has dialed. That passes on what its other leaves say, which must not end this connection.</summary>
+    private const int MaxDialedLineBytes = 128 * 1024;
 
     /// <summary>Time for the last bytes of a connection that ends.</summary>
     private static readonly TimeSpan LastWrites = TimeSpan.FromSeconds(2);
@@ -48,7 +51,7 @@ internal sealed partial class LeafSession : IDisposable
         var outbound = new OutboundQueue(line, new WriteDeadline(time, TimeSpan.MaxValue, static () => { }), room, time);
         Leaf = new LeafConnection(id, line, outbound, new ConnectionStatistics(Moment.Now(time)), terms)
         {
-            Subjects = terms.ToRules(options, services.Description.Streaming),
+            Subjects = terms.ToRules(options, services.Description.Streaming, hasDialed: login is null),
             ServiceGroup = terms.IsHub ? services.Description.ServiceGroup : null,
             MaxPendingBytes = options.MaxPendingBytes,
             Remote = remote,
@@ -226,7 +229,7 @@ internal sealed partial class LeafSession : IDisposable
         private THandler _handler = handler;
 
         public ParseStatus Parse(ReadOnlySpan<byte> input, out int consumed, out int needed, out ProtocolError error) =>
-            new RouteParser<THandler>(MaxControlLineBytes, session.MaxPayloadBytes, isOfLeaf: true)
+            new RouteParser<THandler>(session.Leaf.Login is null ? MaxDialedLineBytes : MaxControlLineBytes, session.MaxPayloadBytes, isOfLeaf: true)
                 .Parse(input, ref _handler, out consumed, out needed, out error);
     }
 }

@@ -67,7 +67,7 @@ internal sealed record LeafTerms
     /// The rules of the connection. Each side keeps its JetStream API and its buckets, which the other reaches by their domain. Requests for this server's NATS
     /// Streaming stay here, since the other side may have the same cluster id. They come from leaves, but not from a hub, which may have such a server too.
     /// </summary>
-    public LeafRules ToRules(GatewayOptions options, StreamingOptions? streaming)
+    public LeafRules ToRules(GatewayOptions options, StreamingOptions? streaming, bool hasDialed)
     {
         var jetStream = Account.Name == options.SystemAccount ? [.. OfJetStream, .. OfJetStreamCluster]
             : options.DefaultDomains.GetValueOrDefault(Account.Name) is "" ? []
@@ -76,6 +76,7 @@ internal sealed record LeafTerms
         string[] channels = streaming is { ClusterId: var id, DiscoverPrefix: var discover }
             ? [$"_STAN.*.{id}", $"_STAN.*.{id}.>", $"{discover}.{id}", $"{discover}.{id}.pings", $"_INBOX.bayou.{id}.*"]
             : [];
-        return new LeafRules(Sent, Received, new LeafFence([.. jetStream, .. domain, .. channels], IsHub ? [.. jetStream, .. channels] : jetStream));
+        var fence = new LeafFence([.. jetStream, .. domain, .. channels], IsHub ? [.. jetStream, .. channels] : jetStream);
+        return new LeafRules(Sent, Received, fence, hasDialed);
     }
 }

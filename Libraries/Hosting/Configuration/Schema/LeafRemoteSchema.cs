@@ -91,6 +91,11 @@ internal static class LeafRemoteSchema
             {
                 remote = remote with { Urls = [.. remote.Urls, url] };
             }
+            else if (text.Length == 0 || text.Contains("://:", StringComparison.Ordinal) || text.Contains(',', StringComparison.Ordinal))
+            {
+                // Templates leave these, and nats-server starts with them.
+                reader.Report.AddWarning(entry.Location, $"URL number {index + 1} of a remote has no effect: it must name one host");
+            }
             else
             {
                 // The message omits the URL, which may contain a password.

@@ -13,8 +13,17 @@ public sealed class LeafRulesTests
     public void TheCopyOfAnMqttMessage_PassesOnlyWhereTheMessageDoes(string subject, bool passes)
     {
         var denied = new SubjectPermissions { Deny = ["secret.>"] };
-        var rules = new LeafRules(denied, new UserPermissions { Publish = denied }, new LeafFence([], []));
+        var rules = new LeafRules(denied, new UserPermissions { Publish = denied }, new LeafFence([], []), hasDialed: true);
         var bytes = Encoding.UTF8.GetBytes(subject);
         Assert.Equal((passes, !passes), (rules.MaySend(bytes, queueGroup: []), rules.IsKeptOut(bytes)));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void AnswersToImports_PassAnAllowList_OnlyTowardsTheServerThatWasDialed(bool hasDialed)
+    {
+        var rules = new LeafRules(new SubjectPermissions { Allow = ["ok.>"] }, new UserPermissions(), new LeafFence([], []), hasDialed);
+        Assert.Equal(hasDialed, rules.MaySend("_R_.a.b"u8, queueGroup: []));
     }
 }
