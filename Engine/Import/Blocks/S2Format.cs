@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Numerics;
 using Bayou.Records;
 
 namespace Bayou.Import.Blocks;
@@ -31,7 +30,7 @@ public static class S2Format
         {
             var block = bytes[..Math.Min(bytes.Length, MaxWrittenBlock)];
             BinaryPrimitives.WriteInt32LittleEndian(head, ((block.Length + 4) << 8) | Uncompressed);
-            BinaryPrimitives.WriteUInt32LittleEndian(head[4..], ChecksumOf(block));
+            BinaryPrimitives.WriteUInt32LittleEndian(head[4..], S2Block.ChecksumOf(block));
             target.Write(head);
             target.Write(block);
             bytes = bytes[block.Length..];
@@ -55,8 +54,8 @@ public static class S2Format
             source.ReadExactly(content);
             if (kind is Compressed or Uncompressed && content.Length >= sizeof(uint))
             {
-                var data = kind == Uncompressed ? content.AsMemory(4) : block.AsMemory(0, Decode(content.AsSpan(4), block));
-                yield return BinaryPrimitives.ReadUInt32LittleEndian(content) == ChecksumOf(data.Span) ? data : throw Damaged();
+                var data = kind == Uncompressed ? content.AsMemory(4) : block.AsMemory(0, S2Block.Decode(content.AsSpan(4), block));
+                yield return BinaryPrimitives.ReadUInt32LittleEndian(content) == S2Block.ChecksumOf(data.Span) ? data : throw Damaged();
             }
             else if (kind < FirstSkippable)
             {
@@ -77,10 +76,10 @@ public static class S2Format
             if ((byte)head is Compressed or Uncompressed)
             {
                 var checksum = content.ReadUInt32();
-                var length = (byte)head == Compressed ? Decode(content.Rest, target[size..])
+                var length = (byte)head == Compressed ? S2Block.Decode(content.Rest, target[size..])
                     : content.Rest.TryCopyTo(target[size..]) ? content.Rest.Length
                     : throw Damaged();
-                size += checksum == ChecksumOf(target.Slice(size, length)) ? length : throw Damaged();
+                size += checksum == S2Block.ChecksumOf(target.Slice(size, length)) ? length : throw Damaged();
             }
             else if ((byte)head < FirstSkippable)
             {
@@ -97,115 +96,9 @@ public static class S2Format
     {
         var size = new FieldReader(source).ReadNumber();
         var target = size <= (ulong)maxBytes ? GC.AllocateUninitializedArray<byte>((int)size) : throw Damaged();
-        Decode(source, target);
+        S2Block.Decode(source, target);
         return target;
     }
-
-    /// <summary>Decompresses a block and returns its size.</summary>
-    private static int Decode(ReadOnlySpan<byte> source, Span<byte> target)
-    {
-        try
-        {
-            var size = (int)ReadSize(ref source);
-            target = target[..size];
-            var (at, distance) = (0, 0);
-            while (!source.IsEmpty)
-            {
-                var tag = source[0];
-                if ((tag & 3) == 0)
-                {
-                    var literal = ReadLiteralLength(ref source);
-                    source[..literal].CopyTo(target[at..]);
-                    source = source[literal..];
-                    at += literal;
-                    continue;
-                }
-
-                var length = ReadCopy(ref source, ref distance);
-                if (distance <= 0 || distance > at || length > size - at)
-                {
-                    throw Damaged();
-                }
-
-                // A copy that is longer than its distance repeats what it has just written.
-                for (var (from, end) = (at - distance, at + length); at < end;)
-                {
-                    var piece = Math.Min(at - from, end - at);
-                    target.Slice(from, piece).CopyTo(target[at..]);
-                    at += piece;
-                }
-            }
-
-            return at == size ? size : throw Damaged();
-        }
-        catch (Exception exception) when (exception is ArgumentException or IndexOutOfRangeException)
-        {
-            throw Damaged();
-        }
-    }
-
-    private static int ReadLiteralLength(ref ReadOnlySpan<byte> source)
-    {
-        var length = source[0] >> 2;
-        source = source[1..];
-        return length < 60 ? length + 1 : (int)Take(ref source, length - 59) + 1;
-    }
-
-    /// <summary>Reads a copy instruction and returns its length. The distance is unchanged if the instruction gives none.</summary>
-    private static int ReadCopy(ref ReadOnlySpan<byte> source, ref int distance)
-    {
-        var tag = source[0];
-        source = source[1..];
-        switch (tag & 3)
-        {
-            case 1:
-                var (length, given) = ((tag >> 2) & 7, ((tag & 0xe0) << 3) | (int)Take(ref source, 1));
-                distance = given == 0 ? distance : given;
-                return 4 + (given > 0 ? length : length switch
-                {
-                    5 => (int)Take(ref source, 1) + 4,
-                    6 => (int)Take(ref source, 2) + (1 << 8),
-                    7 => (int)Take(ref source, 3) + (1 << 16),
-                    _ => length,
-                });
-            case 2:
-                distance = (int)Take(ref source, 2);
-                return (tag >> 2) + 1;
-            default:
-                distance = (int)Take(ref source, 4);
-                return (tag >> 2) + 1;
-        }
-    }
-
-    private static uint Take(ref ReadOnlySpan<byte> source, int bytes)
-    {
-        var value = 0u;
-        for (var i = 0; i < bytes; i++)
-        {
-            value |= (uint)source[i] << (8 * i);
-        }
-
-        source = source[bytes..];
-        return value;
-    }
-
-    private static uint ReadSize(ref ReadOnlySpan<byte> source)
-    {
-        var (size, shift) = (0u, 0);
-        while (true)
-        {
-            var next = source[0];
-            source = source[1..];
-            size |= (uint)(next & 0x7f) << shift;
-            shift += 7;
-            if (next < 0x80)
-            {
-                return size;
-            }
-        }
-    }
-
-    private static uint ChecksumOf(ReadOnlySpan<byte> bytes) => BitOperations.RotateRight(Checksum.Crc32C(bytes), 15) + 0xa282ead8;
 
     private static InvalidDataException Damaged() => new("compressed data are damaged");
 }
