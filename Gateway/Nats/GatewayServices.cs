@@ -121,7 +121,7 @@ public static class GatewayServices
             static provider => CreateAddresses(provider.GetRequiredService<CurrentSettings>(), provider.GetRequiredService<GatewayEndpoints>()));
         services.AddSingleton<ReceiveBufferPool>();
         services.AddSingleton<IMemoryPoolFactory<byte>>(static provider => provider.GetRequiredService<ReceiveBufferPool>());
-        services.AddSingleton<IStartupFilter, LobbyExit>();
+        services.AddSingleton<IStartupFilter, HandshakeEnd>();
         services.Configure<SocketTransportOptions>(ConfigureTransport);
         services.Configure<KestrelServerOptions>(kestrel => ConfigureListeners(kestrel, endpoints, options, room));
     }
@@ -302,7 +302,7 @@ public static class GatewayServices
         {
             kestrel.Listen(monitoring, page =>
             {
-                page.Use(room.Hold).Use(new Lobby(options).Hold);
+                page.Use(room.Hold).Use(new HandshakeLimiter(options).Hold);
                 if (options is { IsMonitoringEncrypted: true, Tls: not null })
                 {
                     page.UseTlsOfPages();
@@ -314,7 +314,7 @@ public static class GatewayServices
         {
             kestrel.Listen(cluster, route =>
             {
-                route.Use(room.Hold).Use(new Lobby(options).Hold);
+                route.Use(room.Hold).Use(new HandshakeLimiter(options).Hold);
                 if (options.Cluster?.Tls is not null)
                 {
                     route.UseTlsOfRoutes();
@@ -328,7 +328,7 @@ public static class GatewayServices
         {
             kestrel.Listen(leaves, leaf =>
             {
-                leaf.Use(room.Hold).Use(new Lobby(options).Hold);
+                leaf.Use(room.Hold).Use(new HandshakeLimiter(options).Hold);
                 if (options.Leaves.Tls is not null)
                 {
                     leaf.UseTlsOfLeaves();
@@ -340,7 +340,7 @@ public static class GatewayServices
 
         if (endpoints.Dashboard is { } dashboard)
         {
-            kestrel.Listen(dashboard, page => page.Use(room.Hold).Use(new Lobby(options).Hold).Use(DashboardConnection.Mark));
+            kestrel.Listen(dashboard, page => page.Use(room.Hold).Use(new HandshakeLimiter(options).Hold).Use(DashboardConnection.Mark));
         }
     }
 }

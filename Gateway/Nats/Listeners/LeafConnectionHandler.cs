@@ -51,7 +51,7 @@ internal sealed class LeafConnectionHandler(LeafAcceptor acceptor, LeafDescripti
         {
             IsGreeted = greeted is not null,
             IsWebSocket = webSocket is not null,
-            Place = features.Get<LobbySlot>(),
+            Place = features.Get<HandshakeSlot>(),
         };
         await acceptor.RunAsync(caller, features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default);
         if (webSocket is not null)

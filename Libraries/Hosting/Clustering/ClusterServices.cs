@@ -45,14 +45,14 @@ internal static class ClusterServices
     public static IServiceCollection AddNeighbours(this IServiceCollection services, ServerOptions options, ISiloStore store)
     {
         services.AddSingleton<SiloAddresses>();
-        services.AddSingleton<Doorkeeper>();
+        services.AddSingleton<PortAuthenticator>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<SiloSockets>(provider, PortUse.Silo, options.Peers is not { ByRoutes: true }));
         services.AddSingleton(provider => new SiloPorts(
             options is { Peers: not null, Gateway.Cluster: { } cluster } ? AdvertisedAddress.Find(cluster, options.Gateway.Uplink.Urls) : IPAddress.Loopback,
             OwnPort(options, options.SiloPort),
             OwnPort(options, options.GatewayPort),
             provider.GetRequiredService<SiloSockets>(),
-            provider.GetRequiredService<Doorkeeper>(),
+            provider.GetRequiredService<PortAuthenticator>(),
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILogger<SiloPorts>>()));
         if (options.Gateway.Cluster is not null)
@@ -95,7 +95,7 @@ internal static class ClusterServices
                 ClusterId = options.Streaming.ClusterId,
                 Name = options.Peers!.NodeId,
                 Listen = OwnPort(options, options.PeerPort),
-                Admit = AdmitterOfLinks(provider.GetRequiredService<Doorkeeper>()),
+                Admit = AdmitterOfLinks(provider.GetRequiredService<PortAuthenticator>()),
                 Encryption = options.Gateway.Cluster?.Tls is null ? null : ClusterTls.ForLinks(provider.GetRequiredService<ReloadableSettings>()),
             },
             provider.GetRequiredService<TimeProvider>(),
@@ -127,7 +127,8 @@ internal static class ClusterServices
         return services.AddSingleton<IResponderLease>(static provider => new ResponderLease(new Lazy<ReplicaHost>(provider.GetRequiredService<ReplicaHost>)));
     }
 
-    private static Action<Socket, Action<Socket>> AdmitterOfLinks(Doorkeeper doorkeeper) => (caller, take) => doorkeeper.Admit(PortUse.Link, caller, take);
+    private static Action<Socket, Action<Socket>> AdmitterOfLinks(PortAuthenticator authenticator) =>
+        (caller, take) => authenticator.Admit(PortUse.Link, caller, take);
 
     /// <summary>
     /// An endpoint to listen on besides the route port; null for none. It is the configured port, or any free one in a cluster that may have released servers,

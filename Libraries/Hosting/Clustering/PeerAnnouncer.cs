@@ -17,7 +17,8 @@ namespace Bayou.Hosting.Clustering;
 /// addresses of its routes.
 /// </summary>
 internal sealed partial class PeerAnnouncer(
-    ServerOptions options, PeerLinks links, SiloPorts ports, Doorkeeper doorkeeper, SiloAddresses silos, ReplicaHost replicas, ServerIdentity identity,
+    ServerOptions options, PeerLinks links, SiloPorts ports, PortAuthenticator authenticator, SiloAddresses silos, ReplicaHost replicas,
+    ServerIdentity identity,
     Action<string> refuseToRun, ILogger<PeerAnnouncer> logger, PayloadCipher? cipher = null, RouteCensus? census = null, StoreOrder? order = null)
     : IRouteInfoExtension
 {
@@ -29,7 +30,7 @@ internal sealed partial class PeerAnnouncer(
     private readonly long _started = identity.Start.Utc.ToUnixTimeMilliseconds();
     private readonly string _fingerprint = cipher is null ? "" : Convert.ToHexStringLower(cipher.Fingerprint.Span);
 
-    public string? Ticket => doorkeeper.Ticket.ToString("N");
+    public string? Ticket => authenticator.Ticket.ToString("N");
 
     private string NodeId => options.Peers!.NodeId;
 
@@ -45,7 +46,7 @@ internal sealed partial class PeerAnnouncer(
         if (options is { SiloPort: 0, Gateway.Cluster.Port: > 0 and var port })
         {
             // The monitoring pages show the address of each server, this one included.
-            silos.Set(NodeId, ports.Silo, new LinkAddress(new IPEndPoint(ports.Silo.Address, port), doorkeeper.Ticket));
+            silos.Set(NodeId, ports.Silo, new LinkAddress(new IPEndPoint(ports.Silo.Address, port), authenticator.Ticket));
         }
 
         var description = (IsByRoutes ? order?.Describe() : null) ?? [];
@@ -56,8 +57,8 @@ internal sealed partial class PeerAnnouncer(
         description[PeerDescription.SiloKey] = ports.Silo.ToString();
         description[PeerDescription.GatewayKey] = ports.Gateway.ToString();
         var own = BitOf(PortUse.Link, options.PeerPort) | BitOf(PortUse.Silo, options.SiloPort) | BitOf(PortUse.Gateway, options.GatewayPort);
-        description[PeerDescription.SharesKey] = doorkeeper.LocksOwnPorts ? AllUses : AllUses & ~own;
-        description[PeerDescription.LocksKey] = doorkeeper.LocksOwnPorts ? own : 0;
+        description[PeerDescription.SharesKey] = authenticator.LocksOwnPorts ? AllUses : AllUses & ~own;
+        description[PeerDescription.LocksKey] = authenticator.LocksOwnPorts ? own : 0;
         description[FormedKey] = replicas.Cluster.ToString("N");
         description[EncryptionKey] = _fingerprint;
         if (options.Takeover.IsDone)
@@ -93,7 +94,7 @@ internal sealed partial class PeerAnnouncer(
         // The releases without tickets take no part in a cluster that routes form.
         if (!IsByRoutes && PeerDescription.LacksTickets(peer, description))
         {
-            doorkeeper.Excuse(peer.ServerId, peer.ServerName, isGateway: PeerDescription.TextOf(description, PeerDescription.NodeKey) is null);
+            authenticator.Excuse(peer.ServerId, peer.ServerName, isGateway: PeerDescription.TextOf(description, PeerDescription.NodeKey) is null);
         }
 
         if (Announcement.TryRead(description, NameKey) is not { } announced)
@@ -128,7 +129,7 @@ internal sealed partial class PeerAnnouncer(
     /// <summary>Keeps the peer's addresses, which stay valid; the links notice the loss by themselves.</summary>
     public void OnPeerLost(RoutePeer peer)
     {
-        doorkeeper.Forget(peer.ServerId);
+        authenticator.Forget(peer.ServerId);
         census?.Remove(peer.ServerId);
         order?.OnPeerLost(peer);
     }

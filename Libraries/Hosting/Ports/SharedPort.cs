@@ -12,13 +12,13 @@ namespace Bayou.Hosting.Ports;
 /// whether it is a route; any other connection begins with a <see cref="PortPreamble"/>.
 /// </summary>
 internal sealed class SharedPort(
-    Doorkeeper doorkeeper, PeerLinks links, SiloPorts silo, ReceiveBufferPool buffers, TimeProvider time, ILogger<SharedPort> logger) : IRoutePort
+    PortAuthenticator authenticator, PeerLinks links, SiloPorts silo, ReceiveBufferPool buffers, TimeProvider time, ILogger<SharedPort> logger) : IRoutePort
 {
     public IConnectionListener Open(IPEndPoint address)
     {
         var port = new PeerPort(address, time, logger);
         var routes = new SocketListener(port.Endpoint, socket => new RouteContext(socket, buffers), port);
-        port.Start(caller => doorkeeper.Sort(caller, routes.Take, HandOn));
+        port.Start(caller => authenticator.Sort(caller, routes.Take, HandOn));
         return routes;
     }
 

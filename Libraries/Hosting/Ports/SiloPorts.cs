@@ -18,16 +18,17 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
     /// <param name="silos">Where to listen for silos; null where they call on the port of the routes alone.</param>
     /// <param name="gateways">Where to listen for gateways; null where they call on the port of the routes alone.</param>
     /// <param name="sockets">Wraps sockets as connections.</param>
-    /// <param name="doorkeeper">Admits the callers of these ports.</param>
+    /// <param name="authenticator">Admits the callers of these ports.</param>
     /// <param name="time">Times pauses.</param>
     /// <param name="logger">Logs connections that could not be accepted.</param>
     /// <exception cref="IOException">A port is taken.</exception>
     public SiloPorts(
-        IPAddress advertised, IPEndPoint? silos, IPEndPoint? gateways, SiloSockets sockets, Doorkeeper doorkeeper, TimeProvider time, ILogger<SiloPorts> logger)
+        IPAddress advertised, IPEndPoint? silos, IPEndPoint? gateways, SiloSockets sockets, PortAuthenticator authenticator, TimeProvider time,
+        ILogger<SiloPorts> logger)
     {
         _sockets = sockets;
-        _silos = new Entrance(silos is null ? null : PeerPort.Open("silos", silos, time, logger), PortUse.Silo, doorkeeper);
-        _gateways = new Entrance(gateways is null ? null : PeerPort.Open("gateways", gateways, time, logger), PortUse.Gateway, doorkeeper);
+        _silos = new Entrance(silos is null ? null : PeerPort.Open("silos", silos, time, logger), PortUse.Silo, authenticator);
+        _gateways = new Entrance(gateways is null ? null : PeerPort.Open("gateways", gateways, time, logger), PortUse.Gateway, authenticator);
 
         Silo = new IPEndPoint(advertised, _silos.Port ?? ReserveNumber());
         Gateway = new IPEndPoint(advertised, _gateways.Port ?? ReserveNumber());
@@ -78,10 +79,10 @@ internal sealed class SiloPorts : IConnectionListenerFactory, IAsyncDisposable
         private readonly PeerPort? _port;
         private volatile SocketListener? _listener;
 
-        public Entrance(PeerPort? port, PortUse use, Doorkeeper doorkeeper)
+        public Entrance(PeerPort? port, PortUse use, PortAuthenticator authenticator)
         {
             _port = port;
-            port?.Start(caller => doorkeeper.Admit(use, caller, Take));
+            port?.Start(caller => authenticator.Admit(use, caller, Take));
         }
 
         public int? Port => _port?.Endpoint.Port;

@@ -23,7 +23,7 @@ internal sealed record LeafCaller(IConnectionTransport Transport, LeafInfo Greet
     public bool IsWebSocket { get; init; }
 
     /// <summary>The caller's place among those that have not said who they are; null for none.</summary>
-    public LobbySlot? Place { get; init; }
+    public HandshakeSlot? Place { get; init; }
 }
 
 /// <summary>Greets the servers that dial this one as leaf nodes, checks their logins, and serves them.</summary>

@@ -17,7 +17,7 @@ internal sealed class RouteConnectionFactory(RouteMesh mesh, RouteAuthenticator 
     /// <param name="place">Is left when the other server has logged in and said who it is; null if this server dialed.</param>
     /// <param name="stopping">Closes the connection gracefully when cancelled.</param>
     public async Task<RouteConnection> RunAsync(
-        IConnectionTransport transport, RouteUrl? dialedUrl, bool isConfigured, LobbySlot? place, CancellationToken stopping)
+        IConnectionTransport transport, RouteUrl? dialedUrl, bool isConfigured, HandshakeSlot? place, CancellationToken stopping)
     {
         RouteConnection? route = null;
         using var outbound = services.CreateOutbound(transport, () => route);

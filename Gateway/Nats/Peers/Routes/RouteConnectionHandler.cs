@@ -12,6 +12,6 @@ internal sealed class RouteConnectionHandler(RouteConnectionFactory factory) : C
     public override Task OnConnectedAsync(ConnectionContext connection)
     {
         var stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
-        return factory.RunAsync(new KestrelTransport(connection), dialedUrl: null, isConfigured: false, connection.Features.Get<LobbySlot>(), stopping);
+        return factory.RunAsync(new KestrelTransport(connection), dialedUrl: null, isConfigured: false, connection.Features.Get<HandshakeSlot>(), stopping);
     }
 }

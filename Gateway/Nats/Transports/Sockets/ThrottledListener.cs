@@ -26,7 +26,7 @@ internal sealed partial class ThrottledListener(
     /// <summary>Counts the pauses; null to count none.</summary>
     public RefusalCounts? Refusals { get; init; }
 
-    /// <summary>Whether callers get a slot even if other ports have taken all. A <see cref="Lobby"/> must limit them.</summary>
+    /// <summary>Whether callers get a slot even if other ports have taken all. A <see cref="HandshakeLimiter"/> must limit them.</summary>
     public bool NeverWaits { get; init; }
 
     /// <summary>The configured address with the bound port. A dual-stack socket would report a different address.</summary>

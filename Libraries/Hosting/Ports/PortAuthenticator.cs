@@ -13,14 +13,14 @@ namespace Bayou.Hosting.Ports;
 /// Reads the first bytes of each caller on the ports between servers. Links and Orleans have no login of their own: their callers show a ticket, which only
 /// servers that have logged in on a route are told.
 /// </summary>
-internal sealed partial class Doorkeeper(CurrentSettings settings, TimeProvider time, ILogger<Doorkeeper> logger)
+internal sealed partial class PortAuthenticator(CurrentSettings settings, TimeProvider time, ILogger<PortAuthenticator> logger)
 {
     /// <summary>A calling server speaks first. A caller that is silent for this long is waiting for INFO, like a client on the wrong port.</summary>
     private static readonly TimeSpan FirstWord = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan PreambleLimit = TimeSpan.FromSeconds(5);
 
-    private readonly Lobby _lobby = new(settings.Options);
+    private readonly HandshakeLimiter _handshakes = new(settings.Options);
 
     /// <summary>Servers that have logged in and may know no tickets, by their ids; true for a gateway.</summary>
     private readonly ConcurrentDictionary<string, bool> _ticketless = new(StringComparer.Ordinal);
@@ -58,10 +58,10 @@ internal sealed partial class Doorkeeper(CurrentSettings settings, TimeProvider 
 
     private bool NeedsTicket(PortUse use) => LocksOwnPorts && !_ticketless.Any(peer => use != PortUse.Silo || !peer.Value);
 
-    /// <summary>Keeps a caller in the lobby until <paramref name="listen"/> says how to hand it on, or null for not at all.</summary>
+    /// <summary>Keeps a caller in its slot until <paramref name="listen"/> says how to hand it on, or null for not at all.</summary>
     private async Task ReceiveAsync(Socket caller, Func<Task<Action?>> listen)
     {
-        var place = _lobby.Enter(caller.Dispose);
+        var place = _handshakes.Enter(caller.Dispose);
         Action? handOn = null;
         try
         {

@@ -7,8 +7,8 @@ namespace Bayou.Gateway.Transports.Sockets;
 /// The callers of a port that have not said who they are. When it is full, the one that has waited longest is closed, and never the newcomer: a real caller
 /// speaks at once, so callers that say nothing displace only each other. Any thread.
 /// </summary>
-/// <param name="options">Give the number of places, or the sockets of which a lobby takes a small part.</param>
-public sealed class Lobby(GatewayOptions options)
+/// <param name="options">Give the number of places, or the sockets of which they take a small part.</param>
+public sealed class HandshakeLimiter(GatewayOptions options)
 {
     private const int PartOfSockets = 16;
     private const int FewestPlaces = 8;
@@ -21,7 +21,7 @@ public sealed class Lobby(GatewayOptions options)
     private readonly Lock _gate = new();
 
     /// <summary>Gives a caller a place; <paramref name="close"/> is called if it loses that to a later one.</summary>
-    public LobbySlot Enter(Action close)
+    public HandshakeSlot Enter(Action close)
     {
         LinkedListNode<Action> place;
         Action? displaced = null;
@@ -36,7 +36,7 @@ public sealed class Lobby(GatewayOptions options)
         }
 
         displaced?.Invoke();
-        return new LobbySlot(this, place);
+        return new HandshakeSlot(this, place);
     }
 
     /// <summary>Middleware that gives each connection a place, which its handler finds among the features.</summary>
@@ -66,14 +66,14 @@ public sealed class Lobby(GatewayOptions options)
     }
 }
 
-/// <summary>The place of one caller in a <see cref="Lobby"/>.</summary>
-public sealed class LobbySlot
+/// <summary>The place of one caller in a <see cref="HandshakeLimiter"/>.</summary>
+public sealed class HandshakeSlot
 {
-    private readonly Lobby _lobby;
+    private readonly HandshakeLimiter _handshakes;
     private readonly LinkedListNode<Action> _place;
 
-    internal LobbySlot(Lobby lobby, LinkedListNode<Action> place) => (_lobby, _place) = (lobby, place);
+    internal HandshakeSlot(HandshakeLimiter handshakes, LinkedListNode<Action> place) => (_handshakes, _place) = (handshakes, place);
 
     /// <summary>Frees the place, because the caller is known or gone. May be called again.</summary>
-    public void Leave() => _lobby.Remove(_place);
+    public void Leave() => _handshakes.Remove(_place);
 }

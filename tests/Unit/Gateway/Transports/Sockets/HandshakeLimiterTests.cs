@@ -4,7 +4,7 @@ using Xunit;
 
 namespace Bayou.Unit.Gateway.Transports.Sockets;
 
-public sealed class LobbyTests
+public sealed class HandshakeLimiterTests
 {
     [Theory]
     [InlineData(16, 0, 8)]
@@ -12,16 +12,16 @@ public sealed class LobbyTests
     [InlineData(int.MaxValue, 0, 1024)]
     [InlineData(512, 3, 3)]
     [InlineData(int.MaxValue, 5000, 5000)]
-    public void FullLobby_ClosesTheOldestCallerThatStillWaits(int maxSockets, int configured, int places)
+    public void FullLimiter_ClosesTheOldestCallerThatStillWaits(int maxSockets, int configured, int places)
     {
-        var lobby = new Lobby(new GatewayOptions { MaxSockets = maxSockets, MaxSilentCallers = configured });
+        var handshakes = new HandshakeLimiter(new GatewayOptions { MaxSockets = maxSockets, MaxSilentCallers = configured });
         var closed = new List<int>();
-        var first = lobby.Enter(() => closed.Add(0));
+        var first = handshakes.Enter(() => closed.Add(0));
         first.Leave();
         first.Leave();
         foreach (var number in Enumerable.Range(1, places + 2))
         {
-            lobby.Enter(() => closed.Add(number));
+            handshakes.Enter(() => closed.Add(number));
         }
 
         Assert.Equal([1, 2], closed);

@@ -14,7 +14,7 @@ using Xunit;
 
 namespace Bayou.Unit.Silo;
 
-public sealed class DoorkeeperTests : IAsyncDisposable
+public sealed class PortAuthenticatorTests : IAsyncDisposable
 {
     private const int Places = 8;
 
@@ -32,11 +32,11 @@ public sealed class DoorkeeperTests : IAsyncDisposable
     [InlineData(PortUse.Gateway)]
     public async Task OwnPort_OfAClusterWithALogin_TakesOnlyCallersWithItsTicket(PortUse use)
     {
-        var doorkeeper = Keep(use, user: "servers");
+        var authenticator = Keep(use, user: "servers");
         Assert.False(await IsTakenAsync(Greeting));
         Assert.False(await IsTakenAsync(PortPreamble.Encode(use, Guid.Empty)));
-        Assert.False(await IsTakenAsync(PortPreamble.Encode(use == PortUse.Link ? PortUse.Silo : PortUse.Link, doorkeeper.Ticket)));
-        Assert.True(await IsTakenAsync(PortPreamble.Encode(use, doorkeeper.Ticket)));
+        Assert.False(await IsTakenAsync(PortPreamble.Encode(use == PortUse.Link ? PortUse.Silo : PortUse.Link, authenticator.Ticket)));
+        Assert.True(await IsTakenAsync(PortPreamble.Encode(use, authenticator.Ticket)));
     }
 
     [Fact]
@@ -52,10 +52,10 @@ public sealed class DoorkeeperTests : IAsyncDisposable
     [InlineData(PortUse.Silo, false, true)]
     public async Task OlderServer_OpensThePortsThatItCalls_WhileItIsLoggedIn(PortUse use, bool isGateway, bool isOpen)
     {
-        var doorkeeper = Keep(use, user: "servers");
-        doorkeeper.Excuse("id", "old", isGateway);
+        var authenticator = Keep(use, user: "servers");
+        authenticator.Excuse("id", "old", isGateway);
         Assert.Equal(isOpen, await IsTakenAsync(Greeting));
-        doorkeeper.Forget("id");
+        authenticator.Forget("id");
         Assert.False(await IsTakenAsync(Greeting));
     }
 
@@ -79,8 +79,8 @@ public sealed class DoorkeeperTests : IAsyncDisposable
     [InlineData("B")]
     public async Task SilentCallers_OfTheRoutePort_DisplaceEachOther_AndNoServer(string said)
     {
-        var doorkeeper = NewDoorkeeper(user: "servers");
-        _port.Start(caller => doorkeeper.Sort(caller, Greet, (_, socket) => Greet(socket)));
+        var authenticator = NewPortAuthenticator(user: "servers");
+        _port.Start(caller => authenticator.Sort(caller, Greet, (_, socket) => Greet(socket)));
         for (var i = 0; i < 3 * Places; i++)
         {
             await CallAsync(System.Text.Encoding.ASCII.GetBytes(said));
@@ -88,7 +88,7 @@ public sealed class DoorkeeperTests : IAsyncDisposable
 
         Assert.False(await IsGreetedAsync(_sockets[0]));
         Assert.True(await IsTakenAsync([.. "CONNECT {}\r\n"u8]));
-        Assert.True(await IsTakenAsync(PortPreamble.Encode(PortUse.Link, doorkeeper.Ticket)));
+        Assert.True(await IsTakenAsync(PortPreamble.Encode(PortUse.Link, authenticator.Ticket)));
     }
 
     public async ValueTask DisposeAsync()
@@ -97,9 +97,9 @@ public sealed class DoorkeeperTests : IAsyncDisposable
         _sockets.ForEach(static socket => socket.Dispose());
     }
 
-    private static Doorkeeper NewDoorkeeper(string? user) => new(
+    private static PortAuthenticator NewPortAuthenticator(string? user) => new(
         new ReloadableSettings(new GatewayOptions { MaxSockets = Places, Cluster = new ClusterOptions { User = user } }),
-        new FakeTimeProvider(), NullLogger<Doorkeeper>.Instance);
+        new FakeTimeProvider(), NullLogger<PortAuthenticator>.Instance);
 
     /// <summary>Reads what has come first, since closing a socket with unread bytes could discard the answer.</summary>
     private static void Greet(Socket caller)
@@ -127,11 +127,11 @@ public sealed class DoorkeeperTests : IAsyncDisposable
         }
     }
 
-    private Doorkeeper Keep(PortUse use, string? user)
+    private PortAuthenticator Keep(PortUse use, string? user)
     {
-        var doorkeeper = NewDoorkeeper(user);
-        _port.Start(caller => doorkeeper.Admit(use, caller, Greet));
-        return doorkeeper;
+        var authenticator = NewPortAuthenticator(user);
+        _port.Start(caller => authenticator.Admit(use, caller, Greet));
+        return authenticator;
     }
 
     private async Task<bool> IsTakenAsync(byte[] first) => await IsGreetedAsync(await CallAsync(first));

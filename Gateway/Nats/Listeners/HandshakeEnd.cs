@@ -4,12 +4,12 @@ using Microsoft.AspNetCore.Hosting;
 
 namespace Bayou.Gateway.Listeners;
 
-/// <summary>Takes a caller of the pages out of its <see cref="Lobby"/> with its first request.</summary>
-internal sealed class LobbyExit : IStartupFilter
+/// <summary>Takes a caller of the pages out of its <see cref="HandshakeLimiter"/> with its first request.</summary>
+internal sealed class HandshakeEnd : IStartupFilter
 {
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app => next(app.Use(static answer => context =>
     {
-        context.Features.Get<LobbySlot>()?.Leave();
+        context.Features.Get<HandshakeSlot>()?.Leave();
         return answer(context);
     }));
 }
