@@ -49,7 +49,8 @@ public sealed class LocalFiles : IStoreFiles
     {
         var files = new FileSystemEnumerable<string>(
             Name,
-            (ref entry) => $"{entry.ToFullPath()[Name.Length..]} {entry.Length} {(withTimes ? entry.LastWriteTimeUtc.UtcTicks : 0)}",
+            (ref entry) => $"{entry.ToFullPath()[Name.Length..]} {entry.Length} "
+                + (withTimes ? $"{entry.LastWriteTimeUtc.UtcTicks}" : entry.FileName is "o.dat" ? HashOf(entry.ToFullPath()) : ""),
             new EnumerationOptions { AttributesToSkip = FileAttributes.None, RecurseSubdirectories = true })
         {
             ShouldIncludePredicate = static (ref entry) => entry.FileName is "meta.inf" or "o.dat" || entry.FileName.EndsWith(".blk"),
@@ -57,6 +58,9 @@ public sealed class LocalFiles : IStoreFiles
         var sum = files.Aggregate(UInt128.Zero, static (sum, file) => sum + BitConverter.ToUInt128(SHA256.HashData(Encoding.UTF8.GetBytes(file))));
         return sum.ToString("x32", provider: null);
     }
+
+    /// <summary>The file of a consumer's progress may keep its size through any number of acks.</summary>
+    private static string HashOf(string path) => Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(path)));
 
     /// <summary>The length of an entry that is a link is that of the link itself.</summary>
     private static StoreEntry Describe(ref FileSystemEntry entry) => new(

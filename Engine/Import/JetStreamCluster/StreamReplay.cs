@@ -30,6 +30,9 @@ internal sealed class StreamReplay(AssignedStream stream, StreamMessages files, 
     /// <summary>Messages of the log that have no sequence.</summary>
     private ulong _refused;
 
+    /// <summary>No message of the entries so far has a higher sequence.</summary>
+    private ulong _reached;
+
     private JsonElement Config => stream.Assignment.Description.Config;
 
     /// <exception cref="InvalidDataException">An entry is malformed, or of an unknown kind.</exception>
@@ -54,13 +57,20 @@ internal sealed class StreamReplay(AssignedStream stream, StreamMessages files, 
                     AddToBatch(entry);
                     break;
                 case Operation.DeleteMessage:
-                    _changes.Deleted.Add((ulong)Json.Parse(entry.Body).Number("seq"));
+                    // A request for a message that had yet to come is in the log too, and has failed.
+                    if ((ulong)Json.Parse(entry.Body).Number("seq") is var deleted && deleted <= Math.Max(end, _reached))
+                    {
+                        _changes.Deleted.Add(deleted);
+                    }
+
                     break;
                 case Operation.Purge:
                     AddPurge(Json.Parse(entry.Body));
                     break;
                 case Operation.DeleteRange when Json.Parse(entry.Body) is var range:
-                    _changes.SkipTo(Math.Max(1, (ulong)range.Number("First") + (ulong)range.Number("Num")) - 1);
+                    var skipped = Math.Max(1, (ulong)range.Number("First") + (ulong)range.Number("Num")) - 1;
+                    _reached = Math.Max(_reached, skipped);
+                    _changes.SkipTo(skipped);
                     break;
                 default:
                     throw entry.Unknown();
@@ -114,7 +124,7 @@ internal sealed class StreamReplay(AssignedStream stream, StreamMessages files, 
             _batch.Clear();
         }
 
-        _batchId = id;
+        (_batchId, _reached) = (id, Math.Max(_reached, message.Number));
         _batch.Add(message);
 
         // The beginning of a batch may lie before the snapshot, and is in the files then.
@@ -127,6 +137,7 @@ internal sealed class StreamReplay(AssignedStream stream, StreamMessages files, 
 
     private void Add(LoggedMessage message)
     {
+        _reached = Math.Max(_reached, message.Number);
         if (message.IsControl || message.Number <= _refused || message.Number - _refused <= _changes.LastSequence)
         {
             return;

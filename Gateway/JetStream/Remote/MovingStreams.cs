@@ -68,14 +68,13 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
             IsVolatile = false,
         };
 
-        // Some versions show no position before the first delivery, and no floor before the first ack.
+        // Some versions show no position before the first delivery, and no floor before the first ack. The last message must not be chosen
+        // again, which would pass over those that have come since.
         var done = consumer.AckPendingCount == 0 ? consumer.Delivered : consumer.AckFloor;
         return (done.Stream, settings.Start) switch
         {
             (0, ConsumerStart.New) => settings with { Start = ConsumerStart.Time, StartTime = settings.Created },
             (0, ConsumerStart.Time or ConsumerStart.Sequence) => settings,
-            _ when consumer.Delivered.Consumer == 0 && settings.Start is ConsumerStart.LastPerSubject => settings,
-            (0, ConsumerStart.Last) when consumer.Delivered.Consumer == 0 => settings,
             _ => settings with { Start = ConsumerStart.Sequence, StartAfter = done.Stream, StartDeliveries = done.Consumer },
         };
     }

@@ -104,7 +104,7 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
     public ValueTask DisposeAsync() => api.DisposeAsync();
 
     /// <summary>Clients make their ordered consumers and watchers again by themselves.</summary>
-    private static bool Lasts(ConsumerConfig config) => config is not { DurableName: null, AckPolicy: AckPolicy.None };
+    private static bool Lasts(ConsumerConfig config) => config is not { DurableName: null, AckPolicy: AckPolicy.None, MemoryStorage: true };
 
     /// <summary>Only the floor of a consumer's acks can be asked for. A work queue has removed the acknowledged messages above it.</summary>
     private static bool Repeats(RemoteConsumer consumer, OldStream stream) => consumer.AckPendingCount > 0

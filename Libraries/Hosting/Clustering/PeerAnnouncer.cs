@@ -22,7 +22,6 @@ internal sealed partial class PeerAnnouncer(
     Action<string> refuseToRun, ILogger<PeerAnnouncer> logger, PayloadCipher? cipher = null, RouteCensus? census = null, StoreOrder? order = null)
     : IRouteInfoExtension
 {
-    private const string FormedKey = "formed";
     private const string StartedKey = "started";
     private const string EncryptionKey = "encryption";
     private const int AllUses = (1 << (int)PortUse.Link) | (1 << (int)PortUse.Silo) | (1 << (int)PortUse.Gateway);
@@ -59,7 +58,7 @@ internal sealed partial class PeerAnnouncer(
         var own = BitOf(PortUse.Link, options.PeerPort) | BitOf(PortUse.Silo, options.SiloPort) | BitOf(PortUse.Gateway, options.GatewayPort);
         description[PeerDescription.SharesKey] = authenticator.LocksOwnPorts ? AllUses : AllUses & ~own;
         description[PeerDescription.LocksKey] = authenticator.LocksOwnPorts ? own : 0;
-        description[FormedKey] = replicas.Cluster.ToString("N");
+        description[PeerDescription.FormedKey] = replicas.Cluster.ToString("N");
         description[EncryptionKey] = _fingerprint;
         if (options.Takeover.IsDone)
         {
@@ -222,6 +221,6 @@ internal sealed partial class PeerAnnouncer(
                 : null;
 
         private static Guid FormedOf(JsonElement description) =>
-            Guid.TryParse(PeerDescription.TextOf(description, FormedKey), out var formed) ? formed : Guid.Empty;
+            Guid.TryParse(PeerDescription.TextOf(description, PeerDescription.FormedKey), out var formed) ? formed : Guid.Empty;
     }
 }

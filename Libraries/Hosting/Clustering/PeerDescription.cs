@@ -55,6 +55,9 @@ internal static class PeerDescription
     /// <summary>Whether the server's cluster has taken over those files.</summary>
     public const string TakenOverKey = "taken_over";
 
+    /// <summary>The id of the cluster that the server belongs to; all zeros until it has one.</summary>
+    public const string FormedKey = "formed";
+
     /// <summary>The address at which a server takes one kind of call; null if it announces none, or has not sent its ticket yet.</summary>
     public static LinkAddress? AddressOf(RoutePeer peer, JsonElement description, PortUse use)
     {

@@ -1,3 +1,4 @@
+using Bayou.Import;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
 
@@ -30,6 +31,12 @@ internal sealed class StagedStore : IImportTarget
         {
             _disk.Dispose();
             throw new IOException($"{_directory} has a store of Bayou already, and nothing is merged into it. Name another directory with -dir.");
+        }
+
+        if (SourceStore.Exists(_directory))
+        {
+            _disk.Dispose();
+            throw new IOException($"{_directory} has a store of NATS Streaming, which a new store there would hide. Name another directory with -dir.");
         }
 
         Discard();

@@ -56,6 +56,12 @@ internal sealed class ClusterTakeover
         var (looks, told, toldAt) = (0, "", time.GetTimestamp());
         while (await timer.WaitForNextTickAsync(cancellation) && _peers.Look() is { IsDone: false } outlook)
         {
+            if (_peers.HasMetOtherCluster)
+            {
+                log.Warn($"The streams of nats-server in {_files.Name} are not read: this server joins a cluster of Bayou. Nothing is merged");
+                return;
+            }
+
             // Again and again, since a route that is being made at that moment misses the news.
             if (outlook.Reader != _peers.Announced || ++looks % LooksPerAnnouncement == 0)
             {

@@ -55,16 +55,32 @@ internal static class RunningNatsServer
 
             // A process in a container has other files under the same paths.
             var (folder, root) = (LinkOf(Path.Combine(process, "cwd")), LinkOf(Path.Combine(process, "ns", "mnt")));
+            var real = RealPathOf(files.Name);
             var open = Directory.EnumerateFileSystemEntries(Path.Combine(process, "fd")).Select(LinkOf);
             return root == LinkOf($"{Processes}/self/ns/mnt")
-                && (open.Any(file => file.StartsWith(files.Name + '/', StringComparison.Ordinal))
-                    || (StoreOf(arguments, folder) is { } store && LocalFiles.Find(Path.GetFullPath(store, folder))?.Name == files.Name));
+                && (open.Any(file => file.StartsWith(real + '/', StringComparison.Ordinal))
+                    || (StoreOf(arguments, folder) is { } store && LocalFiles.Find(Path.GetFullPath(store, folder)) is { } its
+                        && RealPathOf(its.Name) == real));
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
         {
             // The process has ended, or is another user's.
             return false;
         }
+    }
+
+    /// <summary>The full path of a directory that exists, without symbolic links.</summary>
+    private static string RealPathOf(string path)
+    {
+        if (Path.GetDirectoryName(path) is not { } parent)
+        {
+            return path;
+        }
+
+        var within = new DirectoryInfo(Path.Combine(RealPathOf(parent), Path.GetFileName(path)));
+        return within.ResolveLinkTarget(returnFinalTarget: true) is { } target
+            ? RealPathOf(Path.TrimEndingDirectorySeparator(target.FullName))
+            : within.FullName;
     }
 
     private static string LinkOf(string path) => new FileInfo(path).LinkTarget ?? string.Empty;

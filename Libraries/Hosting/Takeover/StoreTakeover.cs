@@ -17,6 +17,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
     private readonly TimeProvider _time = TimeProvider.System;
     private readonly HashSet<string> _problems = new(StringComparer.Ordinal);
+    private bool _isStart;
 
     /// <summary>Whether the operator has named the servers of a cluster whose files are not at hand, so that their absence is no damage.</summary>
     public bool KnowsWhoIsMissing { get; init; }
@@ -68,6 +69,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
     /// <inheritdoc cref="RunAsync" path="/exception"/>
     public async Task RunAtStartAsync(LocalFiles files, CancellationToken cancellation)
     {
+        _isStart = true;
         RunningNatsServer.RequireFreePort(options.Gateway);
         await using var target = new StagedStore(options.Streaming.Directory);
         await RunAsync([files], target, cancellation);
@@ -137,6 +139,15 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         if (servers.Find(static server => !server.IsOfCluster) is { } alone)
         {
             return servers.Count == 1 ? alone.ReadStreams() : throw new SourceException($"{alone.Name} is of no cluster, so it cannot be taken with others.");
+        }
+
+        if (servers is [var only] && options.Peers is null)
+        {
+            // So does a nats-server without a cluster. The Raft logs may be from long ago, and would call every newer stream deleted.
+            (_isStart ? log.Warn : (Action<string>)Report)(
+                $"{only.Name} has been in a cluster, and this server is in none: only the streams in its own folders are read. "
+                    + "For those of the whole cluster, give \"bayou import\" a --from for each server");
+            return only.ReadStreams();
         }
 
         var cluster = new NatsCluster(servers, Map, Report, log.Warn);

@@ -30,8 +30,21 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
         .DistinctBy(ImportedSettings.IdOf).ToDictionary(ImportedSettings.IdOf, StringComparer.Ordinal);
 
     private bool _isDone;
+    private bool _hasMetCluster;
 
     public string Name => name;
+
+    /// <summary>Whether a server has been met whose cluster has formed without a takeover. Its streams are the ones that count.</summary>
+    public bool HasMetOtherCluster
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _hasMetCluster && !_isDone;
+            }
+        }
+    }
 
     /// <summary>The id of the server that this one has last told the others it expects.</summary>
     public string Announced { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } = "";
@@ -51,6 +64,7 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
         lock (_gate)
         {
             _isDone |= PeerDescription.NumberOf(description, PeerDescription.TakenOverKey) > 0;
+            _hasMetCluster |= Guid.TryParse(PeerDescription.TextOf(description, PeerDescription.FormedKey), out var formed) && formed != Guid.Empty;
             if (PeerDescription.Find(description, PeerDescription.TakeoverKey, JsonValueKind.Object) is { } word)
             {
                 _heard[peer.ServerId] = new Word(
