@@ -19,6 +19,7 @@ public sealed class ClusterTests : IAsyncDisposable
     [InlineData(true, "key: \"the first secret\"")]
     public async Task Cluster_answers_as_nats_server_did_before_it_stopped(bool isKilled, string encryption)
     {
+        Assert.SkipWhen(Site.NatsVersion < new Version(2, 10), "A restarted cluster of nats-server 2.9 answers differently. Set BAYOU_NATS_SERVER.");
         Configure(encryption);
         var history = new RandomHistory(TestSeed.Value, encryption.Length > 0, replicas: 3);
         var nats = await StartNatsServersAsync();
@@ -42,10 +43,7 @@ public sealed class ClusterTests : IAsyncDisposable
         await StartNatsServersAsync();
         await using var again = await NatsConnection.ConnectAsync(_sites[0].Port);
         await UntilReplicatedAsync(again);
-        HistoryTests.AssertSame((await history.ObserveAsync(again)).FindAll(IsLasting), ofBayou.FindAll(IsLasting), TestSeed.Value);
-
-        // After a restart each server of nats-server 2.9 shows a creation time of its own.
-        static bool IsLasting(string line) => Site.NatsVersion >= new Version(2, 10) || !line.Contains(" created ", StringComparison.Ordinal);
+        HistoryTests.AssertSame(await history.ObserveAsync(again), ofBayou, TestSeed.Value);
     }
 
     [Fact]
