@@ -255,6 +255,12 @@ public sealed class NatsConnection : IAsyncDisposable
                     Write(Encoding.UTF8.GetBytes(subscription.Operation));
                 }
 
+                // These were asked for between two connections, and no server has got them.
+                for (var count = _pings.Count; count > 0; count--)
+                {
+                    Write("PING\r\n"u8);
+                }
+
                 return true;
             }
             catch (Exception e) when (e is SocketException or IOException or ObjectDisposedException)
