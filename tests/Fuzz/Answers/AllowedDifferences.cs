@@ -31,7 +31,9 @@ internal static class AllowedDifferences
         new("`opt_start_time` in answers", static found => found.IsAt(".opt_start_time")
             && DateTimeOffset.TryParse(found.Theirs, out var theirs) && DateTimeOffset.TryParse(found.Ours, out var ours) && theirs == ours),
         new("`first_seq` above 2^62", static found => found.WeSay("first sequence must not be above"), EndsScript: true),
-        new("`external`", static found => found.Path.Split('.') is [_, "body", _, "error", ..] && found.Follows("\"external\":{")),
+        new("`error` in the info of a copy", static found => found.Path.Split('.') is [_, "body", _, "error", ..] && found.Follows("\"external\":{")),
+        new("order of `sources` in a stream's info", static found => found.Follows("\"external\":{") && found.Follows("},{\"name\":")
+            && found.Path.Contains(".body.sources[", StringComparison.Ordinal)),
         new("state of a new mirror or source", static found => found.Request.Operation is "STREAM.CREATE" or "STREAM.UPDATE"
             && (found.Path.Split('.') is [_, "body", _, "error", _] || found is { Path: "[0].body.mirror.filter_subject", Theirs: null }
                 || (found is { Theirs: null, Ours: "" } or { Theirs: "", Ours: null } && found.Path.StartsWith("[0].body.sources", StringComparison.Ordinal)))),

@@ -25,7 +25,7 @@ internal sealed class Bodies(Values values)
         ("sample_freq", new(static () => "\"100%\"", () => Quote(values.ExtremeNumber()))), ("max_waiting", Number), ("max_ack_pending", Number),
         ("idle_heartbeat", Duration), ("flow_control", Flag), ("headers_only", Flag), ("max_batch", Number), ("max_expires", Duration), ("max_bytes", Size),
         ("deliver_subject", Subject(() => "push." + values.Consumer())), ("deliver_group", Text("group")), ("inactive_threshold", Duration),
-        ("num_replicas", Replicas), ("mem_storage", Flag), ("direct", Flag), ("metadata", Metadata), ("pause_until", Time),
+        ("num_replicas", Replicas), ("mem_storage", Flag), ("direct", Flag), ("sourcing", Flag), ("metadata", Metadata), ("pause_until", Time),
         ("priority_groups", List(Text("group"))), ("priority_policy", Text("overflow", "pinned_client", "prioritized")), ("priority_timeout", Duration));
 
     public Shape ConsumerCreate => field ??= Of(

@@ -13,7 +13,7 @@ internal sealed partial class Script
         (config["durable_name"], config["ack_policy"]) = (Quote(name), "\"explicit\"");
         foreach (var (field, value) in _bodies.Consumer.Usual(_dice.Pick<string[]>(
             [], ["ack_wait", "max_deliver"], ["filter_subject", "ack_wait"], ["filter_subjects", "deliver_policy"], ["opt_start_seq"], ["opt_start_time"],
-            ["ack_policy", "inactive_threshold"], ["sample_freq", "headers_only"])))
+            ["ack_policy", "inactive_threshold"], ["sample_freq", "headers_only"], ["sourcing"])))
         {
             config[field] = value;
         }
