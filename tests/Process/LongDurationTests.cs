@@ -13,6 +13,7 @@ public sealed class LongDurationTests
     private const int MessageCount = 20_000;
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Server_with_a_year_for_everything_serves_as_any_other()
     {
         using var directory = new TemporaryDirectory();

@@ -16,6 +16,7 @@ public sealed class ClusterChannelTests(ThreeNodes nodes)
     private readonly string _deleted = ThreeNodes.NewChannel("deleted");
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Actions_through_a_node_that_does_not_lead_hold_on_all_and_outlive_the_leader()
     {
         var created = ThreeNodes.NewChannel("created");

@@ -11,6 +11,7 @@ public sealed class EncryptedClusterTests(TestCertificates certificates) : IClas
     private const int Count = 200;
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Certificates_are_renewed_and_a_leader_is_killed_and_nothing_is_lost()
     {
         using var directory = new TemporaryDirectory();

@@ -73,6 +73,7 @@ public sealed class ForeignClientsTests : IAsyncLifetime
 
     /// <summary>Publishers send unacknowledged messages again, as applications do. The subscriber loses its server, and continues at the nats-server.</summary>
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Publishes_AreStoredOnce_WhileTheServerThatAnswersIsKilled()
     {
         var answering = await AnsweringAsync(_servers.Take(3));

@@ -62,6 +62,7 @@ public sealed class MirrorTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task J3_Streams_of_another_Bayou_do_not_keep_the_copy_from_being_finished()
     {
         await StartSourceAsync("bayou", "-js");

@@ -18,6 +18,7 @@ public sealed class InventoryTests
     private static readonly string[] Users = ["main", "east"];
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Restored_server_has_one_of_each_thing_as_it_was()
     {
         using var directory = new TemporaryDirectory();

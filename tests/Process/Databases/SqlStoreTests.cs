@@ -74,6 +74,7 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Message_that_a_synchronous_standby_does_not_have_is_not_acknowledged()
     {
         await using var database = await StartDatabaseAsync();
@@ -134,6 +135,7 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Standby_takes_over_when_the_active_server_is_killed()
     {
         await using var database = await StartDatabaseAsync();

@@ -76,6 +76,7 @@ public sealed class ImportTests : IDisposable
     [InlineData("damaged-crc", "record_at", "as delivered", "bar.baz")]
     [InlineData("damaged-tail", "last_record_at", "with --file_truncate_bad_eof", "bar.baz")]
     [InlineData("damaged-subs", "cut_record_at", "with --file_truncate_bad_eof", "foo")]
+    [Trait("Stage", "long")]
     public async Task Damaged_store_is_refused_with_file_and_offset_until_the_operator_says_to_skip(
         string name, string offset, string reference, string channel)
     {

@@ -62,6 +62,7 @@ public sealed class MessagingCommandTests(MessagingServer server) : IClassFixtur
     }
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Key_keeps_its_values()
     {
         var bucket = UniqueName.Next("config");

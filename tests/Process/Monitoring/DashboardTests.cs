@@ -35,6 +35,7 @@ public sealed class DashboardTests : IDisposable
     }
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task Page_shows_and_changes_what_there_is_in_a_real_browser()
     {
         var browser = await FindBrowserAsync();

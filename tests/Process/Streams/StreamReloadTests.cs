@@ -42,6 +42,7 @@ public sealed class StreamReloadTests : IDisposable
     }
 
     [Fact]
+    [Trait("Stage", "long")]
     public async Task JetStream_IsTurnedOffAndOnByReloads_AndKeepsItsStreams()
     {
         await using var server = await StartAsync("jetstream: on");

@@ -14,7 +14,7 @@ public sealed class HistoryTests
 
     [Theory]
     [InlineData(false, Aes)]
-    [InlineData(true, ChaCha)]
+    [InlineData(true, ChaCha, Traits = ["Stage", "long"])]
     public Task Bayou_answers_as_nats_server_does_on_the_same_files(bool isKilled, string encryption) => CompareAsync(TestSeed.Value, isKilled, encryption);
 
     [Theory]

@@ -172,6 +172,7 @@ public sealed class InactivityTests
     /// </summary>
     [Theory]
     [MemberData(nameof(ManySeeds))]
+    [Trait("Stage", "long")]
     public void PublishThatWasAcknowledged_IsInTheChannelThatLivesOn(int seed)
     {
         using var cluster = new QuietCluster(seed, Ending, TimeSpan.FromMilliseconds(15));

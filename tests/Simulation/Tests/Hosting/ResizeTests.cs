@@ -12,6 +12,7 @@ public sealed class ResizeTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Stage", "long")]
     public void ChannelWithOneReplica_HasThreeWhenItWasGivenThem_AndOutlivesItsFirstServer(int seed)
     {
         using var cluster = new QuietCluster(seed, static workload => workload);
