@@ -15,10 +15,6 @@ public sealed class ClusterTests
         using var publisher = await cluster.ConnectAsync(2, new Hello());
         using var first = await cluster.ConnectAsync(0, hello);
         await first.SubscribeAsync([("command", 1), ("will", 1)]);
-
-        // A message that is retained while a subscription reads the retained ones may come both ways.
-        await publisher.PublishAsync("command", "subscribed");
-        Assert.Equal("subscribed", await first.TakeAsync());
         await publisher.PublishAsync("command", "done", retain: true);
         await publisher.PublishAsync("command", "open");
         Assert.Equal(("done", "open"), (await first.TakeAsync(), (await first.ReceiveAsync()).Payload));

@@ -128,8 +128,9 @@ internal sealed partial class MqttConnection
         });
         session.Subscribe([.. all.Values], end);
         await (readsLog || session.IsPersistent ? session.SaveAsync() : Task.CompletedTask);
+        var retainedEnd = wantRetained.Count > 0 ? await _account!.Stores.Retained.ReadEndAsync() : 0;
         _output!.Send(PacketWriter.SubAck(_isVersion5, packet.Id, results));
-        session.Resume(wantRetained);
+        session.Resume(wantRetained, retainedEnd);
     }
 
     private async Task UnsubscribeAsync(UnsubscribePacket packet)

@@ -89,13 +89,15 @@ internal sealed partial class Session : ILogReader
     }
 
     /// <summary>Sends the retained messages of some subscriptions, and then what has come since <see cref="Pause"/>.</summary>
-    public void Resume(IEnumerable<SessionSubscription> subscriptions)
+    /// <param name="subscriptions">The subscriptions.</param>
+    /// <param name="until">The end of the retained messages once these had begun. They get later ones as new messages.</param>
+    public void Resume(IEnumerable<SessionSubscription> subscriptions, ulong until = ulong.MaxValue)
     {
         lock (_gate)
         {
             foreach (var subscription in subscriptions)
             {
-                _retainedReads[subscription.Record.Filter] = new RetainedRead(subscription) { After = subscription.Record.RetainedAfter ?? 0 };
+                _retainedReads[subscription.Record.Filter] = new RetainedRead(subscription, until) { After = subscription.Record.RetainedAfter ?? 0 };
             }
 
             _resumeCount++;
@@ -404,7 +406,7 @@ internal sealed partial class Session : ILogReader
 
             foreach (var message in messages)
             {
-                if (message.EncodeSubject() is var subject && read.Subscription.Matches(subject))
+                if (message.Sequence <= read.Until && message.EncodeSubject() is var subject && read.Subscription.Matches(subject))
                 {
                     Enqueue(new Waiting(message, subject)
                     {
@@ -417,7 +419,7 @@ internal sealed partial class Session : ILogReader
                 }
             }
 
-            if (next is { } after)
+            if (next is { } after && after < read.Until)
             {
                 read.After = after;
             }
@@ -560,8 +562,10 @@ internal sealed partial class Session : ILogReader
     }
 
     /// <summary>The retained messages that a subscription has yet to get.</summary>
-    private sealed class RetainedRead(SessionSubscription subscription)
+    private sealed class RetainedRead(SessionSubscription subscription, ulong until)
     {
+        public ulong Until => until;
+
         public SessionSubscription Subscription => subscription;
 
         public ulong After { get; set; }

@@ -17,6 +17,11 @@ internal sealed class RetainedMessages(MqttStream stream)
 
     private static readonly byte[] PrefixBytes = Encoding.ASCII.GetBytes(Prefix);
 
+    private readonly SharedCall<ulong> _end = new(async () => (await stream.InspectAsync(new StreamQuestion())).LastSequence);
+
+    /// <inheritdoc cref="MessageLog.ReadEndAsync"/>
+    public Task<ulong> ReadEndAsync() => _end.CallAsync();
+
     /// <summary>Replaces the retained message of a subject. <see cref="MqttStream.Add"/> says when it leaves; null sends it for the server.</summary>
     public void Add(StreamingConnection? sender, ReadOnlySpan<byte> subject, in PublishedMessage message)
     {
