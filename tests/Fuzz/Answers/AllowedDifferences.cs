@@ -91,6 +91,10 @@ internal static class AllowedDifferences
             && found.HasSent("deliver_subject") && found.HasSent("max_deliver"), EndsScript: true),
         new("reset of a `last_per_subject` consumer to its floor", static found => (found.IsDelivery || found.IsPendingCount)
             && found.Follows("last_per_subject") && found.Follows("CONSUMER.RESET"), EndsScript: true),
+        new("first value of `last_per_subject` that does not fit a pull", static found => found.Follows("last_per_subject")
+            && found.Steps.Any(static step => step.Request.Operation == "CONSUMER.MSG.NEXT"
+                && step.Request.Body.Contains("max_bytes", StringComparison.Ordinal))
+            && found.IsAt(".num_redelivered") && found.IsLower && !found.IsSame(".num_pending"), EndsScript: true),
         new("another filter for `last_per_subject`", static found => found.IsDelivery && found.Follows("last_per_subject") && found.HasChangedFilter,
             EndsScript: true),
         new("purge of one of a consumer's subjects", static found => (found.IsPosition || found.IsPendingCount || found.IsDelivery)
