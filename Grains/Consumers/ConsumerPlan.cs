@@ -142,18 +142,14 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             _pending.Schedule(sequence, ref sent, begun + WaitAfter(sent.Deliveries));
         }
 
+        // Those that are due already keep their places, and the others follow in the order of their sequences.
+        var behindDue = _again.Count > 0 ? _again.Max.Since + 1 : 0;
         foreach (var sequence in hasMoved ? _pending.Sequences.ToList() : [])
         {
             ref var sent = ref _pending[sequence];
-            if (_again.Remove((sent.Since, sequence)))
+            if (!_again.Contains((sent.Since, sequence)) && (settings.MaxDeliveries <= 0 || sent.Deliveries < settings.MaxDeliveries))
             {
-                // Already due. Under the same time as the others, all come in the order of their sequences.
-                sent.Since = 0;
-                _again.Add((0, sequence));
-            }
-            else if (settings.MaxDeliveries <= 0 || sent.Deliveries < settings.MaxDeliveries)
-            {
-                _pending.Schedule(sequence, ref sent, 0);
+                _pending.Schedule(sequence, ref sent, behindDue);
             }
         }
 

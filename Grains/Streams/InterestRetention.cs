@@ -32,6 +32,12 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     /// <summary>The same for single acks, whatever the consumer's filter is by now.</summary>
     private readonly RangeSet _acknowledged = new();
 
+    /// <summary>
+    /// Messages that a reset beyond the end has skipped. That may be a mistake, so earlier acks of other readers no longer count, as with nats-server. It
+    /// forgets this at a restart, and so does the next leader.
+    /// </summary>
+    private readonly RangeSet _skipped = new();
+
     /// <summary>Each consumer and copying stream, filed by the subjects that it wants.</summary>
     private FilterTree<InterestedReader>? _needs;
     private bool _isUnreadable;
@@ -78,6 +84,17 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         {
             NoteAcknowledged(progress);
         }
+        else if (command.ResetConsumer is { } reset && machine.Find(reset.Subscription) is { } moved)
+        {
+            if (reset.LastSent <= machine.LastSequence)
+            {
+                _skipped.Remove(new SequenceRange(0, reset.LastSent));
+            }
+            else if (stream.Settings.Retention == StreamRetention.Interest)
+            {
+                _skipped.Add(new SequenceRange(moved.FirstUnacknowledged, machine.LastSequence));
+            }
+        }
         else if ((command.RemoveSubscription?.Subscription ?? command.ChangeConsumer?.Subscription) is { } number
             && _consumers.GetValueOrDefault(number) is { Subscription: { } consumer } need)
         {
@@ -108,12 +125,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         {
             var need = _consumers[number] = NeedOf(consumer);
             needs.Add(need.Filter, need);
-
-            // As with nats-server, a position beyond the end lets go of nothing: it may be a mistake.
-            if (consumer.LastSent <= machine.LastSequence)
-            {
-                LookAt(need.Filter, consumer.LastSent);
-            }
+            LookAt(need.Filter, consumer.LastSent);
         }
     }
 
@@ -124,6 +136,12 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         foreach (var range in progress.Acknowledged)
         {
             LookAt(new SequenceRange(range.First, range.Last));
+            if (!_skipped.IsEmpty && range.First <= _skipped.Ranges[^1].Last && _consumers.GetValueOrDefault(progress.Subscription) is { } need)
+            {
+                var done = new RangeSet();
+                done.Add(new SequenceRange(Math.Max(range.First, need.PassedTo + 1), range.Last));
+                _finished.Add(new Finished(need.Filter, done, By: null));
+            }
         }
     }
 
@@ -203,6 +221,11 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         var subject = stream.SubjectOf(record);
         var finished = FindFinished(subject, sequence);
         var isDone = finished is not null || _acknowledged.Contains(sequence);
+        if (!isDone && _skipped.Contains(sequence))
+        {
+            return false;
+        }
+
         foreach (var need in FindNeeds(subject))
         {
             if (need.Includes(sequence) && need != finished?.By)

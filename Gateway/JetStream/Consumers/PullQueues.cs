@@ -11,7 +11,7 @@ namespace Bayou.Gateway.JetStream.Consumers;
 internal sealed class PullQueues(TimeProvider time)
 {
     /// <summary>A pull that has waited this long for one that fails, fails too. Otherwise the pulls for an absent stream would take turns to fail.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SharesFailureAfter = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<(StreamingConnection Client, string Subject), Task<ApiReply?>> _newest = [];
@@ -44,7 +44,7 @@ internal sealed class PullQueues(TimeProvider time)
         {
             var since = time.GetTimestamp();
             var before = previous is null ? null : await previous;
-            return reply = IsFailure(before) && time.GetElapsedTime(since) >= Timeout ? before : await pull();
+            return reply = IsFailure(before) && time.GetElapsedTime(since) >= SharesFailureAfter ? before : await pull();
         }
         finally
         {

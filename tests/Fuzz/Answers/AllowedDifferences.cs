@@ -33,7 +33,7 @@ internal static class AllowedDifferences
         new("`first_seq` above 2^62", static found => found.WeSay("first sequence must not be above"), EndsScript: true),
         new("`error` in the info of a copy", static found => found.Path.Split('.') is [_, "body", _, "error", ..] && found.Follows("\"external\":{")),
         new("order of `sources` in a stream's info", static found => found.Follows("\"external\":{") && found.Follows("},{\"name\":")
-            && found.Path.Contains(".body.sources[", StringComparison.Ordinal)),
+            && found.IsOnlyMovedIn("sources")),
         new("state of a new mirror or source", static found => found.Request.Operation is "STREAM.CREATE" or "STREAM.UPDATE"
             && (found.Path.Split('.') is [_, "body", _, "error", _] || found is { Path: "[0].body.mirror.filter_subject", Theirs: null }
                 || (found is { Theirs: null, Ours: "" } or { Theirs: "", Ours: null } && found.Path.StartsWith("[0].body.sources", StringComparison.Ordinal)))),
@@ -109,7 +109,8 @@ internal static class AllowedDifferences
         new("removal of a pending message after a change of the filter", static found => found.IsAt(".num_ack_pending") && found.IsLower
             && found is { HasChangedFilter: true, HasRemovals: true }, EndsScript: true),
         new("answer to an update or reset that lets messages flow", static found =>
-            found is { Request.Operation: "CONSUMER.CREATE" or "CONSUMER.RESET", Answers.Count: > 1 }
+            (found is { Request.Operation: "CONSUMER.CREATE" or "CONSUMER.RESET", Answers.Count: > 1 }
+                || (found.Request.Operation == "CONSUMER.RESET" && found.Find(".delivered.consumer_seq") is { Ours: "0" }))
             && (found.Path.Contains(".body.delivered.", StringComparison.Ordinal) || found.Path.Contains(".body.num_", StringComparison.Ordinal)
                 || found.Path.Contains(".body.ack_floor.", StringComparison.Ordinal))),
         new("`-NAK` of the last delivery", static found => found.IsAtAny(".num_ack_pending", ".num_redelivered") && found.HasRefusedLast, EndsScript: true),

@@ -80,7 +80,23 @@ internal sealed record Difference(IReadOnlyList<Step> Steps, JsonArray Answers, 
     public bool IsAtAny(params string[] ends) => Array.Exists(ends, IsAt);
 
     /// <summary>Whether another value of this step is the same in both answers.</summary>
-    public bool IsSame(string end) => !Between(Steps, Answers).Any(other => other.IsAt(end));
+    public bool IsSame(string end) => Find(end) is null;
+
+    /// <summary>The difference in another value of this step; null if there is none.</summary>
+    public Difference? Find(string end) => Between(Steps, Answers).FirstOrDefault(other => other.IsAt(end));
+
+    /// <summary>Whether the value is a field of a list's entry, and both lists have the same values for that field in some order.</summary>
+    public bool IsOnlyMovedIn(string list)
+    {
+        var start = $"[0].body.{list}[";
+        return Path.StartsWith(start, StringComparison.Ordinal) && ValuesIn(Steps[^1].Answers).SequenceEqual(ValuesIn(Answers), StringComparer.Ordinal);
+
+        string FieldOf(string path) => path[path.IndexOf(']', start.Length)..];
+
+        IEnumerable<string> ValuesIn(JsonArray answers) => Answer.Flatten(answers)
+            .Where(value => value.Key.StartsWith(start, StringComparison.Ordinal) && FieldOf(value.Key) == FieldOf(Path))
+            .Select(static value => value.Value).Order(StringComparer.Ordinal);
+    }
 
     public bool HasSent(string text) => Request.Body.Contains(text, StringComparison.Ordinal);
 

@@ -28,6 +28,24 @@ public sealed class ConsumerPlanTests
     }
 
     [Fact]
+    public void AtANewAddress_WhatWasDueComesFirst_AndTheRestInOrder()
+    {
+        var plan = PlanWith(Settings, sent: 3);
+        plan.Take(new ConsumerAck(2, AckMeaning.Again), now: Second);
+        plan.Expire(Second);
+        plan.Change(Settings with { Address = "elsewhere" });
+        plan.Expire(2 * Second);
+        List<ulong> order = [];
+        while (plan.TryPeekAgain(out var again))
+        {
+            order.Add(again);
+            plan.Send(again, 2 * Second);
+        }
+
+        Assert.Equal([2, 1, 3], order);
+    }
+
+    [Fact]
     public void Progress_RestartsTheAckWait()
     {
         var plan = PlanWith(Settings, sent: 1);

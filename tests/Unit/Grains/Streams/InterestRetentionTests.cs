@@ -104,6 +104,23 @@ public sealed class InterestRetentionTests : IDisposable
         Assert.Equal(left, _stream.Messages.Count());
     }
 
+    [Fact]
+    public void WhatAResetBeyondTheEndSkips_OutlastsOtherChanges_AndGoesWithALaterAck()
+    {
+        Lead(StreamRetention.Interest);
+        AddConsumer(1, "jobs.a");
+        AddConsumer(2, "jobs.a");
+        _stream.Publish(["jobs.a", "jobs.a"]);
+        Acknowledge(2, lastSent: 2, first: 1, last: 1);
+        Change(1, new ChannelCommand { ResetConsumer = new ResetConsumer { Subscription = 1, LastSent = 3 } });
+        _stream.Publish(["jobs.a", "jobs.a"]);
+        _interest.OnConsumersChanged();
+        RemoveDone();
+        Assert.Equal([1, 2, 3, 4], _stream.Messages);
+        Acknowledge(2, lastSent: 3, first: 2, last: 3);
+        Assert.Equal([1, 4], _stream.Messages);
+    }
+
     /// <summary>As with nats-server: the filter may have been a mistake.</summary>
     [Fact]
     public void AConsumerThatWantsOtherMessages_LeavesTheFormerOnes()
