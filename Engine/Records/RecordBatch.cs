@@ -166,9 +166,15 @@ public readonly struct RecordBatch
     public int Skip(int offset, ulong count)
     {
         var records = Bytes.Span[HeaderBytes..^VerdictSectionBytes];
-        for (; count > 0 && offset < records.Length; count--)
+        while (count > 0 && offset < records.Length)
         {
-            offset += (int)BinaryPrimitives.ReadUInt32LittleEndian(records[offset..]);
+            // Neighbours often have one length. While they do, the next offset does not depend on a load, so the processor fetches many at once.
+            var length = BinaryPrimitives.ReadInt32LittleEndian(records[offset..]);
+            do
+            {
+                offset += length;
+            }
+            while (--count > 0 && offset < records.Length && BinaryPrimitives.ReadInt32LittleEndian(records[offset..]) == length);
         }
 
         return offset;

@@ -18,8 +18,8 @@ public sealed class ChannelPublishers(
     /// <summary>
     /// Gateways are not told when a channel ends, so a publisher is dropped after a while without use. This cannot reorder publishes:
     /// <see cref="ChannelPublisher.TryForget"/> succeeds only when all the publisher's publishes are answered, and the publisher then takes no more. So its
-    /// successor gets a connection's next publish after the earlier ones are stored, even if the old publisher is still among
-    /// <see cref="StreamingConnection.TouchedChannels"/>.
+    /// successor gets a connection's next publish after the earlier ones are stored, even if the old publisher is still due to be sent at the end of a read
+    /// (<see cref="StreamingConnection.Touch"/>).
     /// </summary>
     private readonly RecentlyUsed<string, ChannelPublisher> _all = new(channels.Time) { MayGo = static publisher => publisher.TryForget() };
 

@@ -13,6 +13,9 @@ public sealed class StreamingConnection : IOpenRequests
     /// <summary>A client that has sent nothing for this long and still lacks an answer is taken to be waiting for that answer.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>Channel publishers that got a publish during the current read of the connection.</summary>
+    private readonly List<ChannelPublisher> _touched = [];
+
     private readonly IReadControl? _reader;
     private readonly Lock _gate = new();
     private readonly List<(long Target, TaskCompletionSource Reached)> _waiting = [];
@@ -54,9 +57,6 @@ public sealed class StreamingConnection : IOpenRequests
 
     /// <inheritdoc cref="IReadControl.Departure"/>
     public Task? Departure => _reader?.Departure;
-
-    /// <summary>Channel publishers that got a publish during the current read of the connection.</summary>
-    public List<ChannelPublisher> TouchedChannels { get; } = [];
 
     /// <summary>The state of a connection, created when the connection first sends something for a channel. On its read loop only.</summary>
     public static StreamingConnection Of(IPublisher publisher)
@@ -110,22 +110,32 @@ public sealed class StreamingConnection : IOpenRequests
         OnPublishesCompleted(1);
     }
 
+    /// <summary>Has a channel's publishes sent at the end of the current read. On the read loop only.</summary>
+    public void Touch(ChannelPublisher channel)
+    {
+        // The last one is compared first, since it is nearly always the same and a search costs a virtual call.
+        if (_touched.Count == 0 || (_touched[^1] != channel && !_touched.Contains(channel)))
+        {
+            _touched.Add(channel);
+        }
+    }
+
     /// <summary>Sends the publishes of the current read, and holds the client back if it is too fast for the store. On the read loop only.</summary>
     public void SendTouched(PublishBacklog backlog)
     {
-        foreach (var channel in TouchedChannels)
+        foreach (var channel in _touched)
         {
             channel.Send();
         }
 
         // IsStuck is checked after CompleteRead, so that any later refusal ends the wait.
         if (OpenPublishes is { } open && open.CompleteRead(backlog.ShareBytes, out var caughtUp)
-            && (_protocol?.IsDeferring == true || TouchedChannels.Exists(static channel => !channel.IsStuck)))
+            && (_protocol?.IsDeferring == true || _touched.Exists(static channel => !channel.IsStuck)))
         {
             _reader!.Hold(caughtUp, PublishBacklog.Timeout);
         }
 
-        TouchedChannels.Clear();
+        _touched.Clear();
     }
 
     public void OnPublishesCompleted(int count)

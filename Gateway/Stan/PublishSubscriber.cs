@@ -110,9 +110,9 @@ internal sealed class PublishSubscriber(
         {
             Refuse(sender, publish, ackInbox, StanErrors.EnqueueTimedOut);
         }
-        else if (!connection.Publishes.TouchedChannels.Contains(channel))
+        else
         {
-            connection.Publishes.TouchedChannels.Add(channel);
+            connection.Publishes.Touch(channel);
         }
     }
 

@@ -22,6 +22,9 @@ public sealed class SubjectIndex
     private readonly Stack<int> _freeBlocks = new();
     private byte[] _subject = [];
 
+    /// <summary>Where the last subject was found. A publish asks for its subject several times; the place is checked at each use, so it may be stale.</summary>
+    private Place _recent;
+
     public SubjectIndex()
         : this(pageBytes: 2048, pagesOfBranch: 256)
     {
@@ -276,10 +279,16 @@ public sealed class SubjectIndex
     /// <summary>Finds a subject's place. If the subject is missing, the entry is the complement of its insertion point.</summary>
     internal Place Find(ReadOnlySpan<byte> subject)
     {
+        if (_recent.Branch < Branches.Count && Branches[_recent.Branch].Content is var near && _recent.Page < near.Count
+            && near[_recent.Page].Content.HasAt(_recent.Entry, subject))
+        {
+            return _recent;
+        }
+
         var branch = Branches.Find(subject);
         var pages = Branches[branch].Content;
         var page = pages.Find(subject);
-        return new Place(branch, page, pages[page].Content.Find(subject));
+        return _recent = new Place(branch, page, pages[page].Content.Find(subject));
     }
 
     /// <summary>The place just after the last subject of a range.</summary>

@@ -66,6 +66,10 @@ internal sealed class SubjectPage
         return ~low;
     }
 
+    /// <summary>Whether a subject stands at an index, which need not be a valid one.</summary>
+    public bool HasAt(int index, ReadOnlySpan<byte> subject) =>
+        (uint)index < (uint)Count && subject.StartsWith(Prefix) && RestAt(Starts[index]).SequenceEqual(subject[_prefixLength..]);
+
     /// <summary>Writes a subject to a buffer, which grows if it must.</summary>
     public ReadOnlySpan<byte> CopySubject(int index, ref byte[] buffer)
     {

@@ -200,9 +200,9 @@ internal sealed class StreamPublisher(
         {
             channel.SendSoon();
         }
-        else if (!connection.TouchedChannels.Contains(channel))
+        else
         {
-            connection.TouchedChannels.Add(channel);
+            connection.Touch(channel);
         }
     }
 

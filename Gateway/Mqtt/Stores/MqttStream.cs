@@ -61,9 +61,9 @@ internal sealed class MqttStream : IPubAckWriter
         {
             _publisher.SendSoon();
         }
-        else if (!sender.TouchedChannels.Contains(_publisher))
+        else
         {
-            sender.TouchedChannels.Add(_publisher);
+            sender.Touch(_publisher);
         }
     }
 

@@ -1,3 +1,7 @@
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
+
 namespace Bayou.Gateway.Protocol;
 
 /// <summary>The words of a control line after its verb.</summary>
@@ -12,28 +16,16 @@ internal ref struct ArgumentList
     public ArgumentList(ReadOnlySpan<byte> line)
     {
         _line = line;
-        var start = -1;
-        for (var i = 0; i < line.Length; i++)
+        for (var start = 0; start < line.Length && Count < Capacity;)
         {
-            var value = line[i];
-            if (value is (byte)' ' or (byte)'\t' or (byte)'\r')
+            var end = FindBlank(line, start);
+            if (end > start)
             {
-                if (start >= 0)
-                {
-                    Add(start, i);
-                }
-
-                start = -1;
+                (_bounds[2 * Count], _bounds[(2 * Count) + 1]) = (start, end);
+                Count++;
             }
-            else if (start < 0)
-            {
-                start = i;
-            }
-        }
 
-        if (start >= 0)
-        {
-            Add(start, line.Length);
+            start = end + 1;
         }
     }
 
@@ -42,19 +34,29 @@ internal ref struct ArgumentList
 
     public readonly ReadOnlySpan<byte> this[int index] => _line[_bounds[2 * index].._bounds[(2 * index) + 1]];
 
-    private void Add(int start, int end)
+    /// <summary>The first blank from a place on, or the end of the line. Subjects and inboxes are long, so it skips 16 bytes at a time.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int FindBlank(ReadOnlySpan<byte> line, int place)
     {
-        if (Count == Capacity)
+        for (; Vector128.IsHardwareAccelerated && line.Length - place >= Vector128<byte>.Count; place += Vector128<byte>.Count)
         {
-            return;
+            var low = Vector128.LessThanOrEqual(Vector128.Create(line[place..]), Vector128.Create((byte)' ')).ExtractMostSignificantBits();
+            if (low != 0)
+            {
+                place += BitOperations.TrailingZeroCount(low);
+                break;
+            }
         }
 
-        _bounds[2 * Count] = start;
-        _bounds[(2 * Count) + 1] = end;
-        Count++;
+        while (place < line.Length && line[place] is not ((byte)' ' or (byte)'\t' or (byte)'\r'))
+        {
+            place++;
+        }
+
+        return place;
     }
 
-    [System.Runtime.CompilerServices.InlineArray(2 * Capacity)]
+    [InlineArray(2 * Capacity)]
     private struct Bounds
     {
         private int _element;
