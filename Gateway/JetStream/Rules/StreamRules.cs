@@ -111,6 +111,7 @@ internal static class StreamRules
         config = WithDefaults(requested, limits);
         config = config.Mirror is { } mirror && find.Origin(mirror) is { } origin ? config with { MirrorDirect = origin.AllowDirect } : config;
         return CheckTexts(config)
+            ?? Invalid(MetadataKeys.OfStreams.FindMistake(config.Metadata, config.Metadata is null ? null : find(config.Name)?.Metadata))
             ?? CheckNumbers(requested, limits)
             ?? Invalid(FindWrongWindow(config, limits) ?? FeatureRules.FindConflict(requested))
             ?? SourceRules.Check(requested, find)
