@@ -38,6 +38,9 @@ public static class FormatLevels
     /// <summary>Mirrors and sources of streams in other accounts, in other domains, and on a server that is being replaced.</summary>
     public const int RemoteOrigins = 4;
 
+    /// <summary>Streams that name the senders of their messages. An older server would store the header that a client has made up.</summary>
+    public const int Senders = 4;
+
     /// <summary>The level from which a part of messages is encrypted.</summary>
     public static int Of(HiddenPart part) => part == HiddenPart.Counters ? EncryptedCounters : EncryptedHeaders;
 }

@@ -47,6 +47,9 @@ public sealed record StreamingOptions
     /// </summary>
     public IReadOnlyDictionary<string, ChannelPolicy> ChannelPolicies { get; init; } = new Dictionary<string, ChannelPolicy>(StringComparer.Ordinal);
 
+    /// <summary>Subjects and channels, with wildcards, whose messages are stored with their sender (<c>bayou { sender_subjects }</c>).</summary>
+    public IReadOnlyList<string> SenderSubjects { get; init; } = [];
+
     /// <summary>Another server whose channels are copied (<c>bayou { mirror { } }</c>). Default null: none.</summary>
     public MirrorOptions? Mirror { get; init; }
 

@@ -36,9 +36,13 @@ public sealed class StreamingService : IDisposable
         _options = options;
         _time = time;
         _scope = scope;
+        Senders = new SenderPolicy(options.SenderSubjects);
         _lateTimer = time.CreateTimer(
             static service => ((StreamingService)service!).OnLate(), this, TimerRange.Fit(options.RequestTimeout), Timeout.InfiniteTimeSpan);
     }
+
+    /// <summary>Shared by the protocols, which publish to the same channels.</summary>
+    public SenderPolicy Senders { get; }
 
     /// <summary>Completes when the grains can be called for the first time.</summary>
     public Task Serving => _serving.Task;

@@ -51,12 +51,14 @@ public sealed class JetStreamGateway : IDisposable
     {
         var encryption = Encryption = new RecordEncryption(cipher, part => _catalog!.WantLevel(FormatLevels.Of(part)));
         var stored = new StoredMessages(encryption);
+        service.Senders.Encryption = encryption;
         var (counts, batches) = (new ApiCounts(), new BatchQuota(options.JetStream.Limits.Batch, time));
         (_accounts, _service, _time, _roomBytes) = (accounts, service, time, streaming.StartBufferBytes);
         _hasStandbys = streaming.FaultToleranceGroup.Length > 0;
         _catalog = new StreamCatalog(accounts, grains, Listen, _hasStandbys ? InterestScope.Cluster : InterestScope.ThisServer, gate, time, logger)
         {
             ExpectAcks = stream => Find(stream.Account).ExpectAcks(stream.Name),
+            Senders = service.Senders,
         };
         _open = account => new JetStreamApi(
             account, _catalog, options, identity, grains, channels, stored, counts, settings, time, logger, replicas, accounts.System);
@@ -80,7 +82,8 @@ public sealed class JetStreamGateway : IDisposable
                 backlog,
                 api.Replies,
                 batches,
-                api.Advisories)
+                api.Advisories,
+                streaming.SenderSubjects.Count > 0 ? service.Senders : null)
             {
                 HasQuota = () => api.Streams.Account.HasByteLimit,
             };

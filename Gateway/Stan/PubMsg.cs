@@ -31,7 +31,12 @@ internal readonly ref struct PubMsg
     /// <summary>Message as the channel gets it, if it <see cref="HasValidContent"/>.</summary>
     public NewRecord Message => NewRecord.Of(subject: [], ReplyTo, Guid, Headers, Data);
 
-    private ReadOnlySpan<byte> Headers => ReservedHeaders.IsDeadLetter(ReplyTo) ? ReservedHeaders.ClientHeaders : [];
+    /// <summary>The header block that names the sender; null if the channel wants none.</summary>
+    public byte[]? Sender { get; init; }
+
+    private ReadOnlySpan<byte> Headers => !ReservedHeaders.IsDeadLetter(ReplyTo) ? Sender
+        : Sender is null ? ReservedHeaders.ClientHeaders
+        : SenderHeader.Join(Sender, ReservedHeaders.ClientHeaders).ToArray();
 
     /// <summary>The <see cref="NewRecord.Cost"/> of what the channel gets.</summary>
     public int Cost => Delay.IsEmpty ? Message.Cost : CostOfSchedule();

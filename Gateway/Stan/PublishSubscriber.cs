@@ -33,6 +33,11 @@ internal sealed class PublishSubscriber(
 
         var connection = StanConnection.Of(publisher);
         var isRead = PubMsg.TryRead(message.Payload, out var publish);
+        if (service.Senders.IsUsed)
+        {
+            publish = publish with { Sender = service.Senders.Find(sessions.Keys.Prefix, publish.Channel, message) };
+        }
+
         var isRepeated = isRead && connection.LastPublish.Matches(publish, sessions);
         if (!isRead || !publish.HasValidContent || !(isRepeated || publish.HasValidNames))
         {
@@ -65,7 +70,7 @@ internal sealed class PublishSubscriber(
         var removals = sessions.Removals;
         if (sender.IsDeferring || !(isRepeated || IsKnown(publish, publisher)))
         {
-            var deferred = new DeferredPublish(message.Payload.ToArray(), message.ReplyTo.ToArray(), RequestSender.Of(publisher).RestrictedUser);
+            var deferred = new DeferredPublish(message.Payload.ToArray(), message.ReplyTo.ToArray(), RequestSender.Of(publisher).RestrictedUser, publish.Sender);
             if (!service.TryHold(message.Payload.Length) || !sender.TryDefer(deferred, out var mustResolve))
             {
                 Refuse(sender, publish, message.ReplyTo, StanErrors.EnqueueTimedOut);
@@ -175,6 +180,7 @@ internal sealed class PublishSubscriber(
     private void AddDeferred(StanConnection connection, DeferredPublish deferred, string? refusal)
     {
         PubMsg.TryRead(deferred.Payload, out var publish);
+        publish = publish with { Sender = deferred.Sender };
         if (refusal is not null)
         {
             Refuse(connection, publish, deferred.ReplyTo, refusal);

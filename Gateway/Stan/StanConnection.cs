@@ -256,4 +256,5 @@ internal sealed class StanConnection : IProtocolState
 /// <param name="Payload">The message.</param>
 /// <param name="ReplyTo">The subject for its pub ack.</param>
 /// <param name="RestrictedUser">The user that sent it, if it may use only its own sessions; else null.</param>
-internal readonly record struct DeferredPublish(byte[] Payload, byte[] ReplyTo, string? RestrictedUser = null);
+/// <param name="Sender">Its <see cref="PubMsg.Sender"/>.</param>
+internal readonly record struct DeferredPublish(byte[] Payload, byte[] ReplyTo, string? RestrictedUser = null, byte[]? Sender = null);

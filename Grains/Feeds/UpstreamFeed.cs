@@ -108,9 +108,10 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
             return fault.Describe();
         }
 
+        // The sender's header did not count at the origin either.
         var size = stream.MaxMessageBytes == 0 ? 0
-            : original.IsEncrypted ? channel.Encryption.OpenHeaders(original.Headers).Length + original.Payload.Length - PayloadCipher.OverheadBytes
-            : original.Headers.Length + original.Payload.Length;
+            : SenderHeader.Remove(original.IsEncrypted ? channel.Encryption.OpenHeaders(original.Headers) : original.Headers).Length
+                + original.Payload.Length - (original.IsEncrypted ? PayloadCipher.OverheadBytes : 0);
         return size > stream.MaxMessageBytes ? "it is larger than max_msg_size"
             : stream is { DiscardsNew: true, MaxBytes: > 0 } && Accounting.SizeOf(record) > stream.MaxBytes ? "it is larger than max_bytes"
             : stream.IsCounter && !Counters.IsTotal(original, channel.Encryption) ? "it is no message of a counter"

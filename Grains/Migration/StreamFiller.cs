@@ -81,7 +81,7 @@ internal sealed class StreamFiller(ISiloStore store, GroupId group, ImportedStre
 
     private RecordFault Take(in BlockRecord record, bool isGone, long windowStart)
     {
-        var headers = record.Headers;
+        var headers = SenderHeader.Distrust(record.Headers);
         if (stream.Settings.Sources.Length > 0 && SourceHeader.TryRead(headers, out var source, out var position))
         {
             _sources[source] = position;

@@ -205,7 +205,7 @@ internal sealed class StreamTimers(StreamTail stream)
         var next = schedule.Next(due, now);
         var fault = NewRecord.Check(
             transform?.TryApply(target, out var transformed) == true ? transformed : target, content.ReplyTo, messageId: [],
-            HeadersOfCopy(message, content.Headers, next), content.Payload, content.IsEncrypted, out var copy);
+            HeadersOfCopy(message, WithSenderOf(message, content), next), content.Payload, content.IsEncrypted, out var copy);
         if (!TryAdd(batch, copy, fault, message.Sequence))
         {
             return MessageSchedule.Never;
@@ -221,6 +221,19 @@ internal sealed class StreamTimers(StreamTail stream)
         }
 
         return next;
+    }
+
+    /// <summary>The headers of a schedule's content with the schedule's sender, who could otherwise publish in the name of the content's.</summary>
+    private ReadOnlySpan<byte> WithSenderOf(in Record schedule, in Record content)
+    {
+        if (content.Sequence == schedule.Sequence)
+        {
+            return content.Headers;
+        }
+
+        var encryption = stream.Messages.Encryption;
+        var headers = SenderHeader.Replace(encryption.OpenHeaders(content.Headers), encryption.OpenHeaders(schedule.Headers));
+        return content.IsEncrypted ? encryption.SealHeaders(headers) : headers;
     }
 
     /// <summary>Whether a client has published on a schedule's subject since, which ends the schedule. The copies of other schedules do not.</summary>

@@ -22,6 +22,11 @@ internal static class ChannelMetadataKeys
     /// <summary>Shown on a stream while it follows the server that this one is to replace.</summary>
     public const string Copying = "bayou.copying";
 
+    /// <summary>Set on a stream: the messages of all protocols are stored with a <see cref="SenderHeader"/>.</summary>
+    public const string Sender = "bayou.sender";
+
+    public static bool NamesSenders(StreamConfig config) => IsOn(config, Sender);
+
     public static bool Captures(StreamConfig config) => IsOn(config, Capture);
 
     /// <summary>The channel's name for NATS Streaming clients; empty if the stream is not shared with them.</summary>

@@ -40,9 +40,10 @@ internal sealed class StoredMessages(RecordEncryption encryption)
         return message with { Headers = headers.Bytes.ToArray(), Payload = payload.Bytes.ToArray(), IsEncrypted = false };
     }
 
-    /// <summary>Encrypts a message if the store is encrypted.</summary>
+    /// <summary>Takes in a message of a backup or another system: marks its sender as unverified, and encrypts it if the store is encrypted.</summary>
     public StoredMessage Seal(StoredMessage message)
     {
+        message = SenderHeader.Distrust(message);
         if (_cipher is null)
         {
             return message;

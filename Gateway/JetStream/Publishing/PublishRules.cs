@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
@@ -13,21 +14,23 @@ namespace Bayou.Gateway.JetStream.Publishing;
 /// Checks a published message against one version of its stream's settings, and makes what is stored of it. Rules that depend on the stream's messages are the
 /// leader's. Any thread.
 /// </summary>
-internal sealed class PublishRules(string stream, StreamConfig config, SubjectTransform? transform, Func<int, bool> isKnownToAll)
+internal sealed class PublishRules(string stream, StreamConfig config, SubjectTransform? transform, Func<int, bool> isKnownToAll, SenderPolicy? senders)
 {
     /// <summary>The most that nats-server's files hold of one message, counted as there. Beyond it, a backup could not be restored there.</summary>
     private const int MaxFileRecordBytes = 32 << 20;
 
     private readonly byte[] _name = Encoding.UTF8.GetBytes(stream);
+    private readonly bool _namesSenders = ChannelMetadataKeys.NamesSenders(config);
 
     public StreamConfig Config => config;
 
-    /// <summary>Returns why a message is refused, or gives what is stored of it.</summary>
+    /// <summary>Returns why a message is refused, or gives what is stored of it, which is valid until the next call on this thread.</summary>
     public ApiError? Prepare(in PublishedMessage message, in PublishHeaders headers, out NewRecord stored)
     {
         var subject = Transform(message.ShownSubject);
         var isPlain = headers.Features == PublishFeatures.None && !config.IsCounter;
-        if ((Check(message, headers) ?? (isPlain ? null : CheckFeatures(message, headers, subject)) ?? CheckSize(message, subject)) is { } refusal)
+        var sender = _namesSenders || senders?.Covers(message.ShownSubject) == true ? message.SenderBlock : [];
+        if ((Check(message, headers) ?? (isPlain ? null : CheckFeatures(message, headers, subject)) ?? CheckSize(message, subject, sender)) is { } refusal)
         {
             stored = default;
             return refusal;
@@ -40,6 +43,7 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
         }
 
         block = HeaderBlock.HasStatus(block) ? HeaderBlock.WithoutStatus(block) : block;
+        block = sender.Length > 0 ? SenderHeader.Join(sender, block) : block;
         return NewRecord.Check(subject, replyTo: [], headers.MessageId, block, message.Payload, isEncrypted: false, out stored) switch
         {
             RecordFault.None => null,
@@ -65,10 +69,10 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
         : null;
 
     /// <summary>The sizes that nats-server takes. Larger messages that are stored already can still be read, copied and restored.</summary>
-    private ApiError? CheckSize(in PublishedMessage message, ReadOnlySpan<byte> subject) =>
-        Accounting.SizeInStream(subject, message.Headers, message.Payload) > MaxFileRecordBytes && config.Storage != StorageType.Memory
+    private ApiError? CheckSize(in PublishedMessage message, ReadOnlySpan<byte> subject, byte[] sender) =>
+        Accounting.SizeInStream(subject, message.Headers, message.Payload) + sender.Length > MaxFileRecordBytes && config.Storage != StorageType.Memory
             ? StreamStoreFailed("message too large")
-        : message.Headers.Length > ushort.MaxValue ? StreamHeaderExceedsMaximum
+        : message.Headers.Length + sender.Length > ushort.MaxValue ? StreamHeaderExceedsMaximum
         : null;
 
     private ApiError? CheckFeatures(in PublishedMessage message, in PublishHeaders headers, ReadOnlySpan<byte> subject) =>

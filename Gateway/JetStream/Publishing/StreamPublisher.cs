@@ -14,7 +14,7 @@ namespace Bayou.Gateway.JetStream.Publishing;
 /// <summary>Stores the messages published on one stream's subjects, and sends the pub acks.</summary>
 internal sealed class StreamPublisher(
     StreamSettings stream, string? domain, Func<IPubAckWriter, ChannelPublisher> open, Func<int, bool> isKnownToAll, PublishBacklog backlog,
-    InternalPublishers replies, BatchQuota room, Advisories advisories) : IInternalSubscriber, IPubAckWriter
+    InternalPublishers replies, BatchQuota room, Advisories advisories, SenderPolicy? senders = null) : IInternalSubscriber, IPubAckWriter
 {
     private readonly ChannelName _channel = new(stream.Channel);
     private readonly StreamingConnection _server = new();
@@ -23,7 +23,7 @@ internal sealed class StreamPublisher(
     private readonly StreamingConnection _events = new();
     private readonly SetAsideLimit _announcements = new();
     private readonly Lock _gate = new();
-    private volatile PublishRules _rules = RulesOf(stream.Name, stream, isKnownToAll);
+    private volatile PublishRules _rules = RulesOf(stream.Name, stream, isKnownToAll, senders);
     private ChannelPublisher? _publisher;
     private AtomicBatches? _atomic;
     private FastBatches? _fast;
@@ -36,13 +36,18 @@ internal sealed class StreamPublisher(
     public PubAck Ack { get; } = new(stream.Name, domain);
 
     /// <summary>Applies the stream's new settings in place, because a new publisher could overtake the messages that this one still holds.</summary>
-    public void Change(StreamSettings settings) => _rules = RulesOf(stream.Name, settings, isKnownToAll);
+    public void Change(StreamSettings settings) => _rules = RulesOf(stream.Name, settings, isKnownToAll, senders);
 
     public void OnMessage(in PublishedMessage message)
     {
         var rules = _rules;
         var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
-        if (headers.Features.HasFlag(PublishFeatures.Requester))
+        if (!message.Headers.IsEmpty && SenderHeader.Remove(message.Headers) is var own && own.Length < message.Headers.Length)
+        {
+            // Before all checks, which must see the lines that are stored.
+            OnMessage(message with { Headers = own });
+        }
+        else if (headers.Features.HasFlag(PublishFeatures.Requester))
         {
             // Before all checks: the header is neither stored nor counted against a limit.
             OnMessage(message with { Headers = ReservedHeaders.WithoutRequester(message.Headers) });
@@ -71,7 +76,7 @@ internal sealed class StreamPublisher(
     /// <inheritdoc/>
     public TracedStore? Trace(in PublishedMessage message)
     {
-        var sent = message with { Headers = ReservedHeaders.WithoutRequester(message.Headers) };
+        var sent = message with { Headers = ReservedHeaders.WithoutRequester(SenderHeader.Remove(message.Headers)) };
         var refusal = _rules.Prepare(sent, PublishHeaders.Read(sent.Headers), out var stored);
         return new TracedStore(stream.Name, refusal is null ? Encoding.UTF8.GetString(stored.Subject) : null, refusal?.Description);
     }
@@ -169,8 +174,8 @@ internal sealed class StreamPublisher(
         }
     }
 
-    private static PublishRules RulesOf(string name, StreamSettings settings, Func<int, bool> isKnownToAll) =>
-        new(name, SettingsCodec.ConfigOf(settings), SubjectTransform.Of(settings.Transform), isKnownToAll);
+    private static PublishRules RulesOf(string name, StreamSettings settings, Func<int, bool> isKnownToAll, SenderPolicy? senders) =>
+        new(name, SettingsCodec.ConfigOf(settings), SubjectTransform.Of(settings.Transform), isKnownToAll, senders);
 
     private AtomicBatches Atomic => _atomic
         ?? LazyInitializer.EnsureInitialized(ref _atomic, () => new(this, room, (batch, reason) => advisories.TellAbandoned(stream.Name, batch, reason)));

@@ -15,6 +15,7 @@ internal sealed class MetadataKeys(string owner, params MetadataKey[] keys)
     public static readonly MetadataKeys OfStreams = new(
         "a stream",
         MetadataKey.Switch(ChannelMetadataKeys.Capture),
+        MetadataKey.Switch(ChannelMetadataKeys.Sender),
         MetadataKey.Switch(ChannelMetadataKeys.Stan),
         MetadataKey.Shown(ChannelMetadataKeys.Channel),
         MetadataKey.Shown(ChannelMetadataKeys.Copying));

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Publishing;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Transports.Sockets;
@@ -39,6 +41,9 @@ internal sealed partial class StreamCatalog(
 
     /// <summary>Asks leaves for the acks of a stream's consumers, until the result is disposed of.</summary>
     public Func<ChannelKey, IDisposable?> ExpectAcks { get; init; } = static _ => null;
+
+    /// <summary>Is told which channels belong to streams that name their senders.</summary>
+    public SenderPolicy? Senders { get; init; }
 
     /// <summary>Servers that can have replicas; 1 for a server alone.</summary>
     public int ServerCount { get; private set; } = 1;
@@ -198,6 +203,12 @@ internal sealed partial class StreamCatalog(
             staying.GetValueOrDefault(subject) ?? new InternalSubscription(Encoding.UTF8.GetBytes(subject), publisher, predicate: null, scope))];
         router.Replace([.. (known?.Subscriptions ?? []).Except(subscriptions)], [.. subscriptions.Except(staying.Values)]);
         var former = _streams.GetValueOrDefault(stream.Name);
+        if (former is not null && former.Stream.Channel != stream.Channel)
+        {
+            Senders?.Set(former.Stream.Channel, isOn: false);
+        }
+
+        Senders?.Set(stream.Channel, ChannelMetadataKeys.HasChannel(stream) && ChannelMetadataKeys.NamesSenders(SettingsCodec.ConfigOf(stream)));
         _streams[stream.Name] = new Entry(stream, router, publisher, subscriptions, ExpectAcks(ChannelKey.Parse(stream.Name)));
         former?.Acks?.Dispose();
     }
@@ -208,6 +219,7 @@ internal sealed partial class StreamCatalog(
         {
             Array.ForEach(entry.Subscriptions, entry.Router.Unsubscribe);
             entry.Acks?.Dispose();
+            Senders?.Set(entry.Stream.Channel, isOn: false);
         }
     }
 

@@ -150,6 +150,7 @@ internal sealed class StreamRequests(
 
     private async Task<ApiError?> RequireLevelAsync(StreamConfig config, bool isPromoted = false) =>
         config.Origins.Any(static origin => origin.External is not null) ? await account.RequireLevelAsync(FormatLevels.RemoteOrigins)
+        : ChannelMetadataKeys.NamesSenders(config) ? await account.RequireLevelAsync(FormatLevels.Senders)
         : isPromoted || FeatureRules.NeedsCurrentLevel(config) ? await account.RequireCurrentLevelAsync()
         : null;
 

@@ -87,6 +87,7 @@ internal static class MqttHeaders
     /// </summary>
     public static ReadOnlySpan<byte> ToStored(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> replyTo)
     {
+        headers = SenderHeader.Remove(headers);
         if (!replyTo.IsEmpty && HeaderBlock.Find(headers, Reply).IsEmpty)
         {
             headers = HeaderBlock.Rewrite(headers, HeaderBlock.Line(Reply, replyTo));

@@ -65,7 +65,7 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
         var measurement = isBatch ? null : ServiceMeasurement.Begin(message, Export, exporter, Options.IsShared, accounts, dispatcher);
         var replyTo = isRenamed ? exporter.Replies.Expect(importer.Replies, message.ReplyTo, Export, measurement) : message.ReplyTo;
         var headers = RequestInfo.Add(message, importer, accounts, Options.IsShared);
-        var outcome = dispatcher.Forward(exporter.Router, message, subject, replyTo, headers, Export.AllowsTrace);
+        var outcome = dispatcher.Forward(exporter.Router, message, subject, replyTo, headers, Export.AllowsTrace, Options.IsShared);
         if (message.ReplyTo.IsEmpty)
         {
             measurement?.Fail(StatusCodes.Status400BadRequest, "Bad Request");

@@ -7,6 +7,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.Clients;
 
@@ -170,6 +171,8 @@ public sealed class ClientConnection : SubscriberConnection, ILoginConnection
     }
 
     bool ILoginConnection.TryJoin(Account account) => TryJoin(account);
+
+    void ILoginConnection.Name(string? user) => Sender = new SenderHeader("client", Account.Name, user);
 
     void ILoginConnection.Limit(AccountLimits? limits) => UserLimits = limits;
 

@@ -126,7 +126,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
 
         if (options.User is { } user)
         {
-            return user == connect.User ? new PasswordAttempt(options.Password ?? "", connect.Password ?? "", _rules) : null;
+            return user == connect.User ? new PasswordAttempt(options.Password ?? "", connect.Password ?? "", _rules) { Identity = user } : null;
         }
 
         return TakesSignatures && !string.IsNullOrEmpty(connect.NKey) ? FindKey(connect, nonce) : FindUser(connect);
@@ -209,14 +209,17 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
 
     private SignatureAttempt? FindKey(ConnectOptions connect, string? nonce) =>
         _users.TryGetValue(connect.NKey!, out var found) && found.Key is { } key && connect.Signature is { Length: > 0 } signature && nonce is not null
-            ? new SignatureAttempt(key, Encoding.ASCII.GetBytes(nonce), signature, found.Rules) { Account = found.Account, NeedsProxy = found.NeedsProxy }
+            ? new SignatureAttempt(key, Encoding.ASCII.GetBytes(nonce), signature, found.Rules)
+            {
+                Account = found.Account, NeedsProxy = found.NeedsProxy, Identity = connect.NKey,
+            }
             : null;
 
     private PasswordAttempt? FindUser(ConnectOptions connect) =>
         _users.TryGetValue(connect.User ?? "", out var found) && found.Key is null && (IsGuest(connect) || !NeedsCertificate(found, connect))
             ? new PasswordAttempt(IsGuest(connect) ? "" : found.Password, connect.Password ?? "", found.Rules)
             {
-                Account = found.Account, NeedsProxy = found.NeedsProxy,
+                Account = found.Account, NeedsProxy = found.NeedsProxy, Identity = connect.User,
             }
             : null;
 

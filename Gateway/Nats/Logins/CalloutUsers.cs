@@ -55,7 +55,7 @@ internal sealed class CalloutUsers(GatewayOptions options, CalloutOptions callou
         return new AnsweredAttempt(user.Name)
         {
             Rules = permissions.AreUnrestricted ? null : new UserRules(permissions), Account = user.Audience, Limits = rights.ToLimits(), End = end,
-            NeedsProxy = rights.ProxyRequired,
+            NeedsProxy = rights.ProxyRequired, Identity = user.Name is [_, ..] ? user.Name : null,
         };
     }
 

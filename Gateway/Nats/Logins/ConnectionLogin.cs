@@ -272,6 +272,7 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
     {
         (_judged, _verdict) = (attempt, true);
         connection.Options = attempt.Rename(connection.Options);
+        connection.Name(attempt.Identity);
         connection.Limit(attempt.Limits);
         if (attempt.End is not null)
         {

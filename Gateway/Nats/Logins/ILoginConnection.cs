@@ -30,6 +30,9 @@ internal interface ILoginConnection
     /// <summary>Moves the connection to an account; false if that is full. On its read loop only.</summary>
     bool TryJoin(Account account);
 
+    /// <summary>Sets the user that the login has proved, once the connection is in its account; null for none.</summary>
+    void Name(string? user);
+
     /// <summary>Sets the limits of the connection's user, which hold beside those of the account; null for none.</summary>
     void Limit(AccountLimits? limits);
 

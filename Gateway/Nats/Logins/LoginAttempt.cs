@@ -12,6 +12,9 @@ internal abstract record LoginAttempt(UserRules? Rules)
     /// <summary>The account that the client joins on success.</summary>
     public string Account { get; init; } = AccountNames.Global;
 
+    /// <summary>The name or key that the credentials prove; null for a token, and where any name would do.</summary>
+    public string? Identity { get; init; }
+
     /// <summary>Limits for this client beside those of its account; null for none.</summary>
     public AccountLimits? Limits { get; init; }
 
@@ -34,7 +37,7 @@ internal abstract record LoginAttempt(UserRules? Rules)
     public virtual ConnectOptions Rename(ConnectOptions connect) => Login is { } name ? connect with { NKey = name } : connect;
 
     /// <summary>The credentials alone, without the rights that they grant. Attempts with equal questions have the same result.</summary>
-    public LoginAttempt Question => this with { Rules = null, Account = "", Limits = null, End = null, NeedsProxy = false };
+    public LoginAttempt Question => this with { Rules = null, Account = "", Identity = null, Limits = null, End = null, NeedsProxy = false };
 
     /// <summary>Checks the credentials.</summary>
     public abstract bool IsTrue();

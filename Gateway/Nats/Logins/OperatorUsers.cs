@@ -171,6 +171,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
         {
             Rules = permissions.AreUnrestricted ? null : new UserRules(permissions),
             Account = account.Name,
+            Identity = attempt is JwtAttempt ? user.Subject : user.Name is [_, ..] ? user.Name : null,
             Limits = rights.ToLimits(),
             End = end,
             NeedsProxy = rights.ProxyRequired,

@@ -1,4 +1,5 @@
 using System.Net;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.Protocol;
 
@@ -9,6 +10,9 @@ public interface IPublisher
 
     /// <summary>The name or key that a client logged in with; null for none, and for another server.</summary>
     string? User { get; }
+
+    /// <summary>The sender as streams name it. Unlike <see cref="User"/>, it has no name that a login has not proved.</summary>
+    SenderHeader Sender { get; }
 
     /// <summary>The client's account and what it has said about itself; null for another server, which does not say who published there.</summary>
     ClientDetails? Details { get; }

@@ -1,3 +1,5 @@
+using Bayou.Grains.Interfaces.Streams;
+
 namespace Bayou.Gateway.Protocol;
 
 /// <summary>One message on its way from a publisher to its receivers; a view over the publisher's buffer.</summary>
@@ -8,6 +10,12 @@ public readonly ref struct PublishedMessage
 
     /// <summary>Whether the message came from another account through a service import; no stream import carries it further.</summary>
     internal bool IsImported { get; init; }
+
+    /// <summary>Whether it came from an account that does not share the details of its clients with this one.</summary>
+    internal bool IsAnonymous { get; init; }
+
+    /// <summary>A header block that names the sender, as far as this account may know it.</summary>
+    public byte[] SenderBlock => Publisher is null ? SenderHeader.OfServer.Block : IsAnonymous ? Publisher.Sender.AnonymousBlock : Publisher.Sender.Block;
 
     /// <summary>Where the message was published.</summary>
     public ReadOnlySpan<byte> Subject { get; init; }
@@ -41,6 +49,7 @@ public readonly ref struct PublishedMessage
     {
         Publisher = Publisher,
         IsImported = IsImported,
+        IsAnonymous = IsAnonymous,
         Subject = subject,
         StoredSubject = StoredSubject,
         ReplyTo = ReplyTo,
@@ -55,6 +64,7 @@ public readonly ref struct PublishedMessage
     {
         Publisher = Publisher,
         IsImported = IsImported,
+        IsAnonymous = IsAnonymous,
         Subject = Subject,
         StoredSubject = StoredSubject,
         ReplyTo = ReplyTo,

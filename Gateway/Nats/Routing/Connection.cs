@@ -5,6 +5,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.Routing;
 
@@ -17,6 +18,10 @@ namespace Bayou.Gateway.Routing;
 public abstract class Connection : IPublisher
 {
     private const int StillOpen = -1;
+
+    private static readonly SenderHeader Guest = new("client", AccountNames.Global);
+    private static readonly SenderHeader OfRoute = new("route");
+    private static readonly SenderHeader OfUplink = new("uplink");
 
     private readonly Lock _gate = new();
     private readonly IConnectionTransport _transport;
@@ -32,6 +37,7 @@ public abstract class Connection : IPublisher
         _transport = transport;
         Outbound = outbound;
         Statistics = statistics;
+        Sender = kind == ConnectionKind.Client ? Guest : kind == ConnectionKind.Uplink ? OfUplink : OfRoute;
         Dispatcher = router.CreateDispatcher(isOfClient: kind is ConnectionKind.Client or ConnectionKind.Leaf);
     }
 
@@ -43,6 +49,9 @@ public abstract class Connection : IPublisher
 
     /// <inheritdoc/>
     public virtual string? User => null;
+
+    /// <inheritdoc/>
+    public SenderHeader Sender { get; private protected set; }
 
     /// <inheritdoc/>
     public virtual ClientDetails? Details => null;

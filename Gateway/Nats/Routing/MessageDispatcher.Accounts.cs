@@ -59,11 +59,12 @@ internal sealed partial class MessageDispatcher
 
     /// <summary>
     /// Dispatches a message in another account, as a request from this account or the answer to a request. Its trace goes along only if
-    /// <paramref name="allowsTrace"/>; the headers that ask for one never do, or other servers would publish events in that account.
+    /// <paramref name="allowsTrace"/>; the headers that ask for one never do, or other servers would publish events in that account. Streams there
+    /// learn the publisher's user only if <paramref name="isShared"/>.
     /// </summary>
     public PublishOutcome Forward(
         SubjectRouter account, in PublishedMessage message, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> headers,
-        bool allowsTrace = false)
+        bool allowsTrace = false, bool isShared = false)
     {
         headers = MessageTrace.IsAskedFor(headers) ? HeaderBlock.Rewrite(headers, "", MessageTrace.HeaderPrefix) : headers;
 
@@ -76,6 +77,7 @@ internal sealed partial class MessageDispatcher
         {
             Publisher = message.Publisher,
             IsImported = true,
+            IsAnonymous = message.IsAnonymous || !isShared,
             Subject = subject,
             StoredSubject = message.StoredSubject,
             ReplyTo = replyTo,

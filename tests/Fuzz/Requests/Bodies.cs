@@ -96,7 +96,8 @@ internal sealed class Bodies(Values values)
     private Value Placement => Of(("cluster", Text("here")), ("tags", List(Text("!tag"))), ("preferred", Server)).Nested("cluster");
 
     private Value Metadata => Map(
-        () => values.Dice.Pick("key", "bayou.stan", "bayou.capture", "bayou.channel", "bayou.takes_over", "_nats.req.level"), Text("on", "durable"));
+        () => values.Dice.Pick("key", "bayou.stan", "bayou.sender", "bayou.capture", "bayou.channel", "bayou.takes_over", "_nats.req.level"),
+        Text("on", "durable"));
 
     private Value Republish => new(
         () => values.Dice.OneIn(3) ? Transform(() => values.Prefix, static () => "out").Usual() : """{"src":">","dest":"out.>"}""",

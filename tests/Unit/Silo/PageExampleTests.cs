@@ -64,7 +64,7 @@ public sealed partial class PageExampleTests
     [Fact]
     public void EverySettingWithItsBlock_Exists()
     {
-        string[] others = ["bayou.stan", "bayou.capture", "bayou.takes_over", "bayou.copying", "bayou.streaming", "bayou.storage"];
+        string[] others = ["bayou.stan", "bayou.sender", "bayou.capture", "bayou.takes_over", "bayou.copying", "bayou.streaming", "bayou.storage"];
         var paths = Pages.All.SelectMany(static page => Path().Matches(Pages.Read(page))).Select(static match => match.Groups["path"].Value).Except(others);
         Assert.All(paths, static path => Assert.True(
             path.Split('.').Aggregate((Block: (IOptionNames?)RootSchema.Shared, Found: true), static (at, name) =>

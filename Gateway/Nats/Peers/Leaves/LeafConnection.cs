@@ -3,6 +3,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.Peers.Leaves;
 
@@ -13,6 +14,7 @@ internal sealed class LeafConnection : LeafPeer
         : base(id, line, outbound, terms.Account.Router, statistics)
     {
         Terms = terms;
+        Name(user: null);
         (Origin, IsHub, IsIsolated) = (terms.Origin, terms.IsHub, terms.IsIsolated);
         TakesHeaders = terms.TakesHeaders;
         TakesTraces = terms is { TakesHeaders: true, Protocol: >= LeafInfo.TracingProtocol };
@@ -44,6 +46,9 @@ internal sealed class LeafConnection : LeafPeer
     public override ClientDetails? Details => Describe();
 
     internal override string? RemoteName => Terms.ServerName;
+
+    /// <summary>Sets the user that the other server has logged in as; null for none.</summary>
+    public void Name(string? user) => Sender = new SenderHeader("leaf", Account.Name, user);
 
     public ClientDetails Describe() => new(
         Id.Value, Account.Name, RemoteEndPoint?.Address, Login?.Options ?? new ConnectOptions { IsLeaf = true, Name = Terms.ServerName },

@@ -15,6 +15,7 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
     private readonly CancellationToken _abandoned;
     private Account? _account;
     private LeafConnection? _connection;
+    private string? _user;
     private bool _isGranted;
     private bool _isRevoked;
 
@@ -69,6 +70,7 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
         lock (_login.Gate)
         {
             _connection = connection;
+            connection.Name(_user);
             if (_isRevoked)
             {
                 Dismiss(ProtocolError.None);
@@ -80,6 +82,12 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
     {
         _account = account.TryEnterLeaf() ? account : null;
         return _account is not null;
+    }
+
+    public void Name(string? user)
+    {
+        _user = user;
+        _connection?.Name(user);
     }
 
     public void Limit(AccountLimits? limits) => Limits = limits;

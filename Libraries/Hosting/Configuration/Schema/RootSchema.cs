@@ -33,6 +33,8 @@ internal static class RootSchema
             .Means("Port for the replicas on other servers; 0 is the port of the routes.", "0"),
         Option.Int32<ServerOptions>("gateway_port", (o, value) => o with { GatewayPort = value }).Within(0, 65535)
             .Means("Port for [gateways](../operate/gateways.md); 0 is the port of the routes.", "0"),
+        Option.Checked<ServerOptions>("sender_subjects", OptionType.Strings, SetSenderSubjects)
+            .Means("Subjects and channels, with wildcards, whose messages are stored with [their sender](../programs/senders.md) in every account."),
         Option.Int32<ServerOptions>("silo_port", (o, value) => o with { SiloPort = value }).Within(0, 65535)
             .Means("Port for the Orleans silos of other servers; 0 is the port of the routes.", "0"),
         Option.Int32<ServerOptions>("max_silent_callers", (o, value) => o with { Gateway = o.Gateway with { MaxSilentCallers = value } })
@@ -105,6 +107,17 @@ internal static class RootSchema
     public static readonly OptionSchema<ServerOptions> StreamingOnly = StreamingSchema.Root;
 
     /// <summary>Sets the dashboard's address. A port alone means loopback, since the pages are not for everybody.</summary>
+    private static ServerOptions SetSenderSubjects(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
+    {
+        var subjects = (string[])value;
+        if (!Array.TrueForAll(subjects, static subject => ChannelPattern.IsValid(subject) && !subject.Any(char.IsWhiteSpace)))
+        {
+            reader.Refuse(entry, "a list of subjects such as \"orders.>\"");
+        }
+
+        return options with { Streaming = options.Streaming with { SenderSubjects = subjects } };
+    }
+
     private static ServerOptions SetDashboard(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
         var address = (ListenAddress)value;

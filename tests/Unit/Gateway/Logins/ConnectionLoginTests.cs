@@ -42,6 +42,25 @@ public sealed class ConnectionLoginTests : IDisposable
         Assert.False(_device.Permissions.AllowPublish("commands"u8));
     }
 
+    [Theory]
+    [InlineData("users", "sensor")]
+    [InlineData("single", "sensor")]
+    [InlineData("token", null)]
+    [InlineData("open", null)]
+    public void NameThatAClientGives_CountsOnlyIfItIsProved(string logins, string? expected)
+    {
+        _settings.Replace(_settings.Now.Next(logins switch
+        {
+            "users" => new GatewayOptions { Users = [Sensor] },
+            "single" => new GatewayOptions { User = "sensor", Password = "secret" },
+            "token" => new GatewayOptions { AuthToken = "token" },
+            _ => new GatewayOptions(),
+        }));
+        var claims = new ConnectOptions { User = "sensor", Password = "secret", AuthToken = "token", NKey = "UANOTHER" };
+        Assert.Equal(ProtocolError.None, _login.Judge(claims).Error);
+        Assert.Equal(expected, _device.User);
+    }
+
     [Fact]
     public void WrongPassword_GivesNothing()
     {
@@ -74,6 +93,8 @@ public sealed class ConnectionLoginTests : IDisposable
 
         public ConnectionPermissions? Permissions { get; private set; }
 
+        public string? User { get; private set; }
+
         public ProtocolError? Notice { get; private set; }
 
         public bool TryJoin(Account account)
@@ -81,6 +102,8 @@ public sealed class ConnectionLoginTests : IDisposable
             AccountName = account.Name;
             return true;
         }
+
+        public void Name(string? user) => User = user;
 
         public void Limit(AccountLimits? limits) => Assert.Null(limits);
 
