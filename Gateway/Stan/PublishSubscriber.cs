@@ -70,7 +70,8 @@ internal sealed class PublishSubscriber(
         var removals = sessions.Removals;
         if (sender.IsDeferring || !(isRepeated || IsKnown(publish, publisher)))
         {
-            var deferred = new DeferredPublish(message.Payload.ToArray(), message.ReplyTo.ToArray(), RequestSender.Of(publisher).RestrictedUser, publish.Sender);
+            var deferred = new DeferredPublish(
+                message.Payload.ToArray(), message.ReplyTo.ToArray(), RequestSender.Of(publisher).RestrictedUser, publish.Sender);
             if (!service.TryHold(message.Payload.Length) || !sender.TryDefer(deferred, out var mustResolve))
             {
                 Refuse(sender, publish, message.ReplyTo, StanErrors.EnqueueTimedOut);

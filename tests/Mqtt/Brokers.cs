@@ -76,6 +76,8 @@ public sealed class SharedServer : MqttServer
                 users: [
                   { user: home }
                   { user: sensor, password: s, permissions { publish: "open.>", subscribe { allow: "open.>", deny: "open.*.secret" } } }
+                  { user: chatty, password: c, limits { max_messages_per_second: 100 } }
+                  { user: single, password: s, limits { max_connections: 1 } }
                   { user: service, password: s, allowed_connection_types: [ STANDARD ] }
                   { user: browser, password: b, allowed_connection_types: [ MQTT_WS ] }
                 ]

@@ -95,6 +95,12 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
                     return ParseStatus.NeedMoreData;
                 }
 
+                if (kind == PacketKind.Publish && !client.Reader.Admits(length))
+                {
+                    error = ProtocolError.Undecided;
+                    break;
+                }
+
                 var body = rest.Slice(1 + lengthBytes, length);
                 error = Connection.IsClosed ? ProtocolError.Rejected : kind == PacketKind.Publish ? OnPublish(flags, body) : OnPacket(kind, flags, body);
                 consumed += 1 + lengthBytes + length;

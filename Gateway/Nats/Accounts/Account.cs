@@ -12,6 +12,7 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
 
     private readonly PublishPace _messagePace = new(time ?? TimeProvider.System);
     private readonly PublishPace _bytePace = new(time ?? TimeProvider.System);
+    private LimitedUsers? _limitedUsers;
     private volatile ServiceImport[] _serviceImports = [];
     private volatile AccountOptions? _options;
     private int _clientCount;
@@ -37,6 +38,10 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
 
     /// <summary>Counts how often the account's limits have refused or slowed its clients.</summary>
     public LimitCounts Counts { get; init; } = new();
+
+    /// <summary>The users of the account that have limits of their own.</summary>
+    internal LimitedUsers LimitedUsers =>
+        LazyInitializer.EnsureInitialized(ref _limitedUsers, () => new(time ?? TimeProvider.System, limit => Counts.Count(Name, limit)));
 
     /// <summary>Whether the account may use JetStream. The global account always may.</summary>
     public bool HasJetStream => Name == AccountNames.Global || _options is { Storage.Count: > 0 };
@@ -174,35 +179,5 @@ public sealed class Account(string name, SubjectRouter router, TimeProvider? tim
         }
 
         return pause;
-    }
-}
-
-/// <summary>
-/// Limits the rate at which the clients of an account publish to this server, in messages or in bytes. A burst of one second's worth is free. Any excess has
-/// been read already, and is paid for with a pause before the next read. Any thread.
-/// </summary>
-internal sealed class PublishPace(TimeProvider time)
-{
-    private static readonly TimeSpan Burst = TimeSpan.FromSeconds(1);
-
-    /// <summary>The server must read from a client now and then, or each would take the other for dead.</summary>
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(1);
-
-    private readonly Lock _gate = new();
-
-    /// <summary>When everything read so far would have arrived at the permitted rate.</summary>
-    private TimeSpan _due;
-
-    /// <summary>Counts what a client has published, and returns how long to pause reading from that client.</summary>
-    public TimeSpan Take(long count, long perSecond)
-    {
-        var now = Moment.ReadMonotonic(time);
-        lock (_gate)
-        {
-            var due = (_due > now ? _due : now) + TimeSpan.FromSeconds((double)count / Math.Max(1, perSecond));
-            var latest = now + Burst + LongestPause;
-            _due = due < latest ? due : latest;
-            return _due > now + Burst ? _due - now - Burst : TimeSpan.Zero;
-        }
     }
 }

@@ -107,6 +107,11 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
             return ProtocolError.BadArguments;
         }
 
+        if (!session.Reader.Admits(command.Headers.Length + command.Payload.Length))
+        {
+            return ProtocolError.Undecided;
+        }
+
         session.Reader.CountMessage(command.Headers.Length + command.Payload.Length);
         if (options.Pedantic && !SubjectRules.IsValidLiteral(command.Subject))
         {

@@ -174,7 +174,7 @@ public sealed class ClientConnection : SubscriberConnection, ILoginConnection
 
     void ILoginConnection.Name(string? user) => Sender = new SenderHeader("client", Account.Name, user);
 
-    void ILoginConnection.Limit(AccountLimits? limits) => UserLimits = limits;
+    void ILoginConnection.Limit(AccountLimits? limits, UserSeat? seat) => (UserLimits, Seat) = (limits, seat);
 
     void ILoginConnection.Restrict(ConnectionPermissions? permissions)
     {

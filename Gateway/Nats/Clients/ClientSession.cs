@@ -83,6 +83,7 @@ internal sealed partial class ClientSession : IDisposable
             }
 
             await Reader.RunAsync();
+            _login.Leave();
             _services.Registry.GiveRoom(Connection);
         }
         else

@@ -211,7 +211,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
         _users.TryGetValue(connect.NKey!, out var found) && found.Key is { } key && connect.Signature is { Length: > 0 } signature && nonce is not null
             ? new SignatureAttempt(key, Encoding.ASCII.GetBytes(nonce), signature, found.Rules)
             {
-                Account = found.Account, NeedsProxy = found.NeedsProxy, Identity = connect.NKey,
+                Account = found.Account, NeedsProxy = found.NeedsProxy, Identity = connect.NKey, Limits = found.Limits,
             }
             : null;
 
@@ -219,7 +219,7 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
         _users.TryGetValue(connect.User ?? "", out var found) && found.Key is null && (IsGuest(connect) || !NeedsCertificate(found, connect))
             ? new PasswordAttempt(IsGuest(connect) ? "" : found.Password, connect.Password ?? "", found.Rules)
             {
-                Account = found.Account, NeedsProxy = found.NeedsProxy, Identity = connect.User,
+                Account = found.Account, NeedsProxy = found.NeedsProxy, Identity = connect.User, Limits = found.Limits,
             }
             : null;
 
@@ -234,14 +234,15 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     private bool IsGuest(ConnectOptions connect) =>
         _subjects is null && options.NoAuthUser is { } guest && connect.User == guest && string.IsNullOrEmpty(connect.Password);
 
-    private sealed record Login(string Account, string Password, UserKey? Key, UserRules? Rules, bool NeedsProxy)
+    private sealed record Login(string Account, string Password, UserKey? Key, UserRules? Rules, bool NeedsProxy, AccountLimits? Limits)
     {
         public static Login Of(GatewayUser user, UserRules? rules) => new(
             user.Account,
             user.Password ?? "",
             user.IsKey ? UserKey.TryParse(user.Name) ?? throw new ArgumentException($"\"{user.Name}\" is no public key of a user.") : null,
             rules,
-            user.NeedsProxy);
+            user.NeedsProxy,
+            user.Limits);
     }
 }
 

@@ -51,10 +51,16 @@ internal sealed class CalloutUsers(GatewayOptions options, CalloutOptions callou
             return refusal with { Account = user.Audience };
         }
 
+        var limits = rights.ToLimits();
+        if (user.Claims.AddLimits(ref limits) is { } mistake)
+        {
+            return new RefusedAttempt(mistake) { Account = user.Audience };
+        }
+
         var permissions = user.Audience == callout.Account ? CalloutQuestion.Restrict(rights.ToPermissions()) : rights.ToPermissions();
         return new AnsweredAttempt(user.Name)
         {
-            Rules = permissions.AreUnrestricted ? null : new UserRules(permissions), Account = user.Audience, Limits = rights.ToLimits(), End = end,
+            Rules = permissions.AreUnrestricted ? null : new UserRules(permissions), Account = user.Audience, Limits = limits, End = end,
             NeedsProxy = rights.ProxyRequired, Identity = user.Name is [_, ..] ? user.Name : null,
         };
     }

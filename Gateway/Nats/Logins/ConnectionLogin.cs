@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Bayou.Gateway.Permissions;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
 using Microsoft.Extensions.Logging;
@@ -18,6 +19,8 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
     private LoginAttempt? _judged;
     private bool _verdict;
     private LoginTimer? _timer;
+    private UserSeat? _seat;
+    private bool _hasLeft;
 
     /// <summary>The auth callout's answer about the client; null if the server decided itself.</summary>
     private CalloutAnswer? _answer;
@@ -86,6 +89,14 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
             }
 
             var account = services.Accounts.GetOrAdd(attempt.Account);
+            if (!TrySit(attempt, isAdmitted: false))
+            {
+                (IsAccepted, IsRefused) = (false, true);
+                services.Refusals.Count(Refusal.MaxConnections);
+                LogUserFull(services.Logger, connection, Quote(attempt.Identity), Quote(account.Name), attempt.Limits?.MaxConnections);
+                return new(ProtocolError.MaxConnectionsExceeded);
+            }
+
             if (!connection.TryJoin(account))
             {
                 IsAccepted = false;
@@ -133,7 +144,7 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
             }
             else if (attempt is not null && IsUndecided(attempt))
             {
-                Take(attempt.Rules, authenticator);
+                Take(attempt, authenticator);
                 _ = VerifyAgainAsync(attempt, authenticator);
             }
             else if (attempt is not null && IsTrue(attempt))
@@ -149,7 +160,21 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
         }
     }
 
-    public void Dispose() => _timer?.Dispose();
+    /// <summary>Gives the connection's place to another one of its user. Nothing is read from it afterwards.</summary>
+    public void Leave()
+    {
+        lock (Gate)
+        {
+            _seat?.Leave();
+            (_seat, _hasLeft) = (null, true);
+        }
+    }
+
+    public void Dispose()
+    {
+        Leave();
+        _timer?.Dispose();
+    }
 
     /// <summary>The refusal of an attempt whose credentials are false.</summary>
     private static RefusedAttempt Disprove(LoginAttempt attempt) =>
@@ -273,24 +298,51 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
         (_judged, _verdict) = (attempt, true);
         connection.Options = attempt.Rename(connection.Options);
         connection.Name(attempt.Identity);
-        connection.Limit(attempt.Limits);
         if (attempt.End is not null)
         {
             _timer ??= new LoginTimer(services.Time, End);
         }
 
         _timer?.Set(attempt.End);
-        Take(attempt.Rules, authenticator);
+        Take(attempt, authenticator);
     }
 
-    private void Take(UserRules? granted, Authenticator authenticator)
+    private void Take(LoginAttempt attempt, Authenticator authenticator)
     {
         _authenticator = authenticator;
-        connection.Restrict(granted is { } rules ? new ConnectionPermissions(rules, services.Time) : null);
+        TrySit(attempt, isAdmitted: true);
+        connection.Limit(attempt.Limits, _seat);
+        connection.Restrict(attempt.Rules is { } rules ? new ConnectionPermissions(rules, services.Time) : null);
+    }
+
+    /// <summary>Counts the connection among those of its user, if they share limits. False if there are too many, unless it is admitted already.</summary>
+    private bool TrySit(LoginAttempt attempt, bool isAdmitted)
+    {
+        UserSeat? seat = null;
+        if (!_hasLeft && attempt.Limits is { } limits and not { MaxConnections: null, MaxMessagesPerSecond: null, MaxBytesPerSecond: null })
+        {
+            var users = services.Accounts.GetOrAdd(attempt.Account).LimitedUsers;
+            if (_seat is { } own && own.IsOf(users, attempt.Identity) && own.Limits == limits)
+            {
+                return true;
+            }
+
+            if ((seat = users.TryEnter(attempt.Identity, limits, connection.Options.MqttClient, isAdmitted)) is null)
+            {
+                return false;
+            }
+        }
+
+        _seat?.Leave();
+        _seat = seat;
+        return true;
     }
 
     [LoggerMessage(1008, LogLevel.Error, "{Connection} - authentication error - User {User}{Account}: {Reason}")]
     private static partial void LogRefused(ILogger logger, ILoginConnection connection, string user, string account, string reason);
+
+    [LoggerMessage(1062, LogLevel.Error, "{Connection} - User {User}, Account {Account}: the user has its max_connections of {Limit} already")]
+    private static partial void LogUserFull(ILogger logger, ILoginConnection connection, string user, string account, int? limit);
 
     [LoggerMessage(1009, LogLevel.Error, "{Connection} - authentication error: comparing the password failed")]
     private static partial void LogNotCompared(ILogger logger, Exception failure, ILoginConnection connection);

@@ -34,7 +34,9 @@ internal interface ILoginConnection
     void Name(string? user);
 
     /// <summary>Sets the limits of the connection's user, which hold beside those of the account; null for none.</summary>
-    void Limit(AccountLimits? limits);
+    /// <param name="limits">All its limits.</param>
+    /// <param name="seat">Its share in those that all connections of the user have together.</param>
+    void Limit(AccountLimits? limits, UserSeat? seat);
 
     /// <summary>Sets the connection's permissions, and ends the subscriptions that they forbid; null allows everything.</summary>
     void Restrict(ConnectionPermissions? permissions);

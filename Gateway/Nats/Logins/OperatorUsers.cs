@@ -155,7 +155,9 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
     {
         LoginEnd? end = null;
         var isBearer = attempt is JwtAttempt { IsBearer: true };
-        var refusal = CheckAccount(user, account, isBearer, place.Now) ?? place.Check(user, rights, account.Jwt.Expires, out end);
+        var limits = rights.ToLimits();
+        var refusal = CheckAccount(user, account, isBearer, place.Now) ?? place.Check(user, rights, account.Jwt.Expires, out end)
+            ?? (user.Claims.AddLimits(ref limits) is { } mistake ? new RefusedAttempt(mistake) : null);
         if (refusal is not null)
         {
             return refusal with { Account = account.Name };
@@ -172,7 +174,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
             Rules = permissions.AreUnrestricted ? null : new UserRules(permissions),
             Account = account.Name,
             Identity = attempt is JwtAttempt ? user.Subject : user.Name is [_, ..] ? user.Name : null,
-            Limits = rights.ToLimits(),
+            Limits = limits,
             End = end,
             NeedsProxy = rights.ProxyRequired,
         };

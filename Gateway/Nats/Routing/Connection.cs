@@ -104,6 +104,9 @@ public abstract class Connection : IPublisher
     /// <summary>Whether the other side understands the lines of NATS.</summary>
     private protected virtual bool SpeaksNats => true;
 
+    /// <summary>Null unless the connection's user has limits that its connections share.</summary>
+    internal UserSeat? Seat { get; set; }
+
     /// <summary>Logs what goes in and out; null if tracing is off for this connection.</summary>
     internal ProtocolTrace? Trace { get; set; }
 
@@ -279,6 +282,12 @@ internal sealed class ConnectionStatistics(Moment start)
 
     /// <summary>When the peer last sent a message or changed a subscription, by the monotonic clock.</summary>
     public TimeSpan LastUse { get; set; } = start.Monotonic;
+
+    /// <summary>Until when the server has last held back the peer's input, by the monotonic clock; null if it never has.</summary>
+    public TimeSpan? HeldUntil { get; set; }
+
+    /// <summary>The time that its messages have waited for the limits of its user.</summary>
+    public TimeSpan SlowedFor { get; set; }
 
     public Moment? Stop { get; set; }
 

@@ -1,7 +1,9 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
+using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Routing;
 
@@ -41,6 +43,12 @@ public sealed partial class ConnectionReader : IReadControl
     private int _readsOfTurn;
     private Task? _suspension;
     private Task? _hold;
+
+    /// <summary>The wait of a message that has been counted against its user's rates, until that message is handled.</summary>
+    private Task? _admission;
+
+    /// <summary>Whether parsing has stopped at that message.</summary>
+    private bool _isPostponed;
     private TaskCompletionSource? _departure;
 
     internal ConnectionReader(Connection connection, IConnectionTransport transport, IOperationParser parser, ConnectionServices services)
@@ -74,6 +82,12 @@ public sealed partial class ConnectionReader : IReadControl
         _readMessageCount++;
         _readBytes += bytes;
     }
+
+    /// <summary>
+    /// Whether the rates of the connection's user let a message pass now. If not, the parser stops with <see cref="ProtocolError.Undecided"/>, and offers the
+    /// message again when its time has come.
+    /// </summary>
+    public bool Admits(int bytes) => _connection.Seat is not { } seat || Admits(seat, bytes);
 
     /// <summary>Notes that the peer has logged in or changed a subscription.</summary>
     public void NoteChange() => _hasChanged = true;
@@ -132,9 +146,9 @@ public sealed partial class ConnectionReader : IReadControl
                 }
 
                 var goesOn = !_connection.IsClosed && ProcessRead(ref buffer);
-                while (goesOn && (_suspension ?? (Sequel is { HasWork: true } sequel ? sequel.ContinueAsync() : null)) is { } suspension)
+                while (goesOn && FindSuspension() is { } suspension)
                 {
-                    _suspension = null;
+                    (_suspension, _isPostponed) = (null, false);
                     await suspension;
                     goesOn = !_connection.IsClosed && ProcessRead(ref buffer);
                 }
@@ -163,6 +177,29 @@ public sealed partial class ConnectionReader : IReadControl
             LogReadFailed(_services.Logger, _connection, e);
             _connection.NoteReason(ClosedReason.InternalError);
         }
+    }
+
+    /// <summary>The sequel comes before the wait of a postponed message, so that the messages before it are acknowledged meanwhile.</summary>
+    private Task? FindSuspension() => _suspension ?? (Sequel is { HasWork: true } sequel ? sequel.ContinueAsync() : _isPostponed ? _admission : null);
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private bool Admits(UserSeat seat, int bytes)
+    {
+        if (_admission is null && seat.Take(bytes) is { Ticks: > 0 } pause)
+        {
+            _admission = SlowAsync(seat, pause < ShortestStall ? ShortestStall : pause);
+        }
+
+        _isPostponed = _admission is { IsCompleted: false };
+        _admission = _isPostponed ? _admission : null;
+        return !_isPostponed;
+    }
+
+    private async Task SlowAsync(UserSeat seat, TimeSpan pause)
+    {
+        var begun = _services.Time.GetTimestamp();
+        await HoldAsync(Task.WhenAny(seat.Left, Task.Delay(TimerRange.Fit(pause), _services.Time)), TimeSpan.MaxValue);
+        _connection.Statistics.SlowedFor += _services.Time.GetElapsedTime(begun);
     }
 
     /// <summary>Whether to continue on the thread pool. The loop returns to the socket event thread with the next read that has to wait for bytes.</summary>
@@ -245,7 +282,9 @@ public sealed partial class ConnectionReader : IReadControl
         Task over = Task.WhenAny(until, _connection.Closing);
         while (!over.IsCompleted && limit - _services.Time.GetElapsedTime(begun) is var rest && rest > TimeSpan.Zero)
         {
-            await over.WaitAsync(rest < LongestStall ? rest : LongestStall, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var step = rest < LongestStall ? rest : LongestStall;
+            _connection.Statistics.HeldUntil = Moment.ReadMonotonic(_services.Time) + step;
+            await over.WaitAsync(step, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _connection.Statistics.LastHeard = Moment.ReadMonotonic(_services.Time);
         }
     }

@@ -102,7 +102,10 @@ internal sealed class LivenessTimer(Connection connection, Func<LivenessLimits> 
             var current = limits();
             var hasMeasured = connection.Statistics.RoundTripTime > TimeSpan.Zero;
             var isActive = Moment.ReadMonotonic(time) - connection.Statistics.LastHeard < current.PingInterval;
-            if (!hasMeasured || !isActive)
+
+            // The answer of a peer that is held back waits behind its messages.
+            var isHeld = Moment.ReadMonotonic(time) - connection.Statistics.HeldUntil < current.PingInterval;
+            if (!isHeld && (!hasMeasured || !isActive))
             {
                 if (_unansweredCount + 1 > current.MaxPingsOut)
                 {

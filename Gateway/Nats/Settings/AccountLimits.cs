@@ -1,6 +1,6 @@
 namespace Bayou.Gateway.Settings;
 
-/// <summary>Limits for the clients of one account on this server. Null, the default of each, means no limit.</summary>
+/// <summary>Limits for the clients of one account, or of one user, on this server. Null, the default of each, means no limit.</summary>
 public sealed record AccountLimits
 {
     /// <summary>Clients connected at once.</summary>
@@ -15,9 +15,9 @@ public sealed record AccountLimits
     /// <summary>Largest payload with its headers, in bytes.</summary>
     public int? MaxPayloadBytes { get; init; }
 
-    /// <summary>Messages per second that all clients of the account together may publish.</summary>
+    /// <summary>Messages per second that all these clients together may publish.</summary>
     public long? MaxMessagesPerSecond { get; init; }
 
-    /// <summary>Bytes per second that all clients of the account together may publish.</summary>
+    /// <summary>Bytes per second that all these clients together may publish.</summary>
     public long? MaxBytesPerSecond { get; init; }
 }

@@ -41,6 +41,9 @@ public sealed record GatewayUser
     /// <summary>Permissions of the user. Default: everything.</summary>
     public UserPermissions Permissions { get; init; } = new();
 
+    /// <summary>Limits of the user on this server, beside those of its account (<c>limits</c>). Default null: none.</summary>
+    public AccountLimits? Limits { get; init; }
+
     /// <summary>Returns only the type's name, because the properties hold secrets.</summary>
     public override string ToString() => nameof(GatewayUser);
 }

@@ -105,6 +105,11 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
     public ProtocolError OnMessage(in RouteMessageCommand command)
     {
         var leaf = Leaf;
+        if (!session.Reader.Admits(command.Headers.Length + command.Payload.Length))
+        {
+            return ProtocolError.Undecided;
+        }
+
         session.Reader.CountMessage(command.Headers.Length + command.Payload.Length);
         if (leaf.Subjects.IsKeptOut(command.Subject) || IsTooLong(command.Subject.Length + command.ReplyTo.Length + command.QueueGroups.Length))
         {

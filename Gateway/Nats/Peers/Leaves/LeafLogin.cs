@@ -16,6 +16,7 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
     private Account? _account;
     private LeafConnection? _connection;
     private string? _user;
+    private UserSeat? _seat;
     private bool _isGranted;
     private bool _isRevoked;
 
@@ -71,6 +72,7 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
         {
             _connection = connection;
             connection.Name(_user);
+            connection.Seat = _seat;
             if (_isRevoked)
             {
                 Dismiss(ProtocolError.None);
@@ -90,7 +92,11 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
         _connection?.Name(user);
     }
 
-    public void Limit(AccountLimits? limits) => Limits = limits;
+    public void Limit(AccountLimits? limits, UserSeat? seat)
+    {
+        (Limits, _seat) = (limits, seat);
+        _connection?.Seat = seat;
+    }
 
     /// <summary>Takes the permissions of the login. Other ones end the connection: the other server learns them only when it connects.</summary>
     public void Restrict(ConnectionPermissions? permissions)

@@ -159,7 +159,8 @@ internal sealed partial class LeafSession : IDisposable
     private void Watch()
     {
         var (now, interval) = (Moment.ReadMonotonic(Services.Time), PingInterval);
-        var alive = new[] { Leaf.Statistics.LastHeard, Leaf.Line.LastProgress, Leaf.Compressor?.LastHeard ?? default }.Max();
+        var held = Leaf.Statistics.HeldUntil ?? default;
+        var alive = new[] { Leaf.Statistics.LastHeard, held, Leaf.Line.LastProgress, Leaf.Compressor?.LastHeard ?? default }.Max();
         if ((now - alive).TotalSeconds > interval.TotalSeconds * Services.Options.Leaves.MaxPingsOut)
         {
             Leaf.Close(ClosedReason.StaleConnection);

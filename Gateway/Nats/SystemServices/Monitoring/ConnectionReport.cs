@@ -35,6 +35,8 @@ internal sealed record ConnectionReport
     public string? NameTag => Account;
     public string? MqttClient { get; init; }
     public long? MqttPending { get; init; }
+    public UserLimitsReport? UserLimits { get; init; }
+    public string? Slowed { get; init; }
     public IReadOnlyList<string>? SubscriptionsList { get; init; }
     public IReadOnlyList<SubscriptionReport>? SubscriptionsListDetail { get; init; }
 
@@ -44,6 +46,10 @@ internal sealed record ConnectionReport
         Type = view.Options.ClientType,
         MqttClient = NullIfEmpty(view.Options.MqttClient),
         MqttPending = view.DialectPendingCount,
+        UserLimits = view.Seat is { Limits: var limits } seat
+            ? new(seat.ConnectionCount, limits.MaxConnections, limits.MaxMessagesPerSecond, limits.MaxBytesPerSecond)
+            : null,
+        Slowed = view.Statistics.SlowedFor > TimeSpan.Zero ? GoFormat.Duration(view.Statistics.SlowedFor) : null,
         Ip = view.RemoteEndPoint?.Address.ToString() ?? "",
         Port = view.RemoteEndPoint?.Port ?? 0,
         Start = GoFormat.Time(view.Statistics.Start.Utc),
@@ -71,3 +77,6 @@ internal sealed record ConnectionReport
 
     private static string? NullIfEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
 }
+
+/// <summary>The limits that a connection shares with the others of its user, and how many connections these are.</summary>
+internal sealed record UserLimitsReport(int Connections, int? MaxConnections, long? MaxMessagesPerSecond, long? MaxBytesPerSecond);

@@ -27,12 +27,16 @@ internal sealed record ConnectionView(
     /// <inheritdoc cref="IClientDialect.PendingCount"/>
     public long? DialectPendingCount { get; private init; }
 
+    /// <inheritdoc cref="Connection.Seat"/>
+    public UserSeat? Seat { get; private init; }
+
     public static ConnectionView Of(ClientConnection connection) => new(
         connection.Id, connection.Account.Name, connection.RemoteEndPoint, connection.Transport.Encryption, connection.Options, connection.Statistics,
         ConnectionTotals.Of(connection), connection.LastActivity, connection.PendingBytes, Reason: null, connection.Subscriptions.Count,
         connection.Subscriptions.Snapshot, ClosedSubjects: null)
     {
         DialectPendingCount = connection.Dialect?.PendingCount,
+        Seat = connection.Seat,
     };
 
     public static ConnectionView Of(ClosedConnection closed) => new(

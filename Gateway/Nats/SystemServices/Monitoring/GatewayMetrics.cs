@@ -49,6 +49,6 @@ public sealed class GatewayMetrics
         meter.CreateObservableCounter("bayou.gateway.payload.sent", () => registry.GetTotals().OutBytes, "By", "Payload of the messages sent.");
         meter.CreateObservableCounter(
             "bayou.gateway.limits.reached", accounts.Counts.Measure, "{time}",
-            "Times that a limit of an account has held up its clients. Attributes name both.");
+            "Times that a limit of an account, or of one of its users, has held up clients. Attributes name account and limit.");
     }
 }

@@ -11,7 +11,7 @@ internal static class LeafSchema
 {
     private sealed record Login(
         string? User = null, string? Password = null, string? Key = null, string? Account = null, bool NeedsProxy = false, TimeSpan Timeout = default,
-        IReadOnlyList<Login>? Users = null);
+        IReadOnlyList<Login>? Users = null, AccountLimits? Limits = null);
 
     private static readonly Version OldestMinimum = new(2, 8, 0);
 
@@ -23,6 +23,8 @@ internal static class LeafSchema
             .Means("Password of that user, plain or as a bcrypt hash.").Secret(),
         Option.String<Login>("account", (l, value) => l with { Account = value.Length == 0 ? null : value })
             .Means("Account that such a leaf joins. Default: the global account."),
+        Option.Block<Login>("limits", UserSchema.Limits, (l, entry, reader) => l with { Limits = UserSchema.ReadLimits(entry, reader) })
+            .Means("[Limits of that user](../operate/users.md#limits)."),
         Option.Boolean<Login>("proxy_required", (l, value) => l with { NeedsProxy = value })
             .Means("The leaf must come through one of the `proxies`.", "false"),
     ];
@@ -142,6 +144,11 @@ internal static class LeafSchema
             reader.AddError(entry, "leafnodes.authorization can have user, nkey or users, not several of them");
         }
 
+        if (!isSingle && given.Limits is not null)
+        {
+            reader.AddError(entry, "limits in leafnodes.authorization need a user or an nkey beside them");
+        }
+
         GatewayUser[] users =
         [
             .. (isSingle ? [given] : given.Users ?? []).Select(static login => new GatewayUser
@@ -151,6 +158,7 @@ internal static class LeafSchema
                 Password = login.Password,
                 Account = login.Account ?? AccountNames.Global,
                 NeedsProxy = login.NeedsProxy,
+                Limits = login.Limits,
             }),
         ];
         foreach (var twice in users.GroupBy(static user => user.Name, StringComparer.Ordinal).Where(static same => same.Count() > 1))

@@ -10,6 +10,14 @@ internal static class UserSchema
     /// <summary>Connection types that nats-server knows.</summary>
     private static readonly string[] ConnectionTypes = ["STANDARD", "WEBSOCKET", "LEAFNODE", "LEAFNODE_WS", "MQTT", "MQTT_WS", "IN_PROCESS"];
 
+    public static readonly OptionSchema<AccountLimits> Limits = new(
+        Option.Int32<AccountLimits>("max_connections", (l, value) => l with { MaxConnections = value < 0 ? null : value }).Or("max_conn")
+            .Means("Connections of the user at a time on this server. Default, and -1: no limit."),
+        Option.Integer<AccountLimits>("max_messages_per_second", (l, value) => l with { MaxMessagesPerSecond = value > 0 ? value : null })
+            .Means("Messages a second that these connections publish, all together; further ones wait. Default, 0 and -1: no limit."),
+        Option.Integer<AccountLimits>("max_bytes_per_second", (l, value) => l with { MaxBytesPerSecond = value > 0 ? value : null })
+            .Means("The same for the bytes of these messages."));
+
     private static readonly OptionSchema<ConfiguredUser> UserKeys = new(
         Option.String<ConfiguredUser>("user", (u, value) => u with { Name = value }).Or("username")
             .Means("Name of the user."),
@@ -17,6 +25,8 @@ internal static class UserSchema
             .Means("Password, plain or as a bcrypt hash.").Secret(),
         Option.Block<ConfiguredUser>("permissions", PermissionSchema.Keys, ReadPermissions).Or("permission", "authorization")
             .Means("Permissions of the user. Default: `default_permissions`. An empty block allows everything."),
+        Option.Block<ConfiguredUser>("limits", Limits, (u, entry, reader) => u with { Limits = ReadLimits(entry, reader) })
+            .Means("[Limits of the user](../operate/users.md#limits), beside those of its account."),
         Option.Checked<ConfiguredUser>("allowed_connection_types", OptionType.Strings,
             (u, value, entry, reader) => CheckConnectionTypes(u, (string[])value, entry, reader)).Or("connection_types", "clients")
             .Means("Kinds of connections that the user may open: `STANDARD`, `WEBSOCKET`, `LEAFNODE`, `LEAFNODE_WS`, `MQTT`, `MQTT_WS`. Default: all."),
@@ -52,6 +62,8 @@ internal static class UserSchema
 
         return [.. users.Values];
     }
+
+    public static AccountLimits ReadLimits(ConfigEntry entry, SchemaReader reader) => reader.ReadBlock(Limits, entry, "limits", new AccountLimits());
 
     private static ConfiguredUser? ReadUser(ConfigEntry list, ConfigValue item, SchemaReader reader)
     {
@@ -143,6 +155,9 @@ internal sealed record ConfiguredUser(string Name = "", string? Password = null,
     /// <inheritdoc cref="GatewayUser.MayBeLeafOverWebSocket"/>
     public bool MayBeLeafOverWebSocket { get; init; } = true;
 
+    /// <inheritdoc cref="GatewayUser.Limits"/>
+    public AccountLimits? Limits { get; init; }
+
     public bool IsKey => Key is not null;
 
     /// <summary>The user, with these permissions where it has none of its own.</summary>
@@ -156,6 +171,7 @@ internal sealed record ConfiguredUser(string Name = "", string? Password = null,
         MayUseMqtt = MayUseMqtt,
         MayUseMqttOverWebSocket = MayUseMqttOverWebSocket,
         NeedsProxy = NeedsProxy,
+        Limits = Limits,
         Permissions = Permissions ?? permissions,
         MayBeLeaf = MayBeLeaf,
         MayBeLeafOverWebSocket = MayBeLeafOverWebSocket,

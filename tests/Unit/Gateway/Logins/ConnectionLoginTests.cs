@@ -105,7 +105,7 @@ public sealed class ConnectionLoginTests : IDisposable
 
         public void Name(string? user) => User = user;
 
-        public void Limit(AccountLimits? limits) => Assert.Null(limits);
+        public void Limit(AccountLimits? limits, UserSeat? seat) => Assert.Null(limits);
 
         public void Restrict(ConnectionPermissions? permissions) => Permissions = permissions;
 

@@ -90,6 +90,23 @@ public sealed class LivenessTimerTests
     }
 
     [Fact]
+    public void ClientThatIsHeldBack_IsNotStaleUntilItIsReadAgain()
+    {
+        using var client = new FakeClient(new SubjectRouter());
+        using var timer = new LivenessTimer(client.Connection, () => LivenessLimits.OfClients(Options), client.Time);
+        timer.Start(awaitConnect: false);
+        client.Time.Advance(TimeSpan.FromSeconds(2.4));
+        client.Connection.Statistics.HeldUntil = Moment.ReadMonotonic(client.Time) + TimeSpan.FromHours(1);
+        for (var minute = 0; minute < 64; minute++)
+        {
+            Assert.False(minute <= 60 && client.Connection.IsClosed);
+            client.Time.Advance(TimeSpan.FromMinutes(1));
+        }
+
+        Assert.Equal(ClosedReason.StaleConnection, client.Connection.ClosedReason);
+    }
+
+    [Fact]
     public void ClockIsSetBack_SilentClientIsAskedAllTheSame()
     {
         var time = new AdjustableTime { Ahead = TimeSpan.FromHours(1) };

@@ -32,6 +32,23 @@ public sealed class OperatorUsersTests : IDisposable
     }
 
     [Fact]
+    public void Tags_GiveLimitsForWhichAJwtHasNoField()
+    {
+        string[] tags = ["team:red", "bayou.max_connections:2", "bayou.max_messages_per_second:10", "Bayou.Max_Bytes_Per_Second:300"];
+        var attempt = LogIn(_operator.SignUser(_user, new { tags, subs = 5 }));
+        Assert.Equal(new AccountLimits { MaxConnections = 2, MaxMessagesPerSecond = 10, MaxBytesPerSecond = 300, MaxSubscriptions = 5 }, attempt.Limits);
+        Assert.Equal(_user.Public, attempt.Identity);
+    }
+
+    [Theory]
+    [InlineData("bayou.max_conections:2")]
+    [InlineData("bayou.max_connections")]
+    [InlineData("bayou.max_connections:0")]
+    [InlineData("bayou.max_bytes_per_second:1MB")]
+    public void WrongTagForALimit_IsRefusedWithTheRightOnesNamed(string tag) =>
+        Refuse("bayou.max_connections, bayou.max_messages_per_second", _operator.SignUser(_user, new { tags = new[] { tag } }));
+
+    [Fact]
     public void EachLinkOfTheChain_IsSignedByTheOneBefore()
     {
         using var stranger = new TestOperator();

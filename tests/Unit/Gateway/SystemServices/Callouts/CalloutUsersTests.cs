@@ -89,6 +89,15 @@ public sealed class CalloutUsersTests
         Refuse("no authorization service", new Jwt<UserClaims> { Audience = "SHOP" }, Options with { Callout = null });
     }
 
+    [Theory]
+    [InlineData("ann", "ann")]
+    [InlineData("", null)]
+    public void Answer_GivesTheNameForStreamsAndLimitsByTags(string name, string? identity)
+    {
+        var attempt = Answer(new Jwt<UserClaims> { Name = name, Audience = "SHOP", Claims = new UserClaims { Tags = ["bayou.max_connections:3"] } });
+        Assert.Equal((identity, 3), (attempt.Identity, attempt.Limits?.MaxConnections));
+    }
+
     private static CalloutQuestion? Ask(GatewayOptions options, string? user, string? password)
     {
         var authenticator = new Authenticator(options);

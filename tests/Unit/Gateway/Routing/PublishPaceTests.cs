@@ -1,8 +1,8 @@
-using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Routing;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
-namespace Bayou.Unit.Gateway.Accounts;
+namespace Bayou.Unit.Gateway.Routing;
 
 /// <summary>Over time no more is read than the limit says, however it comes.</summary>
 public sealed class PublishPaceTests
