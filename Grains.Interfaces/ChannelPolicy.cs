@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Grains.Interfaces;
 
@@ -42,6 +43,14 @@ public sealed record ChannelPolicy
     /// answering heartbeats. Messages are thus processed in order, with the other members on standby. Default false.
     /// </summary>
     public bool IsSingleActive { get; init; }
+
+    /// <summary>
+    /// The setting of the <see cref="MessageKey"/> whose messages a queue group gets one at a time (<c>order_by</c>). Default none.
+    /// </summary>
+    public string? OrderBy { get; init; }
+
+    /// <summary>Most messages of a queue group that wait behind others of their keys (<c>max_held</c>).</summary>
+    public int MaxHeld { get; init; } = MessageKey.DefaultMaxHeld;
 
     /// <summary>
     /// How often an unacknowledged message is delivered to a subscription before it counts as acknowledged (<c>max_deliveries</c>). Default 0: for ever.

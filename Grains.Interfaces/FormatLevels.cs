@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 
 namespace Bayou.Grains.Interfaces;
@@ -40,6 +41,12 @@ public static class FormatLevels
 
     /// <summary>Streams that name the senders of their messages. An older server would store the header that a client has made up.</summary>
     public const int Senders = 4;
+
+    /// <summary>Consumers that are ordered by key, or have dead letters.</summary>
+    public const int KeysAndLetters = 4;
+
+    /// <summary>The level from which a leader keeps a consumer's order and its dead letters; that of streams if it has neither.</summary>
+    public static int Of(ConsumerSettings consumer) => consumer is { OrderBy: "", DeadLetters: "" } ? Streams : KeysAndLetters;
 
     /// <summary>The level from which a part of messages is encrypted.</summary>
     public static int Of(HiddenPart part) => part == HiddenPart.Counters ? EncryptedCounters : EncryptedHeaders;

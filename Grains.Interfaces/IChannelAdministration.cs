@@ -39,7 +39,7 @@ public interface IChannelAdministration
     Task<AdminResult> DeleteDurableAsync(string channel, DurableKey durable, bool force, bool dryRun);
 }
 
-/// <summary>Read-only access to the messages of channels for the operator.</summary>
+/// <summary>Access to the messages of channels for the operator.</summary>
 public interface IMessageAdministration
 {
     /// <summary>A page of a channel's messages; null if there is no such channel.</summary>
@@ -47,6 +47,9 @@ public interface IMessageAdministration
 
     /// <summary>The key of a stream's channel; null if there is no such stream.</summary>
     Task<string?> FindChannelAsync(string stream);
+
+    /// <summary>Sends a dead letter in a channel to its consumer again or, if it is dropped, lets its key go on. Returns why that cannot be done.</summary>
+    Task<string?> SettleDeadLetterAsync(string stream, string consumer, string channel, ulong sequence, bool isDropped);
 }
 
 /// <summary>JetStream for the operator, who acts as a client of the account would. A server without JetStream has no such service.</summary>

@@ -6,6 +6,9 @@ namespace Bayou.Grains.Interfaces.Streams;
 [GenerateSerializer, Immutable, Alias("Bayou.ConsumerSettings")]
 public sealed record ConsumerSettings
 {
+    /// <summary>The <see cref="OrderBy"/> of a consumer whose order was switched off. It may still have messages that were held.</summary>
+    public const string NoLongerOrdered = "off";
+
     /// <summary>The name, unique in the channel.</summary>
     [Id(0)] public required string Name { get; init; }
 
@@ -93,6 +96,20 @@ public sealed record ConsumerSettings
 
     /// <summary>Time without a pull request after which a pinned client loses its pin.</summary>
     [Id(27)] public TimeSpan PinTimeout { get; init; }
+
+    // Orleans runs no initializer, so a text that a released server does not send would be null.
+
+    /// <summary>The setting of the <see cref="MessageKey"/> whose messages are delivered one at a time; empty for none.</summary>
+    [Id(28)] public string OrderBy { get => field ?? string.Empty; init; }
+
+    /// <summary>Most messages that wait behind others of their keys; 0 for the default.</summary>
+    [Id(29)] public int MaxHeld { get; init; }
+
+    /// <summary>The stream of the same account that gets the messages which are given up; empty for none.</summary>
+    [Id(30)] public string DeadLetters { get => field ?? string.Empty; init; }
+
+    /// <summary>Whether a key waits after a dead letter, until that is sent again or dropped.</summary>
+    [Id(31)] public bool KeyWaits { get; init; }
 }
 
 /// <summary>Priority policies of a consumer that clients pull from.</summary>
@@ -235,7 +252,38 @@ public sealed record ConsumerStats
 
     /// <summary>The pin of the client that gets all messages; null for none.</summary>
     [Id(17)] public ConsumerPin? Pin { get; init; }
+
+    /// <summary>Null unless the consumer is ordered by key.</summary>
+    [Id(20)] public OrderStats? Order { get; init; }
+
+    /// <summary>Null unless the consumer has dead letters.</summary>
+    [Id(21)] public DeadLetterStats? DeadLetters { get; init; }
 }
+
+/// <summary>The keys of an ordered consumer.</summary>
+/// <param name="BlockedCount">Keys whose message under way has failed, or has others behind it.</param>
+/// <param name="HeldCount">Messages that were passed over for their keys.</param>
+/// <param name="IsFull">Whether no more can be held.</param>
+/// <param name="Blocked">The keys that are blocked longest.</param>
+[GenerateSerializer, Immutable, Alias("Bayou.OrderFigures")]
+public sealed record OrderStats(
+    [property: Id(0)] int BlockedCount, [property: Id(1)] ulong HeldCount, [property: Id(2)] bool IsFull, [property: Id(3)] BlockedKey[] Blocked);
+
+/// <summary>A key that waits for one of its messages.</summary>
+/// <param name="Key">The beginning of the key.</param>
+/// <param name="Sequence">The message.</param>
+/// <param name="Since">Its first delivery, or the start of the present leader, in Unix nanoseconds.</param>
+/// <param name="HeldCount">Messages behind it, as far as the consumer has read.</param>
+/// <param name="FailedCount">Its deliveries that have failed.</param>
+/// <param name="IsGivenUp">Whether it is delivered no more.</param>
+[GenerateSerializer, Immutable, Alias("Bayou.BlockedKey")]
+public sealed record BlockedKey(
+    [property: Id(0)] string Key, [property: Id(1)] ulong Sequence, [property: Id(2)] long Since, [property: Id(3)] ulong HeldCount,
+    [property: Id(4)] uint FailedCount, [property: Id(5)] bool IsGivenUp);
+
+/// <summary>The given-up messages whose dead letters are not stored yet, and why their stream refuses them; null if it does not.</summary>
+[GenerateSerializer, Immutable, Alias("Bayou.DeadLetterFigures")]
+public sealed record DeadLetterStats([property: Id(0)] int UnstoredCount, [property: Id(1)] string? Refusal);
 
 /// <summary>A place in a consumer's deliveries: the number of a delivery, and the sequence of a message.</summary>
 [GenerateSerializer, Immutable, Alias("Bayou.ConsumerPlace")]
@@ -284,12 +332,14 @@ public sealed record PullRank(
 /// <param name="Meaning">The kind of ack.</param>
 /// <param name="Delay">For <see cref="AckMeaning.Again"/>: the minimum time before the redelivery.</param>
 /// <param name="Deliveries">The message's delivery count, as the client was told it.</param>
+/// <param name="Reason">For <see cref="AckMeaning.Ended"/>: the reason that the client gave; null for none.</param>
 [GenerateSerializer, Immutable, Alias("Bayou.ConsumerAck")]
 public readonly record struct ConsumerAck(
     [property: Id(0)] ulong Sequence,
     [property: Id(1)] AckMeaning Meaning = AckMeaning.Done,
     [property: Id(2)] TimeSpan Delay = default,
-    [property: Id(3)] ulong Deliveries = 0);
+    [property: Id(3)] ulong Deliveries = 0,
+    [property: Id(4)] string? Reason = null);
 
 /// <summary>Kinds of ack.</summary>
 public enum AckMeaning

@@ -17,6 +17,11 @@ public interface IReceiverProtocol
     {
     }
 
+    /// <summary>Reports that the stream for a consumer's dead letters does not take a message. Does nothing by default.</summary>
+    void RefuseLetter(ConsumerSettings consumer, ulong sequence, string reason)
+    {
+    }
+
     /// <summary>Reports an ack, for a consumer that samples its acks. Does nothing by default.</summary>
     void Sample(ConsumerSettings consumer, in AcknowledgedDelivery delivery)
     {

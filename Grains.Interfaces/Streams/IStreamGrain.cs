@@ -75,6 +75,13 @@ public interface IStreamGrain : IGrainWithStringKey
     [Alias("ResetConsumer")]
     Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence);
 
+    /// <summary>
+    /// Delivers one of a consumer's dead letters to it again, and to no other: the original if the stream still has it, else a copy. If the letter
+    /// <paramref name="isDropped"/>, only lets its key go on. When that is done, the letter is no longer needed.
+    /// </summary>
+    [Alias("SettleLetter")]
+    Task<ConsumerChange?> SettleLetterAsync(string consumer, StoredMessage letter, bool isDropped);
+
     /// <summary>Takes the pin away from a consumer's pinned client; false if there is no such consumer.</summary>
     [Alias("Unpin")]
     Task<bool?> UnpinAsync(string consumer);

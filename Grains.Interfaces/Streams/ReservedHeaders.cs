@@ -7,7 +7,7 @@ namespace Bayou.Grains.Interfaces.Streams;
 /// </summary>
 public static class ReservedHeaders
 {
-    private static readonly string[] StateHeaders = ["Nats-Stream-Source:", "Nats-Counter-Sources:", "Nats-Marker-Reason:"];
+    private static readonly string[] StateHeaders = ["Nats-Stream-Source:", "Nats-Counter-Sources:", "Nats-Marker-Reason:", DeadLetterHeaders.Prefix];
 
     /// <summary>The headers of a NATS Streaming client's message that looks like a dead letter.</summary>
     public static ReadOnlySpan<byte> ClientHeaders => "NATS/1.0\r\nBayou-Published-By: client\r\n\r\n"u8;
@@ -17,7 +17,7 @@ public static class ReservedHeaders
     /// <summary>Whether a header is the server's, by its name after <c>Nats-</c>.</summary>
     public static bool IsReserved(ReadOnlySpan<byte> name) =>
         name.SequenceEqual("Stream-Source"u8) || name.SequenceEqual("Counter-Sources"u8) || name.SequenceEqual("Marker-Reason"u8)
-        || name.SequenceEqual("Subject"u8);
+        || name.SequenceEqual("Subject"u8) || name.StartsWith("Dead-Letter-"u8);
 
     public static bool IsEvent(ReadOnlySpan<byte> subject) => subject.StartsWith("$JS.EVENT."u8);
 

@@ -43,6 +43,17 @@ public sealed class MessageAdministration(ReplicaHost host, IGrainFactory grains
     public async Task<string?> FindChannelAsync(string stream) =>
         (await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IStreamsGrain>(0).FindAsync(stream)))?.Channel;
 
+    public async Task<string?> SettleDeadLetterAsync(string stream, string consumer, string channel, ulong sequence, bool isDropped) =>
+        await LeaderCalls.RetryAsync(time, () => grains.GetStream(channel).ReadAsync(new MessageQuery(sequence))) is not { Sequence: > 0 } letter
+            || await FindChannelAsync(stream) is not { } origin
+            ? "it or its stream is gone"
+            : await LeaderCalls.RetryAsync(time, () => grains.GetStream(origin).SettleLetterAsync(consumer, letter, isDropped)) switch
+            {
+                { Outcome: ConsumerOutcome.Done } => null,
+                { Outcome: ConsumerOutcome.Unavailable } refused => refused.Reason,
+                _ => "its consumer is gone",
+            };
+
     /// <summary>The beginning of a payload, without cutting a UTF-8 character in two.</summary>
     internal static ReadOnlySpan<byte> Cut(ReadOnlySpan<byte> payload, int maxBytes)
     {

@@ -34,8 +34,9 @@ internal static class ChannelDuties
     public static bool RunsUnasked(SubscriptionState state) =>
         state.Consumer is { Address.Length: > 0 } or { InactiveThreshold: > 0 } or { PausedUntil: > 0 } || MayGiveUp(state);
 
-    /// <summary>A message that uses up its last ack wait is announced, whether or not a client pulls.</summary>
-    private static bool MayGiveUp(SubscriptionState state) => state is { Consumer.MaxDeliveries: > 0, Pending.IsEmpty: false };
+    /// <summary>A message that uses up its last ack wait is announced, and a dead letter is stored, whether or not a client pulls.</summary>
+    private static bool MayGiveUp(SubscriptionState state) =>
+        state is { Consumer.MaxDeliveries: > 0, Pending.IsEmpty: false } or { Consumer.DeadLetters.Length: > 0, Failed.Count: > 0 };
 
     /// <summary>Whether messages may fall due by time, or a leader was lost before it had removed those that are too many, or acknowledged.</summary>
     private static bool MayRemove(ChannelStateMachine machine, StreamSettings? stream, ChannelLimits limits, Retention retention) =>

@@ -2,6 +2,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Grains.ChannelReplicas;
 
@@ -12,6 +13,8 @@ public sealed partial class ChannelReplica : IChannelView
     StreamSettings? IChannelView.Stream => Stream;
 
     MessageSubjects IChannelView.Subjects => Subjects;
+
+    RecordEncryption IChannelView.Encryption => Encryption;
 
     bool IChannelView.RemovesAcknowledged => RemovesAcknowledged;
 

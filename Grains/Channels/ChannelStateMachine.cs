@@ -229,6 +229,9 @@ public sealed class ChannelStateMachine
             case ChannelCommand.CommandOneofCase.ResetConsumer:
                 _consumers.Find(command.ResetConsumer.Subscription)?.Reset(command.ResetConsumer.LastSent);
                 break;
+            case ChannelCommand.CommandOneofCase.ReviveMessage:
+                _consumers.Find(command.ReviveMessage.Subscription)?.Revive(command.ReviveMessage.Sequence, FirstSequence);
+                break;
             case ChannelCommand.CommandOneofCase.StartAt when LastSequence == 0:
                 (FirstSequence, LastSequence) = (command.StartAt.FirstSequence, command.StartAt.FirstSequence - 1);
                 break;

@@ -21,6 +21,8 @@ internal interface IChannelView
 
     MessageSubjects Subjects { get; }
 
+    RecordEncryption Encryption { get; }
+
     ulong FirstSequence { get; }
 
     ulong LastSequence { get; }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Channels;
@@ -87,16 +88,48 @@ public sealed class RangeSet
 
         var head = _ranges[start];
         var tail = _ranges[end - 1];
-        _ranges.RemoveRange(start, end - start);
-        if (tail.Last > range.Last)
+        ReadOnlySpan<SequenceRange> rests = [new(head.First, range.First - 1), new(range.Last + 1, tail.Last)];
+        Replace(start, end, rests[(head.First < range.First ? 0 : 1)..(tail.Last > range.Last ? 2 : 1)]);
+    }
+
+    /// <summary>Removes many ranges in one pass.</summary>
+    public void RemoveAll(RangeSet others)
+    {
+        if (others.IsEmpty)
         {
-            _ranges.Insert(start, new(range.Last + 1, tail.Last));
+            return;
         }
 
-        if (head.First < range.First)
+        var (start, rests, next) = (FirstEndingAtOrAfter(others._ranges[0].First), new List<SequenceRange>(), 0);
+        var end = start;
+        for (; end < _ranges.Count && next < others._ranges.Count; end++)
         {
-            _ranges.Insert(start, new(head.First, range.First - 1));
+            SequenceRange? left = _ranges[end];
+            while (left is { } rest && next < others._ranges.Count && others._ranges[next] is var other && other.First <= rest.Last)
+            {
+                if (other.First > rest.First)
+                {
+                    rests.Add(rest with { Last = other.First - 1 });
+                }
+
+                (left, next) = other.Last < rest.Last ? (rest with { First = Math.Max(rest.First, other.Last + 1) }, next + 1) : ((SequenceRange?)null, next);
+            }
+
+            if (left is { } last)
+            {
+                rests.Add(last);
+            }
         }
+
+        Replace(start, end, CollectionsMarshal.AsSpan(rests));
+    }
+
+    /// <summary>Finds the lowest sequence in the set from one on.</summary>
+    public bool TryFindNext(ulong from, out ulong sequence)
+    {
+        var index = FirstEndingAtOrAfter(from);
+        sequence = index < _ranges.Count ? Math.Max(from, _ranges[index].First) : 0;
+        return index < _ranges.Count;
     }
 
     public bool Contains(ulong sequence)
@@ -113,6 +146,15 @@ public sealed class RangeSet
     }
 
     public void Clear() => _ranges.Clear();
+
+    /// <summary>Replaces some ranges, and moves the later ones only if their number changes.</summary>
+    private void Replace(int start, int end, ReadOnlySpan<SequenceRange> ranges)
+    {
+        var common = Math.Min(end - start, ranges.Length);
+        ranges[..common].CopyTo(CollectionsMarshal.AsSpan(_ranges)[start..]);
+        _ranges.RemoveRange(start + common, end - start - common);
+        _ranges.InsertRange(start + common, ranges[common..]);
+    }
 
     private int FirstEndingAtOrAfter(ulong sequence)
     {

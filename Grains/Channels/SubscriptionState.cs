@@ -10,6 +10,8 @@ namespace Bayou.Grains.Channels;
 /// </summary>
 public sealed class SubscriptionState
 {
+    private const int MaxSingleRemovals = 32;
+
     private readonly List<MemberState> _members = [];
     private readonly SortedDictionary<ulong, uint> _failed = [];
 
@@ -27,6 +29,9 @@ public sealed class SubscriptionState
 
     /// <summary>Deliveries of a consumer so far, including redeliveries.</summary>
     internal ulong Deliveries { get; private set; }
+
+    /// <summary>Changes whenever a message whose dead letter is stored may be given up again, so that the next letter gets another id.</summary>
+    internal ulong Revivals { get; private set; }
 
     public ulong LastSent { get; private set; }
 
@@ -69,6 +74,7 @@ public sealed class SubscriptionState
             LastMember = record.LastMember is { } last ? MemberState.From(last) : null,
             Consumer = record.Consumer,
             Deliveries = record.Deliveries,
+            Revivals = record.Revivals,
         };
         foreach (var range in record.Pending)
         {
@@ -97,6 +103,7 @@ public sealed class SubscriptionState
             LastMember = LastMember?.ToRecord(),
             Consumer = Consumer,
             Deliveries = Deliveries,
+            Revivals = Revivals,
         };
         foreach (var range in Pending.Ranges)
         {
@@ -125,6 +132,15 @@ public sealed class SubscriptionState
         (LastSent, ReservedTo, Deliveries) = (lastSent, lastSent, 0);
         Pending.Remove(new SequenceRange(0, ulong.MaxValue));
         _failed.Clear();
+        Revivals += Consumer is { DeadLetters.Length: > 0 } ? 1U : 0;
+    }
+
+    /// <summary>Makes a message pending again, without failed deliveries.</summary>
+    internal void Revive(ulong sequence, ulong firstSequence)
+    {
+        Pending.Add(new SequenceRange(Math.Max(sequence, firstSequence), Math.Min(sequence, LastSent)));
+        _failed.Remove(sequence);
+        Revivals++;
     }
 
     internal void Add(MemberState member)
@@ -160,11 +176,7 @@ public sealed class SubscriptionState
 
         ReservedTo = progress.ReservedTo;
         Deliveries = Math.Max(Deliveries, progress.Deliveries);
-        foreach (var range in progress.Acknowledged)
-        {
-            Pending.Remove(new SequenceRange(range.First, range.Last));
-        }
-
+        Forget(progress);
         Count(progress.Failed);
         ForgetEnded();
     }
@@ -186,6 +198,28 @@ public sealed class SubscriptionState
         (LastSent, ReservedTo) = (Math.Min(LastSent, lastSequence), Math.Min(ReservedTo, lastSequence));
         Pending.Remove(new SequenceRange(lastSequence + 1, ulong.MaxValue));
         ForgetEnded();
+    }
+
+    private void Forget(Progress progress)
+    {
+        // Each removal moves the later ranges, and a key that is held up can have a million of them.
+        var many = progress.Acknowledged.Count > MaxSingleRemovals ? new RangeSet() : null;
+        foreach (var range in progress.Acknowledged)
+        {
+            if (many is null)
+            {
+                Pending.Remove(new SequenceRange(range.First, range.Last));
+            }
+            else
+            {
+                many.Add(new SequenceRange(range.First, range.Last));
+            }
+        }
+
+        if (many is not null)
+        {
+            Pending.RemoveAll(many);
+        }
     }
 
     private void Count(IEnumerable<FailedMessage> failed)

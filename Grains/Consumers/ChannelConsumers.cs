@@ -14,7 +14,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Grains.Consumers;
 
 /// <summary>The consumers of one channel for as long as this silo leads it.</summary>
-internal sealed partial class ChannelConsumers(ChannelReplica channel, IDeliveryPort port, ReplicaServices services, ILogger logger)
+internal sealed partial class ChannelConsumers(
+    ChannelReplica channel, IDeliveryPort port, ConsumerDeadLetters letters, ReplicaServices services, ILogger logger)
 {
     /// <summary>
     /// A volatile consumer that has existed this long belongs to a client that watches for new messages, not to one that only reads the stored ones.
@@ -90,7 +91,14 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
     {
         if (await FindAsync(settings.Name) is { } existing)
         {
-            var isSame = existing.Settings.Config.AsSpan().SequenceEqual(settings.Config);
+            // Messages that were held are pending in the log, where only an ordered consumer tells them from delivered ones.
+            settings = settings.OrderBy.Length == 0 && existing.Settings.OrderBy.Length > 0
+                ? settings with { OrderBy = ConsumerSettings.NoLongerOrdered }
+                : settings;
+
+            // A released server has kept the metadata, and made no settings of them.
+            var isSame = existing.Settings.Config.AsSpan().SequenceEqual(settings.Config)
+                && (intent == ConsumerIntent.Create || !NeedsRestart(existing.Settings, settings));
             if (!isSame && (intent == ConsumerIntent.Create || await HasOtherListenerAsync(existing, settings.Address)))
             {
                 return new ConsumerChange(ConsumerOutcome.Exists, await existing.InspectAsync());
@@ -98,7 +106,7 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
 
             if (!isSame)
             {
-                await ChangeAsync(existing, settings with { Created = existing.Settings.Created });
+                existing = await ChangeAsync(existing, settings with { Created = existing.Settings.Created });
             }
 
             return new ConsumerChange(ConsumerOutcome.Done, await existing.InspectAsync());
@@ -175,6 +183,33 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
             Reopen(name, delivery);
             throw;
         }
+    }
+
+    /// <inheritdoc cref="IStreamGrain.SettleLetterAsync"/>
+    public async Task<ConsumerChange> SettleLetterAsync(string name, StoredMessage letter, bool isDropped)
+    {
+        if (await FindAsync(name) is not { Settings.DeadLetters.Length: > 0 } delivery
+            || DeadLetterHeaders.Read(channel.Encryption.OpenHeaders(letter.Headers)) is not { } origin)
+        {
+            return new ConsumerChange(ConsumerOutcome.NotFound);
+        }
+
+        try
+        {
+            if (await (isDropped ? delivery.UnparkAsync(origin.Sequence, origin.Timestamp) : delivery.ReviveAsync(origin.Sequence, origin.Timestamp)))
+            {
+                return new ConsumerChange(ConsumerOutcome.Done);
+            }
+        }
+        catch
+        {
+            Reopen(name, delivery);
+            throw;
+        }
+
+        return await letters.ResendAsync(delivery.Settings, letter) is { } refusal
+            ? new ConsumerChange(ConsumerOutcome.Unavailable, Reason: refusal)
+            : new ConsumerChange(ConsumerOutcome.Done);
     }
 
     /// <summary>Moves the consumers that a purge concerns to what it has left, so that their lag is right although none has pulled since.</summary>
@@ -427,7 +462,12 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
         _ = ResumeAsync(name);
     }
 
-    private async Task ChangeAsync(ConsumerDelivery delivery, ConsumerSettings settings)
+    /// <summary>Whether a change concerns what a delivery builds from the log when it begins.</summary>
+    private static bool NeedsRestart(ConsumerSettings former, ConsumerSettings changed) =>
+        (former.OrderBy, former.MaxHeld, former.DeadLetters, former.KeyWaits) != (changed.OrderBy, changed.MaxHeld, changed.DeadLetters, changed.KeyWaits);
+
+    /// <summary>Changes a consumer, and returns its delivery from now on.</summary>
+    private async Task<ConsumerDelivery> ChangeAsync(ConsumerDelivery delivery, ConsumerSettings settings)
     {
         var hasOtherFilter = !delivery.Settings.Filters.SequenceEqual(settings.Filters);
         try
@@ -454,8 +494,16 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
             throw;
         }
 
+        if (NeedsRestart(delivery.Settings, settings))
+        {
+            await delivery.HandOverAsync(settings);
+            Table.Remove(settings.Name);
+            delivery = await FindAsync(settings.Name) ?? throw ProposalQueue.NotLeader(leader: null);
+        }
+
         delivery.Resume(settings);
         NoteVolatility(delivery, settings);
+        return delivery;
     }
 
     private async Task<ConsumerDelivery?> OpenAsync(string name)
@@ -497,6 +545,12 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
             },
             Sampled = acknowledged => port.Sample(settings, acknowledged),
             Advised = port.Advise,
+            StoreLetters = letters.StoreAsync,
+            LetterRefused = (consumer, sequence, reason) =>
+            {
+                LogLetterRefused(consumer.DeadLetters, sequence, consumer.Name, channel.Name.Shown, reason);
+                port.RefuseLetter(consumer, sequence, reason);
+            },
         }));
         NoteVolatility(delivery, settings);
         return delivery;
@@ -590,6 +644,10 @@ internal sealed partial class ChannelConsumers(ChannelReplica channel, IDelivery
 
     [LoggerMessage(2006, LogLevel.Error, "Delivery to consumer {Consumer} of channel {Channel} failed")]
     private partial void LogFailed(Exception exception, string consumer, string channel);
+
+    [LoggerMessage(2016, LogLevel.Warning,
+        "Stream {Target} refused message {Sequence} as a dead letter of consumer {Consumer}, channel {Channel}; retrying: {Reason}")]
+    private partial void LogLetterRefused(string target, ulong sequence, string consumer, string channel, string reason);
 
     [LoggerMessage(2007, LogLevel.Error, "Resuming the consumers of channel {Channel} failed")]
     private partial void LogNotResumed(Exception exception, string channel);

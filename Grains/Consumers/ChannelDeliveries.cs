@@ -2,6 +2,7 @@ using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Replication;
 using Microsoft.Extensions.Logging;
 
@@ -9,7 +10,7 @@ namespace Bayou.Grains.Consumers;
 
 /// <summary>The deliveries of one channel for as long as this silo leads it.</summary>
 internal sealed partial class ChannelDeliveries(
-    ChannelReplica channel, DeliveryWays ways, IPublishPort channels, ReplicaServices services, ILogger logger)
+    ChannelReplica channel, DeliveryWays ways, IPublishPort channels, Func<string, StreamSettings?> findStream, ReplicaServices services, ILogger logger)
 {
     private DeliveryTable<ulong, SubscriptionDelivery>? _table;
     private IDisposable? _listening;
@@ -17,7 +18,7 @@ internal sealed partial class ChannelDeliveries(
     private DeliveryTable<ulong, SubscriptionDelivery> Table => _table ?? LazyInitializer.EnsureInitialized(ref _table, () => new(OpenAsync));
 
     /// <summary>The channel's JetStream consumers, as opposed to its NATS Streaming subscriptions.</summary>
-    public ChannelConsumers Consumers { get; } = new(channel, ways.Port, services, logger);
+    public ChannelConsumers Consumers { get; } = new(channel, ways.Port, new ConsumerDeadLetters(channel, channels, findStream), services, logger);
 
     /// <summary>The newest message that an earlier leader can have sent.</summary>
     private Task<ulong> _inherited = Task.FromResult(ulong.MaxValue);

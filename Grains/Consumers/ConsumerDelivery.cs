@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Text;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
@@ -14,7 +15,7 @@ namespace Bayou.Grains.Consumers;
 /// Delivers the messages of one JetStream consumer: to its waiting pull requests in turn, or to its push subject. A <see cref="ConsumerPlan"/> tracks the
 /// pending messages.
 /// </summary>
-internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
+internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
 {
     /// <summary>Bytes written in one turn, before other work gets to run.</summary>
     private const int TargetBytes = 64 * 1024;
@@ -94,7 +95,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         _selection = new WantedMessages(channel, start.Matches?.Filter, start.Matches, start.Newest);
         _reader = new RecordReader(channel.OpenScan());
         _number = number;
-        Begin(new ConsumerPlan(settings, start.State, start.After, Now));
+        Begin(new ConsumerPlan(settings, BeginOrder(start.State), start.After, Now));
         _group = new PriorityGroup(group => new ConsumerPin(createPinId(), group, UnixNow), (what, pin) => Advised(Settings, what, pin));
         _receivers = new ConsumerReceivers(settings, open, Pump, onFailed, _group);
         _listening = Listen(start.Matches);
@@ -133,7 +134,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 
     protected override long NextDue => Math.Min(
         Math.Min(Math.Min(_plan.NextDeadline ?? Never, _nextAt ?? Never), Math.Min(_receivers.NextDue(), AbandonedAt)),
-        Math.Min(Math.Min(_resumesAt, LooksForRoomAt), _group.PinEndsAt(Settings)));
+        Math.Min(Math.Min(_resumesAt, LooksForRoomAt), Math.Min(_group.PinEndsAt(Settings), LooksForBlockersAt)));
 
     /// <summary>
     /// When a consumer without room checks whether the stream's limits have taken a pending message. With a filter it is woken only by its own subjects, and
@@ -234,9 +235,19 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
                 Inherit(ack.Sequence);
             }
 
-            if (_plan.Take(ack, now) is { } done)
+            if (_order is { } order)
+            {
+                AdoptInherited(order, ack.Sequence);
+            }
+
+            if (ack.Meaning == AckMeaning.Ended && HasDeadLetters)
+            {
+                Terminate(ack);
+            }
+            else if (_plan.Take(ack, now) is { } done)
             {
                 Acknowledge(done);
+                _order?.Finish(ack.Sequence);
             }
         }
 
@@ -261,6 +272,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
 
         _gone.EndAll();
+        Sweep();
         Pass(_selection.TryFindNext(_plan.LastSent, last, out var next) ? next - 1 : Math.Max(last, _searchedTo));
         _plan.ShowPurged(last);
         Pump();
@@ -288,8 +300,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
 
         // Where acks remove messages, the floor lies before those that were given up: the reset must not count as their ack.
         var after = sequence > 0 ? Math.Min(sequence - 1, ConsumerPlan.MaxPosition)
-            : Channel.RemovesAcknowledged && _plan.FirstUnacknowledged is { } first ? first - 1
-            : _plan.AckFloor.Sequence;
+            : BeforeWaiting(Channel.RemovesAcknowledged && _plan.FirstUnacknowledged is { } first ? first - 1 : _plan.AckFloor.Sequence);
         if (_number is { } number)
         {
             _isHeld = true;
@@ -305,7 +316,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
 
         _gone.Dispose();
-        Begin(new ConsumerPlan(Settings with { StartDeliveries = 0 }, state: null, after, Now));
+        Begin(new ConsumerPlan(Settings with { StartDeliveries = 0 }, BeginOrder(state: null), after, Now));
         (_isHeld, _searchedTo, _lastDeliveryTime, _lastAckTime, _pace) = (false, 0, 0, 0, PaceOf(Settings));
         var stats = Inspect();
         Executor.Post(Pump);
@@ -346,6 +357,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         _gone.Dispose();
         _selection.Dispose();
         _reader.Dispose();
+        _keys?.Dispose();
         _matches?.Release();
         _receivers.Clear(reason: null);
     }
@@ -375,6 +387,14 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     {
         _gone.EndAll();
         _receivers.LookAtAll(Now);
+
+        // With receivers, the held messages that limits have removed are dropped as they come up.
+        if (_receivers.Count == 0 && _order?.FindFirstWaiting() < Channel.FirstSequence)
+        {
+            Sweep();
+        }
+
+        var floor = BeforeWaiting(_plan.AckFloor.Sequence);
         return new ConsumerStats
         {
             Settings = Settings,
@@ -382,16 +402,18 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
             LastDelivered = _plan.LastDelivered,
             LastDeliveryTime = _lastDeliveryTime,
             AckFloorCount = _plan.AckFloor.Deliveries,
-            AckFloor = _plan.AckFloor.Sequence,
-            ShownFloor = _plan.ShownFloor,
+            AckFloor = floor,
+            ShownFloor = _order is null && !HasDeadLetters ? _plan.ShownFloor : _plan.ShownFloor with { Sequence = Math.Min(_plan.ShownFloor.Sequence, floor) },
             FirstGivenUp = _plan.Failed.GivenUp.FirstOrDefault(),
             LastAckTime = _lastAckTime,
             AckPendingCount = _plan.PendingCount,
             RedeliveredCount = _plan.RedeliveredCount,
             WaitingCount = _receivers.RequestCount,
-            PendingCount = CountPending(_plan.LastSent),
+            PendingCount = CountPending(_plan.LastSent) + (_order?.WaitingCount ?? 0),
             IsBound = _receivers.IsBound,
             Pin = _group.Pin,
+            Order = InspectOrder(),
+            DeadLetters = InspectLetters(),
         };
     }
 
@@ -442,10 +464,10 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         _nextAt = null;
         foreach (var sequence in _plan.Expire(now))
         {
-            GivenUp(sequence, _plan.Failed.CountOf(sequence));
+            OnGivenUp(sequence);
         }
 
-        while (_plan.Failed.GivenUp.Count > MaxGivenUp && !Channel.RemovesAcknowledged)
+        while (_plan.Failed.GivenUp.Count > MaxGivenUp && !Channel.RemovesAcknowledged && !HasDeadLetters)
         {
             End(_plan.Failed.GivenUp.First());
         }
@@ -490,6 +512,9 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         {
             _receivers.Flush();
         }
+
+        SettleIfDue(_order);
+        StoreIfDue();
     }
 
     private void NotePause(long now)
@@ -526,30 +551,23 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         var bytes = 0;
         while (bytes < TargetBytes && _receivers.Count > 0 && _plan.TryPeekAgain(out var again))
         {
-            if (HasToWait(again, now) || !TryWrite(again, now, ref bytes))
+            if (!TryWrite(again, now, ref bytes))
             {
                 break;
             }
         }
 
-        while (bytes < TargetBytes && _receivers.Count > 0 && _plan.HasRoom && _nextAt is null)
+        if (_order is { } order)
         {
-            var last = Channel.LastSequence;
-            if (!_selection.TryFindNext(_plan.LastSent, last, out var sequence))
+            WriteInOrder(order, now, ref bytes);
+        }
+        else
+        {
+            while (bytes < TargetBytes && _receivers.Count > 0 && _plan.HasRoom && _nextAt is null
+                && TryFindNew(out var next) && TryWrite(next, now, ref bytes))
             {
-                // With an index no search has to be repeated, so skipping the messages that do not match is not worth a log entry.
-                Pass(HasIndex ? 0 : last);
-                _searchedTo = last;
-                break;
+                PassOlder();
             }
-
-            Pass(sequence - 1);
-            if (Progress?.Reserved < sequence || HasToWait(sequence, now) || !TryWrite(sequence, now, ref bytes))
-            {
-                break;
-            }
-
-            PassOlder();
         }
 
         if (bytes >= TargetBytes)
@@ -558,9 +576,25 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         }
     }
 
-    private bool HasToWait(ulong sequence, long now)
+    /// <summary>Skips to the next message that the consumer wants; false if there is none, or if it is not reserved yet.</summary>
+    private bool TryFindNew(out ulong sequence)
     {
-        if (_pace is { } pace && _reader.TryRead(sequence, out var record) && pace.DueAt(StoredAt(record), SizeOf(record)) is var due && due > now)
+        var last = Channel.LastSequence;
+        if (!_selection.TryFindNext(_plan.LastSent, last, out sequence))
+        {
+            // With an index no search has to be repeated, so skipping the messages that do not match is not worth a log entry.
+            Pass(HasIndex ? 0 : last);
+            _searchedTo = last;
+            return false;
+        }
+
+        Pass(sequence - 1);
+        return !(Progress?.Reserved < sequence);
+    }
+
+    private bool HasToWait(in Record record, long now)
+    {
+        if (_pace is { } pace && pace.DueAt(StoredAt(record), SizeOf(record)) is var due && due > now)
         {
             _nextAt = due;
         }
@@ -568,18 +602,34 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         return _nextAt is not null;
     }
 
-    /// <summary>Gives a message to the next receiver that has room; false if there is no such receiver.</summary>
+    /// <summary>Reads a message; false if it is gone, or was sent again for another consumer.</summary>
+    private bool TryRead(RecordReader reader, ulong sequence, out Record record)
+    {
+        record = default;
+        return !Channel.IsDeleted(sequence) && reader.TryRead(sequence, out record) && (record.Headers.IsEmpty || !IsWithheld(record));
+    }
+
+    private bool IsWithheld(in Record record) => Channel.HasExpired(record.Headers, record.Timestamp)
+        || (DeadLetterHeaders.IsResent(record) && Encoding.UTF8.GetString(record.ReplyTo) != Settings.Name);
+
+    /// <summary>Gives a message to the next receiver that has room; false if there is no such receiver, or if the pace holds it back.</summary>
     private bool TryWrite(ulong sequence, long now, ref int bytes)
     {
-        if (Channel.IsDeleted(sequence) || !_reader.TryRead(sequence, out var record)
-            || (!record.Headers.IsEmpty && Channel.HasExpired(record.Headers, record.Timestamp)))
+        if (!TryRead(_reader, sequence, out var record))
         {
             Pass(sequence);
             End(sequence);
             return true;
         }
 
-        var numbers = new DeliveryNumbers(_plan.DeliveriesOf(sequence), _plan.Deliveries + 1, CountPending(Math.Max(sequence, _plan.LastSent)));
+        return !HasToWait(record, now) && TryWrite(record, _plan.DeliveriesOf(sequence), _order?.WaitingCount ?? 0, now, ref bytes);
+    }
+
+    /// <summary>The same for a message that is read, with its count of deliveries and the number of other messages that wait for their keys.</summary>
+    private bool TryWrite(in Record record, uint deliveries, ulong waiting, long now, ref int bytes)
+    {
+        var sequence = record.Sequence;
+        var numbers = new DeliveryNumbers(deliveries, _plan.Deliveries + 1, CountPending(Math.Max(sequence, _plan.LastSent)) + waiting);
         if (!_receivers.TryGive(record, numbers, _plan.PendingCount, now))
         {
             // A priority policy may pass over requests that have room. Those that do not want to wait get nothing now.
@@ -591,9 +641,13 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         _lastDeliveryTime = bytes > 0 ? _lastDeliveryTime : UnixNow;
         bytes += SizeOf(record);
         _pace?.OnSent(StoredAt(record), SizeOf(record), now);
-        if (_plan.Send(sequence, now))
+        if (_plan.Send(sequence, now, deliveries))
         {
             Progress?.Acknowledge(new SequenceRange(sequence, sequence));
+        }
+        else if (_order is not null)
+        {
+            _plan.Failed.NoteSent(sequence);
         }
 
         return true;
@@ -608,7 +662,15 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
         while (_selection.TryFindNext(_plan.LastSent, last, out var sequence))
         {
             Pass(sequence - 1);
-            _plan.Inherit(sequence);
+            if (_order is null)
+            {
+                _plan.Inherit(sequence);
+            }
+            else
+            {
+                _order.Inherit(new SequenceRange(sequence, sequence));
+                _plan.PassTo(sequence);
+            }
         }
 
         Pass(last);
@@ -661,6 +723,7 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     private void End(ulong sequence)
     {
         _plan.End(sequence);
+        _order?.Finish(sequence);
         Progress?.Acknowledge(new SequenceRange(sequence, sequence));
     }
 
@@ -695,12 +758,14 @@ internal sealed class ConsumerDelivery : DeliveryPump, IDisposable
     }
 
     /// <summary>Counts the messages that a pull could get, new or again; null if only the next turn can tell.</summary>
-    private ulong? CountAvailable() => _isHeld || _plan.NextDeadline <= Now || !IsSureToLead() ? null : CountPending(_plan.LastSent) + (ulong)_plan.DueCount;
+    private ulong? CountAvailable() =>
+        _isHeld || _order is not null || _plan.NextDeadline <= Now || !IsSureToLead() ? null : CountPending(_plan.LastSent) + (ulong)_plan.DueCount;
 
     /// <summary>Ends no-wait pulls when no message is left.</summary>
     private void DismissHasty()
     {
-        if (_receivers.HasHasty() && !_plan.TryPeekAgain(out _) && !_selection.TryFindNext(_plan.LastSent, Channel.LastSequence, out _))
+        if (_receivers.HasHasty() && !_plan.TryPeekAgain(out _) && !HasHeldToSend
+            && (_order is { IsFull: true } || !_selection.TryFindNext(_plan.LastSent, Channel.LastSequence, out _)))
         {
             _receivers.DismissHasty();
         }

@@ -43,7 +43,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         _policy = PolicyOf(settings);
         _numbers = new Ranking<ulong>((sequence, number) => _pending.TryGet(sequence, out var sent) && sent.FirstNumber == (ulong)number);
         _sequences = new Ranking<ulong>((sequence, _) => _pending.Contains(sequence));
-        Failed = FailedDeliveries.Of(_policy, state?.Failed);
+        Failed = FailedOf(settings, state);
         LastSent = state?.LastSent ?? startAfter;
         MaybeSent = state?.ReservedTo ?? 0;
         Deliveries = state?.Deliveries ?? settings.StartDeliveries;
@@ -96,8 +96,9 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>Messages that are due for redelivery.</summary>
     public int DueCount => _again.Count;
 
-    /// <summary>Whether the limit on pending messages allows another new message.</summary>
-    public bool HasRoom => _settings.MaxPending <= 0 || _pending.Count < _settings.MaxPending;
+    /// <summary>Whether the limits allow another new message: that on pending messages, and that on given-up ones that wait as dead letters.</summary>
+    public bool HasRoom => (_settings.MaxPending <= 0 || _pending.Count < _settings.MaxPending)
+        && (_settings.DeadLetters.Length == 0 || !Failed.HoldsBack || Failed.GivenUp.Count < _settings.MaxPending);
 
     /// <summary>When <see cref="Expire"/> has something to do next; null for never.</summary>
     public long? NextDeadline => _pending.NextDue is < long.MaxValue and var deadline ? deadline : null;
@@ -122,6 +123,9 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             return _shownFloor;
         }
     }
+
+    /// <summary>The failed deliveries that the log has counted, judged by a consumer's limit.</summary>
+    public static FailedDeliveries FailedOf(ConsumerSettings settings, SubscriptionSnapshot? state) => FailedDeliveries.Of(PolicyOf(settings), state?.Failed);
 
     /// <summary>
     /// Applies new settings. Given-up messages stay so, and a lower limit gives up more. A changed ack wait or backoff also applies to pending
@@ -188,9 +192,11 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public uint DeliveriesOf(ulong sequence) => _pending.TryGet(sequence, out var sent) ? sent.Deliveries + 1 : sequence <= MaybeSent ? 2U : 1U;
 
     /// <summary>Notes that a message is being sent. True if that finishes it, because the consumer takes no acks.</summary>
-    public bool Send(ulong sequence, long now)
+    public bool Send(ulong sequence, long now) => Send(sequence, now, DeliveriesOf(sequence));
+
+    /// <summary>The same for a caller that knows the message's delivery count.</summary>
+    public bool Send(ulong sequence, long now, uint deliveries)
     {
-        var deliveries = DeliveriesOf(sequence);
         (LastSent, LastDelivered) = (Math.Max(LastSent, sequence), Math.Max(LastDelivered, sequence));
         Deliveries++;
         WaitNoMore(sequence);
@@ -209,8 +215,27 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public void Inherit(ulong sequence)
     {
         LastSent = LastDelivered = sequence;
-        Keep(sequence, new Sent { Deliveries = 1, DueAt = DeliveryPump.Never });
+        Queue(sequence, deliveries: 1);
+    }
+
+    /// <summary>Makes a message pending that is not, with its deliveries so far, and queues it for the next one.</summary>
+    public void Queue(ulong sequence, uint deliveries)
+    {
+        Keep(sequence, new Sent { Deliveries = deliveries, DueAt = DeliveryPump.Never });
         _again.Add((0, sequence));
+    }
+
+    /// <summary>Gives a message up before its delivery limit; false if it is not pending.</summary>
+    public bool Terminate(ulong sequence)
+    {
+        if (!_pending.TryGet(sequence, out var sent))
+        {
+            return false;
+        }
+
+        End(sequence);
+        Failed.Terminate(sequence, sent.Deliveries);
+        return true;
     }
 
     /// <summary>Skips the undelivered messages up to this sequence, which the consumer does not want.</summary>

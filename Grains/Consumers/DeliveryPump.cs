@@ -50,6 +50,9 @@ internal abstract class DeliveryPump
 
     protected bool IsStopped { get; private set; }
 
+    /// <summary>Whether finished messages of a <see cref="KeyOrder"/> are on their way into the log.</summary>
+    protected bool IsSettling { get; private set; }
+
     /// <summary>The clock of the plans, in ticks; always above zero.</summary>
     protected long Now => Age.Ticks + 1;
 
@@ -126,6 +129,15 @@ internal abstract class DeliveryPump
         return false;
     }
 
+    /// <summary>Brings finished messages into the log if others wait for that, and then frees their keys.</summary>
+    protected void SettleIfDue(KeyOrder? order)
+    {
+        if (order is { ShouldSettle: true } && !IsSettling)
+        {
+            _ = SettleAsync(order, Progress!);
+        }
+    }
+
     /// <summary>Sends and reports nothing more.</summary>
     protected void EndNow()
     {
@@ -159,6 +171,22 @@ internal abstract class DeliveryPump
     {
         Volatile.Write(ref _wakeQueued, 0);
         Pump();
+    }
+
+    private async Task SettleAsync(KeyOrder order, ProgressReporter progress)
+    {
+        IsSettling = true;
+        var count = order.BeginSettling();
+
+        // A reset replaces the reporter, and the order with it.
+        while (!await progress.ReportAsync() && !IsStopped && progress == Progress)
+        {
+            await Task.Delay(TimeSpan.FromTicks(LeasePause), Time);
+        }
+
+        IsSettling = false;
+        order.Settle(count);
+        Wake();
     }
 
     private async Task AskForLeaseAsync()

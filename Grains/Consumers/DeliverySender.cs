@@ -66,7 +66,7 @@ internal sealed class DeliverySender(IBatchReader reader, Func<ulong, bool> isDe
                 continue;
             }
 
-            if (record.IsSkipped || isDeleted(sequence) || MessageSchedule.IsDelayed(record))
+            if (record.IsSkipped || isDeleted(sequence) || MessageSchedule.IsDelayed(record) || DeadLetterHeaders.IsResent(record))
             {
                 outgoing.Drop();
                 continue;

@@ -14,6 +14,12 @@ public sealed class FailedDeliveries
     /// <summary>The count of a message that was given up under a lower limit. The log has only counts, and no later limit is above this one.</summary>
     private const uint Final = int.MaxValue;
 
+    /// <summary>Flags in the count of a consumer with dead letters, which put it above every limit. Format level 4.</summary>
+    private const uint Terminated = 1U << 31;
+
+    /// <summary>With <see cref="Terminated"/>: the dead letter is stored, and the message stays to hold up its key.</summary>
+    private const uint Parked = 1U << 30;
+
     /// <summary>Shared by all subscriptions whose policy does not count deliveries, which is most of them, so that they allocate nothing.</summary>
     private static readonly FailedDeliveries Uncounted = new(ChannelPolicy.Default, new Dictionary<ulong, uint>());
 
@@ -70,6 +76,28 @@ public sealed class FailedDeliveries
 
     internal bool IsGivenUp(ulong sequence) => _givenUp.Contains(sequence);
 
+    internal bool IsTerminated(ulong sequence) => (CountOf(sequence) & (Terminated | Parked)) == Terminated;
+
+    internal bool IsParked(ulong sequence) => CountOf(sequence) >= (Terminated | Parked);
+
+    /// <summary>The count without its flags.</summary>
+    internal uint DeliveriesOf(ulong sequence) => CountOf(sequence) is var count && count == Final ? (uint)Math.Max(1, _policy.MaxDeliveries)
+        : count & ~(Terminated | Parked);
+
+    /// <summary>Gives a message a count, so that the log shows that it was delivered.</summary>
+    internal void NoteSent(ulong sequence)
+    {
+        if (_counts.TryAdd(sequence, 0))
+        {
+            _news.Add(sequence);
+        }
+    }
+
+    /// <summary>Gives a message up, whatever the limit is.</summary>
+    internal void Terminate(ulong sequence, uint deliveries) => GiveUp(sequence, Terminated | Math.Min(deliveries, Parked - 1));
+
+    internal void Park(ulong sequence) => GiveUp(sequence, Terminated | Parked | DeliveriesOf(sequence));
+
     /// <summary>Counts a failed delivery; true if the message is given up as a result.</summary>
     internal bool Add(ulong sequence)
     {
@@ -95,6 +123,13 @@ public sealed class FailedDeliveries
             _news.Remove(sequence);
             _givenUp.Remove(sequence);
         }
+    }
+
+    private void GiveUp(ulong sequence, uint count)
+    {
+        _counts[sequence] = count;
+        _news.Add(sequence);
+        _givenUp.Add(sequence);
     }
 
     private bool IsTooOften(uint count) => count >= (_policy.MaxDeliveries > 0 ? (uint)_policy.MaxDeliveries : Final);

@@ -16,6 +16,11 @@ public interface IDeliveryPort
     /// <inheritdoc cref="IReceiverProtocol.GiveUp"/>
     void GiveUp(ConsumerSettings consumer, ulong sequence, uint deliveries);
 
+    /// <inheritdoc cref="IReceiverProtocol.RefuseLetter"/>
+    void RefuseLetter(ConsumerSettings consumer, ulong sequence, string reason)
+    {
+    }
+
     /// <inheritdoc cref="IReceiverProtocol.Sample"/>
     void Sample(ConsumerSettings consumer, in AcknowledgedDelivery delivery)
     {

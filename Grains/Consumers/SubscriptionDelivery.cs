@@ -5,6 +5,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
+using Bayou.Storage;
 
 namespace Bayou.Grains.Consumers;
 
@@ -16,6 +17,9 @@ internal sealed class SubscriptionDelivery : DeliveryPump
 {
     /// <summary>Within this time a gateway confirms that a new member's client was told of its subscription, unless the gateway is lost.</summary>
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>How soon to look again at a message whose key cannot be read.</summary>
+    private static readonly TimeSpan RepairPause = TimeSpan.FromSeconds(1);
 
     private readonly SubscriptionId _id;
     private readonly DeliveryWays _ways;
@@ -31,6 +35,10 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     /// <summary>Null where messages are delivered at once.</summary>
     private readonly DeliveryDelay? _delay;
 
+    /// <summary>Null unless the policy orders a queue group by key, as is <see cref="_keys"/>.</summary>
+    private readonly KeyOrder? _order;
+    private readonly KeyReader? _keys;
+
     /// <summary>Messages that were acknowledged before this leader planned them, because an earlier leader had sent them.</summary>
     private readonly RangeSet _early = new();
 
@@ -40,6 +48,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     /// <summary>The subscription to the channel's wake-ups; null without members, so that a closed durable adds no cost to a publish.</summary>
     private IDisposable? _listening;
     private long? _nextDue;
+    private long _readsAgainAt = Never;
     private bool _isEndingGivenUp;
 
     /// <summary>Set when acks are refused, so that they go to the next leader.</summary>
@@ -63,12 +72,24 @@ internal sealed class SubscriptionDelivery : DeliveryPump
         // many as MaxInFlight allows: those become pending, and the rest follow as room frees up.
         var maybeSent = Math.Max(state.LastSent, DueUpTo(Math.Min(state.ReservedTo, channel.LastSequence)));
         var inHand = Math.Min(maybeSent, state.LastSent + state.InHand(channel.Policy.IsSingleActive));
-        _plan.Restore(inHand, inHand > state.LastSent ? [.. state.Pending, new(state.LastSent + 1, inHand)] : state.Pending, maybeSent);
+        var pending = inHand > state.LastSent ? [.. state.Pending, new(state.LastSent + 1, inHand)] : state.Pending;
+        if (state.IsQueueGroup && channel.Policy.OrderBy is { } orderBy)
+        {
+            (_order, _keys) = (new KeyOrder(channel.Policy.MaxHeld), new KeyReader(channel, orderBy));
+            pending = (state with { Pending = pending }).InheritInto(_order, except: _plan.Failed.GivenUp);
+        }
+
+        _plan.Restore(inHand, pending, maybeSent);
         _progress = Report(id.Number, _plan, state.LastSent);
+        if (_order is not null)
+        {
+            _plan.OrderBy(_order, FindKey);
+        }
+
         TakeMembers(state.Members);
     }
 
-    protected override long NextDue => Math.Min(_plan.NextDeadline ?? Never, _nextDue ?? Never);
+    protected override long NextDue => Math.Min(Math.Min(_plan.NextDeadline ?? Never, _nextDue ?? Never), _readsAgainAt);
 
     /// <summary>Applies a change of members; <c>state</c> is null when the subscription is gone.</summary>
     public Task RefreshAsync(SubscriptionSnapshot? state) => Executor.RunAsync(() =>
@@ -250,6 +271,7 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     {
         LetFollow();
         _delay?.Dispose();
+        _keys?.Dispose();
         TakeMembers([]);
     }
 
@@ -303,6 +325,17 @@ internal sealed class SubscriptionDelivery : DeliveryPump
     {
         _progress.Acknowledge(new SequenceRange(sequence, sequence));
         Wake();
+    }
+
+    private ulong? FindKey(ulong sequence)
+    {
+        var key = _keys!.FindHash(sequence);
+        if (key is null)
+        {
+            _progress.Acknowledge(new SequenceRange(sequence, sequence));
+        }
+
+        return key;
     }
 
     protected override void Give(long now)
@@ -365,12 +398,22 @@ internal sealed class SubscriptionDelivery : DeliveryPump
             return;
         }
 
-        do
+        try
         {
-            _plan.Assign(Channel.FirstSequence, DueUpTo(Math.Min(Channel.LastSequence, _progress.Reserved)));
+            _readsAgainAt = Never;
+            do
+            {
+                _plan.Assign(Channel.FirstSequence, DueUpTo(Math.Min(Channel.LastSequence, _progress.Reserved)));
+            }
+            while (EndEarly());
         }
-        while (EndEarly());
+        catch (UnreadableException exception)
+        {
+            _readsAgainAt = Now + RepairPause.Ticks;
+            OnFailed(exception);
+        }
 
+        SettleIfDue(_order);
         _progress.ReserveIfDue();
     }
 

@@ -172,9 +172,10 @@ internal sealed class SubscriptionLink(ReplicaServices services, ChannelRegistry
     }
 
     private static StreamAcks.Types.Ack ToWire(ConsumerAck ack) =>
-        new() { Sequence = ack.Sequence, Meaning = (uint)ack.Meaning, DelayTicks = ack.Delay.Ticks, Deliveries = ack.Deliveries };
+        new() { Sequence = ack.Sequence, Meaning = (uint)ack.Meaning, DelayTicks = ack.Delay.Ticks, Deliveries = ack.Deliveries, Reason = ack.Reason ?? "" };
 
-    private static ConsumerAck FromWire(StreamAcks.Types.Ack ack) => new(ack.Sequence, (AckMeaning)ack.Meaning, new TimeSpan(ack.DelayTicks), ack.Deliveries);
+    private static ConsumerAck FromWire(StreamAcks.Types.Ack ack) =>
+        new(ack.Sequence, (AckMeaning)ack.Meaning, new TimeSpan(ack.DelayTicks), ack.Deliveries, ack.Reason.Length > 0 ? ack.Reason : null);
 
     private static PullOrder FromWire(Pull pull) =>
         new(pull.Inbox, pull.Batch, pull.MaxBytes, new TimeSpan(pull.ExpiresTicks), pull.HasToWait, new TimeSpan(pull.HeartbeatTicks))

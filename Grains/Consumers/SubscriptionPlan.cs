@@ -31,6 +31,10 @@ public sealed class SubscriptionPlan : IDeliveryProgress
     private readonly SortedSet<ulong> _orphans = [];
     private readonly List<(long DueAt, ulong Sequence)> _expired = [];
 
+    /// <summary>Null unless the policy orders a queue group by key. The messages that it holds are not pending here.</summary>
+    private KeyOrder? _order;
+    private Func<ulong, ulong?>? _findKey;
+
     /// <summary>A plan without members, for a subscription or a queue group, with the counts of failed deliveries from the log.</summary>
     public SubscriptionPlan(bool isQueueGroup, ChannelPolicy? policy = null, IReadOnlyDictionary<ulong, uint>? failed = null)
     {
@@ -99,6 +103,19 @@ public sealed class SubscriptionPlan : IDeliveryProgress
         }
     }
 
+    /// <summary>
+    /// Orders the messages by key from now on, after <see cref="Restore"/> has got only the given-up ones. <paramref name="findKey"/> reads the key of a
+    /// message; null if the message is gone.
+    /// </summary>
+    internal void OrderBy(KeyOrder order, Func<ulong, ulong?> findKey)
+    {
+        (_order, _findKey) = (order, findKey);
+        foreach (var sequence in Failed.GivenUp)
+        {
+            Adopt(sequence);
+        }
+    }
+
     public void AddMember(PlannedMember member)
     {
         _roster.Add(member);
@@ -140,6 +157,15 @@ public sealed class SubscriptionPlan : IDeliveryProgress
     /// <summary>Removes the acknowledged messages; returns how many of them were pending.</summary>
     public int Acknowledge(SequenceRange range)
     {
+        // An earlier leader has sent these. Each keeps its key until its ack is in the log.
+        for (var next = range.First; _order is { } order && order.TryFindInherited(next, out next) && next <= range.Last; next++)
+        {
+            Adopt(next);
+            order.Claim(next);
+            order.Finish(next);
+            Failed.Forget(next);
+        }
+
         var freed = 0;
         if (range.Last - range.First >= (ulong)_pending.Count)
         {
@@ -175,6 +201,12 @@ public sealed class SubscriptionPlan : IDeliveryProgress
         if (LastSent + 1 < first)
         {
             LastSent = first - 1;
+        }
+
+        if (_order is { } order)
+        {
+            AssignInOrder(order, last);
+            return;
         }
 
         while (LastSent < last && !Failed.HoldsBack && SelectForNew() is { } member)
@@ -411,6 +443,84 @@ public sealed class SubscriptionPlan : IDeliveryProgress
         }
     }
 
+    private void Adopt(ulong sequence)
+    {
+        if (_findKey!(sequence) is { } key)
+        {
+            _order!.Start(sequence, key, now: 0);
+        }
+    }
+
+    /// <summary>Plans the messages whose keys have become free. Then it reads on, and holds each message whose key is busy.</summary>
+    private void AssignInOrder(KeyOrder order, ulong last)
+    {
+        var isGoing = true;
+        while (isGoing && !Failed.HoldsBack && HasFreeMember)
+        {
+            isGoing = order.TryPeekReady(out var sequence) ? TryPlanReady(order, sequence)
+                : order.TryFindInherited(0, out sequence) ? TryPlanOrHold(order, sequence, mayBeSent: true)
+                : LastSent < last && TryPlanOrHold(order, LastSent + 1, LastSent < MaybeSent);
+        }
+    }
+
+    private bool TryPlanReady(KeyOrder order, ulong sequence)
+    {
+        if (_findKey!(sequence) is null)
+        {
+            order.DropReady();
+        }
+        else if (TryPlan(sequence, mayBeSent: false))
+        {
+            order.StartReady(now: 0);
+        }
+        else
+        {
+            return false;
+        }
+
+        return true;
+    }
+
+    private bool TryPlanOrHold(KeyOrder order, ulong sequence, bool mayBeSent)
+    {
+        if (_findKey!(sequence) is { } key)
+        {
+            var isBusy = order.IsBusy(key);
+            if (isBusy ? order.IsFull : !TryPlan(sequence, mayBeSent))
+            {
+                return false;
+            }
+
+            if (isBusy)
+            {
+                order.Hold(sequence, key);
+            }
+            else
+            {
+                order.Start(sequence, key, now: 0);
+            }
+        }
+
+        order.Claim(sequence);
+        LastSent = Math.Max(LastSent, sequence);
+        return true;
+    }
+
+    private bool TryPlan(ulong sequence, bool mayBeSent)
+    {
+        if (SelectForNew() is not { } member)
+        {
+            return false;
+        }
+
+        member.LastSent = Math.Max(member.LastSent, sequence);
+        member.PendingCount++;
+        member.Outgoing.Enqueue(sequence);
+        _pending.Set(sequence, new InFlight { Owner = member, RedeliveryCount = mayBeSent ? 1 + Failed.CountOf(sequence) : 0 }, out _);
+        _roster.Revise(member);
+        return true;
+    }
+
     private void AssignOrphans()
     {
         while (_orphans.Count > 0)
@@ -487,6 +597,7 @@ public sealed class SubscriptionPlan : IDeliveryProgress
         if (wasPending)
         {
             Failed.Forget(sequence);
+            _order?.Finish(sequence);
         }
 
         return wasPending;

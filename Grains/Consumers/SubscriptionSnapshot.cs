@@ -22,6 +22,29 @@ internal sealed record SubscriptionSnapshot(
         return (ulong)Math.Max(0, (isSingleActive ? limits.Max() : limits.Sum()) - pending);
     }
 
+    /// <summary>Passes the pending messages to an order, except for some, which are returned one by one.</summary>
+    public List<SequenceRange> InheritInto(KeyOrder order, IEnumerable<ulong> except)
+    {
+        var (exceptions, kept) = (new Queue<ulong>(except.Order()), new List<SequenceRange>());
+        foreach (var range in Pending)
+        {
+            var first = range.First;
+            while (exceptions.TryPeek(out var sequence) && sequence <= range.Last)
+            {
+                if (exceptions.Dequeue() >= first)
+                {
+                    order.Inherit(new SequenceRange(first, sequence - 1));
+                    kept.Add(new SequenceRange(sequence, sequence));
+                    first = sequence + 1;
+                }
+            }
+
+            order.Inherit(range with { First = first });
+        }
+
+        return kept;
+    }
+
     public static SubscriptionSnapshot? Of(SubscriptionState? state) => state is null
         ? null
         : new(

@@ -23,6 +23,9 @@ internal sealed partial class GatewayPort(GatewayDirectory gateways, IEnumerable
 
     public void GiveUp(ConsumerSettings consumer, ulong sequence, uint deliveries) => _protocols[consumer.Protocol].GiveUp(consumer, sequence, deliveries);
 
+    public void RefuseLetter(ConsumerSettings consumer, ulong sequence, string reason) =>
+        _protocols[consumer.Protocol].RefuseLetter(consumer, sequence, reason);
+
     public void Sample(ConsumerSettings consumer, in AcknowledgedDelivery delivery) => _protocols[consumer.Protocol].Sample(consumer, delivery);
 
     public void Advise(ConsumerSettings consumer, ConsumerEvent what, ConsumerPin? pin) => _protocols[consumer.Protocol].Advise(consumer, what, pin);

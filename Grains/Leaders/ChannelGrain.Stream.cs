@@ -137,7 +137,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         static machine => machine.Subscriptions.Where(static subscription => subscription.IsDurable).Select(ToDurable).ToArray()));
 
     public Task<ConsumerChange?> PutConsumerAsync(ConsumerSettings consumer, ConsumerIntent intent) => AskStreamAsync(async channel =>
-        consumer.IsVolatile || await host.RequireLevelAsync(FormatLevels.Streams) is not { } obstacle
+        consumer.IsVolatile || await host.RequireLevelAsync(FormatLevels.Of(consumer)) is not { } obstacle
             ? await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.PutAsync(consumer, intent), channel)
             : new ConsumerChange(ConsumerOutcome.Unavailable, Reason: obstacle));
 
@@ -152,6 +152,9 @@ public sealed partial class ChannelGrain : IStreamGrain
 
     public Task<ConsumerChange?> ResetConsumerAsync(string name, ulong sequence) =>
         AskStreamAsync(async channel => await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.ResetAsync(name, sequence), channel));
+
+    public Task<ConsumerChange?> SettleLetterAsync(string consumer, StoredMessage letter, bool isDropped) =>
+        AskStreamAsync(async channel => (ConsumerChange?)await deliveries.ConsumersOf(channel.Group)!.SettleLetterAsync(consumer, letter, isDropped));
 
     public Task<bool?> UnpinAsync(string consumer) => AskConsumerAsync(consumer, static delivery => delivery.UnpinAsync());
 

@@ -153,7 +153,7 @@ public sealed class SiloDeliveries(ReplicaHost host, IDeliveryPort port, IPublis
     /// <summary>Starts a channel's deliveries. On the channel's worker.</summary>
     private void Begin(ChannelReplica channel)
     {
-        var begun = new ChannelDeliveries(channel, new DeliveryWays(port, host.Subscriptions), channels, host.Services, logger);
+        var begun = new ChannelDeliveries(channel, new DeliveryWays(port, host.Subscriptions), channels, host.Registry.Streams.Find, host.Services, logger);
         if (_channels.TryAdd(channel.Group, begun))
         {
             begun.Begin(() => _channels.TryRemove(new(channel.Group, begun)));

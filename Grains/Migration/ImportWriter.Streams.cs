@@ -24,6 +24,7 @@ public sealed partial class ImportWriter
     public void AddStreams(IReadOnlyList<ImportedStream> streams, long now, Action<Damage> report, Action<long> advance)
     {
         Raise(streams.Select(stream => LevelOf(stream.Settings)).Append(FormatLevels.CurrentJetStream).Max());
+        Raise(streams.SelectMany(static stream => stream.Consumers).Select(static consumer => FormatLevels.Of(consumer.Settings)).DefaultIfEmpty().Max());
         var encryption = new RecordEncryption(_cipher, part => _metadata.Level >= FormatLevels.Of(part));
         var created = streams.ToDictionary(
             static stream => stream.Settings.Name, stream => (Stream: stream, Group: Create(stream.Settings)), StringComparer.Ordinal);

@@ -298,7 +298,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     }
 
     private void LookAt(SequenceRange range) =>
-        _due.Add(new SequenceRange(Math.Max(range.First, machine.FirstSequence), Math.Min(range.Last, machine.LastSequence)));
+        _due.Add(new SequenceRange(machine.Removed.NextOutside(Math.Max(range.First, machine.FirstSequence)), Math.Min(range.Last, machine.LastSequence)));
 
     /// <summary>Queues the messages that match a filter, up to a sequence, for a check.</summary>
     private void LookAt(SubjectFilter filter, ulong limit)

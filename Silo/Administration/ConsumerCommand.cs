@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Bayou.Silo.Commands;
 
 namespace Bayou.Silo.Administration;
 
@@ -33,8 +34,61 @@ internal sealed class ConsumerCommand(AdminConsole console)
             console.Act(_config.AddTo(Define("edit", "update", "Change the settings that are named")), "consumers/update", Configured),
             console.Act(pause, "consumers/pause", parse => new(Named(parse)) { ["until"] = parse.GetValue(until) }),
             console.Act(Define("resume", alias: null, "End a pause"), "consumers/pause", Named),
+            DeadLetters(),
+            Settle("resend", "Send dead letters again to this consumer, and to no other"),
+            Settle("drop", "Delete dead letters, and let their keys go on"),
             console.Act(Define("delete", "rm", "Delete a consumer with its position"), "consumers/delete", Named),
         });
+    }
+
+    private Command DeadLetters()
+    {
+        var from = new Option<ulong?>("--from") { Description = "The first ones from this sequence on", CustomParser = OptionValues.Number };
+        var limit = new Option<int>("--limit") { Description = "Number of dead letters, up to 100", DefaultValueFactory = static _ => 10 };
+        var command = Define("dead-letters", alias: null, "List the messages that it has given up, oldest first");
+        command.Options.Add(from);
+        command.Options.Add(limit);
+        return console.Read(
+            command,
+            "dead_letters",
+            parse => new(Named(parse)) { ["from"] = parse.GetValue(from), ["limit"] = parse.GetValue(limit) },
+            StreamTables.DeadLetters);
+    }
+
+    private Command Settle(string name, string description)
+    {
+        var sequences = new Argument<ulong[]>("sequences") { Description = "Up to 100 sequences of dead letters", Arity = ArgumentArity.ZeroOrMore };
+        var all = new Option<bool>("--all") { Description = "All dead letters of the consumer" };
+        var command = Define(name, alias: null, description);
+        command.Arguments.Add(sequences);
+        command.Options.Add(all);
+        command.Options.Add(console.DryRun);
+        command.SetAction((parse, cancellation) => console.ExecuteAsync(parse, client => SettleAsync(client, parse, cancellation), AdminTables.Action));
+        return command;
+
+        async Task<AdminAnswer> SettleAsync(AdminClient client, ParseResult parse, CancellationToken cancellation)
+        {
+            var (isAll, isDryRun) = (parse.GetValue(all), parse.GetValue(console.DryRun));
+            var request = new Dictionary<string, object?>(Named(parse)) { ["sequences"] = parse.GetValue(sequences), ["all"] = isAll, ["dry_run"] = isDryRun };
+
+            // The server works on all letters for some seconds at a time. Those that fail again meanwhile are left out.
+            var first = new Dictionary<string, object?>(Named(parse)) { ["limit"] = 1 };
+            if (isAll && await client.GetAsync("dead_letters", first, cancellation) is { IsSuccess: true } list)
+            {
+                request["before"] = list.Content.GetProperty("last_seq").GetUInt64() + 1;
+            }
+
+            while (true)
+            {
+                var answer = await client.ActAsync($"dead_letters/{name}", request, cancellation);
+                if (!answer.IsSuccess || isDryRun || !answer.Text.Contains("More are left.", StringComparison.Ordinal))
+                {
+                    return answer;
+                }
+
+                await console.Errors.WriteAsync(AdminTables.Action(answer.Content));
+            }
+        }
     }
 
     private Command Define(string name, string? alias, string description)

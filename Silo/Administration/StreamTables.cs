@@ -77,6 +77,17 @@ internal static class StreamTables
         table.Add("Redelivered", Text(info, "num_redelivered"));
         table.Add("Waiting requests", Text(info, "num_waiting"));
         var text = new StringBuilder($"{table}\n").AppendJoin('\n', page.GetProperty("findings").EnumerateArray().Select(TextOf)).Append("\n\n");
+        if (info.TryGetProperty("order", out var order) && order.GetProperty("blocked") is var blocked && blocked.GetArrayLength() > 0)
+        {
+            var keys = new TextTable("KEY", "WAITS FOR", "SINCE", "FAILED DELIVERIES", "GIVEN UP", "HELD BEHIND IT");
+            foreach (var key in blocked.EnumerateArray())
+            {
+                keys.Add(Texts(key, "key", "stream_seq", "since", "num_failed", "given_up", "num_held"));
+            }
+
+            text.Append("Blocked keys: ").Append(Text(order, "num_blocked")).Append('\n').Append(keys).Append('\n');
+        }
+
         if (page.GetProperty("readers") is var readers && readers.GetArrayLength() > 0)
         {
             text.Append("Read by:\n").Append(Connections(readers)).Append('\n');
@@ -94,6 +105,11 @@ internal static class StreamTables
     public static string Messages(JsonElement page) => page.GetProperty("messages") is var messages && messages.GetArrayLength() > 0
         ? string.Concat(messages.EnumerateArray().Select(Message))
         : "There are no such messages.\n";
+
+    public static string DeadLetters(JsonElement page) => string.Concat(page.GetProperty("messages").EnumerateArray().Select(Message))
+        + (page.TryGetProperty("next", out var next) ? $"There may be more: --from {next}\n"
+            : page.GetProperty("messages").GetArrayLength() == 0 ? $"It has no dead letters in {Text(page, "stored_in")}.\n"
+            : $"To send one again: bayou consumer resend {Text(page, "stream")} {Text(page, "consumer")} SEQUENCE\n");
 
     private static string Message(JsonElement message)
     {

@@ -17,6 +17,8 @@ internal sealed class AccountReceivers(Func<string, JetStreamApi> find) : IRecei
 
     public void GiveUp(ConsumerSettings consumer, ulong sequence, uint deliveries) => Find(ref consumer).GiveUp(consumer, sequence, deliveries);
 
+    public void RefuseLetter(ConsumerSettings consumer, ulong sequence, string reason) => Find(ref consumer).RefuseLetter(consumer, sequence, reason);
+
     public void Sample(ConsumerSettings consumer, in AcknowledgedDelivery delivery) => Find(ref consumer).Sample(consumer, delivery);
 
     public void Advise(ConsumerSettings consumer, ConsumerEvent what, ConsumerPin? pin) => Find(ref consumer).Advise(consumer, what, pin);

@@ -69,7 +69,7 @@ internal sealed partial class JetStreamApi
         };
         Streams = new StreamRequests(
             new AccountStreams(account, catalog, grains, time), grains, channels, stored, settings, identity.Name, time, Advisories, Counts, replicas);
-        Consumers = new ConsumerRequests(Streams, grains, channels, time, Advisories);
+        Consumers = new ConsumerRequests(Streams, grains, channels, options.JetStream.ConsumerPolicies, time, Advisories);
         _pulls = new PullQueues(time);
         _gets = new DirectGets(new DirectReads(Streams.Account, channels, time), grains, stored, Replies, settings, time);
         _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, Advisories, time);
@@ -403,7 +403,10 @@ internal sealed partial class JetStreamApi
             var target = _last is { } last && ack.Consumer.SequenceEqual(last.Consumer) && ack.Stream.SequenceEqual(last.Stream)
                 ? last
                 : _last = Find(ack.Stream, ack.Consumer);
-            var said = new ConsumerAck(ack.Numbers.StreamSequence, meaning, body.Delay ?? default, ack.Numbers.DeliveryCount);
+            var reason = meaning == AckMeaning.Ended && !body.Argument.IsEmpty
+                ? Encoding.UTF8.GetString(body.Argument[..Math.Min(body.Argument.Length, DeadLetterHeaders.MaxDetailBytes)])
+                : null;
+            var said = new ConsumerAck(ack.Numbers.StreamSequence, meaning, body.Delay ?? default, ack.Numbers.DeliveryCount, reason);
             var advise = meaning is AckMeaning.Again or AckMeaning.Ended
                 ? api.Advisories.PrepareRefusal(
                     Encoding.UTF8.GetString(ack.Stream), Encoding.UTF8.GetString(ack.Consumer), ack.Numbers, meaning == AckMeaning.Ended, body.Argument)

@@ -4,6 +4,7 @@ using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Rules;
 using Bayou.Gateway.JetStream.Streams;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
@@ -12,7 +13,9 @@ using Bayou.Records;
 namespace Bayou.Gateway.JetStream.Consumers;
 
 /// <summary>Answers API requests about consumers, and forwards pull requests.</summary>
-internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory grains, ChannelClient channels, TimeProvider time, Advisories advisories)
+internal sealed class ConsumerRequests(
+    StreamRequests streams, IGrainFactory grains, ChannelClient channels, IReadOnlyDictionary<string, ConsumerPolicy> policies, TimeProvider time,
+    Advisories advisories)
 {
     private const int NameLength = 8;
     private const string NameCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
@@ -135,7 +138,18 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         _ => "not allowed",
     };
 
-    private async Task<ApiError?> RequireLevelAsync(ConsumerConfig config) => config.ApiLevel > 0 ? await streams.Account.RequireCurrentLevelAsync() : null;
+    private async Task<ApiError?> RequireLevelAsync(ConsumerConfig config) =>
+        ConsumerMetadata.OrderOf(config) != "" || ConsumerMetadata.DeadLettersOf(config) != ""
+            ? await streams.Account.RequireLevelAsync(FormatLevels.KeysAndLetters)
+        : config.ApiLevel > 0 ? await streams.Account.RequireCurrentLevelAsync()
+        : null;
+
+    private async Task<ApiError?> CheckMetadataAsync(ConsumerConfig requested, ConsumerConfig completed, ConsumerConfig? current, string stream) =>
+        ConsumerMetadataRules.FindMistake(requested, completed, current, stream) is { } mistake ? ApiErrors.ConsumerCreate(mistake) with { Code = 400 }
+        : ConsumerMetadataRules.IsNew(ConsumerMetadata.DeadLetters, requested, current) && ConsumerMetadata.DeadLettersOf(requested) is { Length: > 0 } letters
+            && await streams.FindAsync(letters) is null
+            ? ApiErrors.ConsumerCreate($"metadata key \"{ConsumerMetadata.DeadLetters}\" names the stream {letters}, which does not exist") with { Code = 400 }
+        : null;
 
     private TimeSpan PauseLeftOf(ConsumerSettings consumer) =>
         TimeSpan.FromTicks(Math.Max(0, consumer.PausedUntil - UnixTime.ToNanoseconds(time.GetUtcNow())) / TimeSpan.NanosecondsPerTick);
@@ -201,7 +215,10 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
     private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream, Dictionary<string, ConsumerConfig> known)
     {
         var limits = streams.Account.Narrow(streams.Limits, stream.Replicas);
-        if ((ConsumerRules.Settle(request, SettingsCodec.ConfigOf(stream), known, limits, out var config) ?? await RequireLevelAsync(config)) is { } refusal)
+        var current = known.GetValueOrDefault(request.Config.GivenName ?? "");
+        var completed = request with { Config = ConsumerMetadataRules.Complete(request, current, stream.Name, policies) };
+        if ((ConsumerRules.Settle(completed, SettingsCodec.ConfigOf(stream), known, limits, out var config)
+            ?? await CheckMetadataAsync(request.Config, config, current, stream.Name) ?? await RequireLevelAsync(config)) is { } refusal)
         {
             return refusal;
         }
@@ -289,6 +306,8 @@ internal sealed class ConsumerRequests(StreamRequests streams, IGrainFactory gra
         PriorityGroups = SettingsCodec.ConfigOf(consumer.Settings).PriorityGroups?.Select(group => consumer.Pin is { } pin && pin.Group == group
             ? new PriorityGroupInfo(group, pin.Id, UnixTime.FromNanoseconds(pin.Since))
             : new PriorityGroupInfo(group, PinnedClientId: null, PinnedTime: null)).ToList(),
+        Order = consumer.Order is { } order ? OrderInfo.Of(order) : null,
+        DeadLetters = consumer.DeadLetters is { } letters ? new(consumer.Settings.DeadLetters, letters.UnstoredCount, letters.Refusal) : null,
     };
 
     private static SequenceInfo SequenceOf(ulong consumer, ulong stream, long lastActive) => new()

@@ -44,6 +44,8 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
     public void Announce(StreamEvent what) => Advisories?.Tell(what);
 
+    public void RefuseLetter(ConsumerSettings consumer, ulong sequence, string reason) => Advisories?.TellLetterRefused(consumer, sequence, reason);
+
     public IReceiverWriter Open(ChannelName channel, ConsumerSettings consumer, string inbox) => new Writer(this, channel, consumer, inbox);
 
     public void GiveUp(ConsumerSettings consumer, ulong sequence, uint deliveries)

@@ -60,6 +60,15 @@ internal sealed class Advisories(InternalPublishers replies, string account, str
         });
     }
 
+    /// <summary>Announces that a message stays in its stream because the one for its dead letter does not take it.</summary>
+    public void TellLetterRefused(ConsumerSettings consumer, ulong sequence, string reason) => Send(
+        "DEAD_LETTER_REFUSED",
+        Create("dead_letter_refused", consumer.Stream, consumer.Name) with
+        {
+            StreamSeq = sequence,
+            Reason = $"stream {consumer.DeadLetters} does not take the dead letter: {reason}",
+        });
+
     /// <summary>Announces that an atomic batch was given up before its commit.</summary>
     public void TellAbandoned(string stream, string batch, string reason) =>
         SendToBoth("BATCH_ABANDONED", Create("stream_batch_abandoned", stream, consumer: null) with { Account = account, Batch = batch, Reason = reason });

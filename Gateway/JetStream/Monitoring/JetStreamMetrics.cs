@@ -52,7 +52,18 @@ internal static class JetStreamMetrics
         new("consumer_num_pending", "Messages that are still to be delivered.", static consumer => consumer.PendingCount),
         new("consumer_last_delivery_seconds", "Since the last delivery.", static consumer => SecondsSince(consumer.Delivered, consumer.Time)),
         new("consumer_last_ack_seconds", "Since the last ack.", static consumer => SecondsSince(consumer.AckFloor, consumer.Time)),
+        new("consumer_num_blocked_keys", "Keys whose message under way has failed, or has others behind it.", static consumer => consumer.Order?.NumBlocked),
+        new("consumer_num_held", "Messages that wait behind others of their keys.", static consumer => consumer.Order?.NumHeld),
+        new("consumer_num_unstored_dead_letters", "Given-up messages that wait for their letters.", static consumer => consumer.DeadLetters?.NumUnstored),
     ];
+
+    private static readonly Metric<TimeSpan>[] OfKeys =
+    [
+        new("consumer_blocked_key_seconds", "For how long a key has waited for one message.", static time => time.TotalSeconds),
+    ];
+
+    /// <summary>A key that has not failed gets a series only after this time, or every scrape would bring new ones.</summary>
+    private static readonly TimeSpan ShortestBlock = TimeSpan.FromSeconds(10);
 
     public static string Write(JetStreamReport report, string serverName)
     {
@@ -64,8 +75,13 @@ internal static class JetStreamMetrics
         Write(text, OfStreams, streams);
         Write(text, OfSources, [.. streams.SelectMany(static stream => (stream.Item.Sources ?? []).Select(source =>
             (source, $"{stream.Labels},{Label("source_name", source.Name)}")))]);
-        Write(text, OfConsumers, [.. streams.SelectMany(static stream => (stream.Item.ConsumerDetail ?? []).Select(consumer =>
-            (consumer, $"{stream.Labels},{Label("consumer_name", consumer.Name)}")))]);
+        var consumers = streams.SelectMany(static stream => (stream.Item.ConsumerDetail ?? []).Select(consumer =>
+            (Item: consumer, Labels: $"{stream.Labels},{Label("consumer_name", consumer.Name)}"))).ToList();
+        Write(text, OfConsumers, consumers);
+        Write(text, OfKeys, [.. consumers.SelectMany(static consumer => (consumer.Item.Order?.Blocked ?? [])
+            .Select(key => (Key: key, Time: TimeSpan.FromTicks(consumer.Item.Time.UtcTicks - key.Since.UtcTicks)))
+            .Where(static block => block.Key.NumFailed > 0 || block.Time >= ShortestBlock)
+            .Select(block => (block.Time, $"{consumer.Labels},{Label("key", block.Key.Key)},stream_seq=\"{block.Key.StreamSeq}\"")))]);
         return text.ToString();
     }
 

@@ -1,5 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 
@@ -55,10 +57,29 @@ internal sealed record ConsumerInfo
 
     public IReadOnlyList<PriorityGroupInfo>? PriorityGroups { get; init; }
 
+    /// <summary>Only for a consumer that is ordered by key.</summary>
+    public OrderInfo? Order { get; init; }
+
+    /// <summary>Only for a consumer that has dead letters.</summary>
+    public DeadLetterInfo? DeadLetters { get; init; }
+
     /// <summary>Only in the answer to <c>RESET</c>: the sequence at which the consumer goes on.</summary>
     [JsonPropertyName("reset_seq")]
     public ulong? ResetSequence { get; init; }
 }
+
+/// <inheritdoc cref="OrderStats"/>
+internal sealed record OrderInfo(int NumBlocked, ulong NumHeld, bool Full, IReadOnlyList<BlockedKeyInfo> Blocked)
+{
+    public static OrderInfo Of(OrderStats order) => new(order.BlockedCount, order.HeldCount, order.IsFull, [.. order.Blocked.Select(static key =>
+        new BlockedKeyInfo(key.Key, key.Sequence, UnixTime.FromNanoseconds(key.Since), key.HeldCount, key.FailedCount, key.IsGivenUp))]);
+}
+
+/// <inheritdoc cref="BlockedKey"/>
+internal sealed record BlockedKeyInfo(string Key, ulong StreamSeq, DateTimeOffset Since, ulong NumHeld, uint NumFailed, bool GivenUp);
+
+/// <summary>The stream for a consumer's dead letters, the given-up messages that are not in it yet, and why it refuses them.</summary>
+internal sealed record DeadLetterInfo(string Stream, int NumUnstored, string? Error);
 
 /// <summary>A priority group, with its pinned client if it has one.</summary>
 internal sealed record PriorityGroupInfo(string Group, string? PinnedClientId, [property: JsonPropertyName("pinned_ts")] DateTimeOffset? PinnedTime);

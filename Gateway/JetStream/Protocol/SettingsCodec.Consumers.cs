@@ -34,6 +34,10 @@ internal static partial class SettingsCodec
     [MapPropertyFromSource(nameof(ConsumerSettings.AckWait), Use = nameof(AckWaitOf))]
     [MapPropertyFromSource(nameof(ConsumerSettings.IsVolatile), Use = nameof(IsVolatile))]
     [MapPropertyFromSource(nameof(ConsumerSettings.Config), Use = nameof(ConsumerJson))]
+    [MapPropertyFromSource(nameof(ConsumerSettings.OrderBy), Use = nameof(OrderOf))]
+    [MapPropertyFromSource(nameof(ConsumerSettings.MaxHeld), Use = nameof(MaxHeldOf))]
+    [MapPropertyFromSource(nameof(ConsumerSettings.DeadLetters), Use = nameof(DeadLettersOf))]
+    [MapPropertyFromSource(nameof(ConsumerSettings.KeyWaits), Use = nameof(KeyWaits))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartDeliveries))]
     public static partial ConsumerSettings ToSettings(ConsumerConfig config, string name, string stream, long created);
 
@@ -76,6 +80,14 @@ internal static partial class SettingsCodec
     private static TimeSpan AckWaitOf(ConsumerConfig config) => config.AckPolicy == AckPolicy.FlowControl ? NoRedelivery : config.AckWait;
 
     private static bool IsVolatile(ConsumerConfig config) => config is { DurableName: null, AckPolicy: AckPolicy.None, MemoryStorage: true };
+
+    private static string OrderOf(ConsumerConfig config) => ConsumerMetadata.OrderOf(config);
+
+    private static int MaxHeldOf(ConsumerConfig config) => ConsumerMetadata.MaxHeldOf(config);
+
+    private static string DeadLettersOf(ConsumerConfig config) => ConsumerMetadata.DeadLettersOf(config);
+
+    private static bool KeyWaits(ConsumerConfig config) => ConsumerMetadata.KeyWaits(config);
 
     private static byte[] ConsumerJson(ConsumerConfig config) => ApiJson.Write(config);
 }

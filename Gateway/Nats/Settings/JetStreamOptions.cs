@@ -8,6 +8,9 @@ public sealed record JetStreamOptions
     /// <summary>Whether <c>$JS.API</c> is answered (<c>jetstream</c>, <c>-js</c>). Default false.</summary>
     public bool IsEnabled { get; init; }
 
+    /// <summary>Policies by <c>stream.consumer</c>, where either may be <c>*</c> (<c>bayou { consumers { } }</c>). Default none.</summary>
+    public IReadOnlyDictionary<string, ConsumerPolicy> ConsumerPolicies { get; init; } = new Dictionary<string, ConsumerPolicy>(StringComparer.Ordinal);
+
     /// <summary>Directory of the streams (<c>store_dir</c>, <c>-sd</c>); null to use the channels' directory.</summary>
     public string? StoreDirectory { get; init; }
 
@@ -82,4 +85,20 @@ public sealed record BatchLimits
 
     /// <summary>Time without a message after which a batch is abandoned (<c>timeout</c>). Default 10 seconds.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
+}
+
+/// <summary>The order and the dead letters that a durable consumer gets when it is created or updated, unless its metadata say otherwise.</summary>
+public sealed record ConsumerPolicy
+{
+    /// <summary>The key whose messages are delivered one at a time (<c>order_by</c>); null for none.</summary>
+    public string? OrderBy { get; init; }
+
+    /// <summary>Most messages that wait behind others of their keys (<c>max_held</c>); null for the default.</summary>
+    public int? MaxHeld { get; init; }
+
+    /// <summary>The stream for the messages that are given up (<c>dead_letters</c>); null for none.</summary>
+    public string? DeadLetters { get; init; }
+
+    /// <summary>Whether the key of a dead letter waits for it (<c>on_dead_letter</c>). Default false.</summary>
+    public bool KeyWaits { get; init; }
 }

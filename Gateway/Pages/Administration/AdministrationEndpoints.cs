@@ -30,6 +30,7 @@ public static class AdministrationEndpoints
         ActivatorUtilities.CreateInstance<ListEndpoints>(endpoints.ServiceProvider).Map(endpoints);
         ActivatorUtilities.CreateInstance<StreamEndpoints>(endpoints.ServiceProvider, jetStream).Map(endpoints, responder);
         ActivatorUtilities.CreateInstance<ConsumerEndpoints>(endpoints.ServiceProvider, jetStream).Map(endpoints, responder);
+        ActivatorUtilities.CreateInstance<DeadLetterEndpoints>(endpoints.ServiceProvider, jetStream).Map(endpoints, responder);
         var backups = endpoints.ServiceProvider.GetRequiredService<IBackupAdministration>();
         responder.MapFile(endpoints, "/bayou/backup", (query, file, cancellation) =>
             backups.WriteAsync(ChannelFilter.Parse(query).Pattern, file, cancellation));

@@ -38,6 +38,22 @@ internal static class ConsumerFindings
             yield return $"It delivers nothing new until an ack comes, because max_ack_pending is {limit:n0}.";
         }
 
+        if (info["order"] is { } order && order["blocked"]!.AsArray().FirstOrDefault(static key => (long)key!["num_failed"]! > 0) is { } blocked)
+        {
+            yield return $"Key {blocked["key"]} waits for message {blocked["stream_seq"]}, which "
+                + ((bool)blocked["given_up"]! ? "was given up. Send its dead letter again, or drop it." : "has failed and will be delivered again.");
+        }
+
+        if ((bool?)info["order"]?["full"] == true)
+        {
+            yield return $"It reads no further until a blocked key goes on, because {Messages((long)info["order"]!["num_held"]!)} are held (bayou.max_held).";
+        }
+
+        if (info["dead_letters"] is { } letters && letters["error"] is { } error)
+        {
+            yield return $"Stream {letters["stream"]} does not take its dead letters: {error}.";
+        }
+
         // Clients of a nats-server that is joined by a route are not known here, but their requests and subscriptions are.
         if (readers is { Connections.Count: 0, UnansweredCount: 0 } && (int?)info["num_waiting"] is null or 0 && (bool?)info["push_bound"] != true)
         {

@@ -91,6 +91,14 @@ internal sealed class MessageResend(IMessageAdministration messages, IChannelAdm
             }
         }
 
+        if (to is null && DeadLetterHeaders.Read(message.Headers.Span) is { } letter)
+        {
+            throw new AdminRefusedException(
+                AdminOutcome.Refused,
+                $"Message {sequence} is a dead letter of consumer {letter.Consumer} of {letter.Stream}. Send it again from that consumer, "
+                    + "so that no other gets it, or name a subject.");
+        }
+
         var subject = to ?? await FindStartAsync(source, message) ?? message.Subject;
         return await FindTargetAsync(source, subject) is { } target
             ? new OutgoingMessage(sequence, source.Account, subject, message, $"{subject} in stream {target}")

@@ -121,7 +121,7 @@ function open() {
     else link.removeAttribute("aria-current");
   }
   $("figures").hidden = name === "messages" || place.length > 0;
-  $("detail").hidden = $("history").hidden = $("diagnosis").hidden = $("stuck").hidden = true;
+  $("detail").hidden = $("history").hidden = $("diagnosis").hidden = $("stuck").hidden = $("held").hidden = $("dead").hidden = true;
   $("caption").textContent = "";
   show($("table"), [""], [], "…");
   showBelow("");

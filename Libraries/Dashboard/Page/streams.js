@@ -180,6 +180,33 @@ export const stream = name => ({
   },
 });
 
+function showKeys(stream, order) {
+  $("held").hidden = !order;
+  $("keys-title").textContent = order?.num_blocked > order?.blocked.length ? `Blocked keys: the first ${order.blocked.length} of ${number(order.num_blocked)}`
+    : "Blocked keys";
+  show($("blocked"), ["Key", "Waits for message", "Since", "State", "#Held behind it"], (order?.blocked ?? []).map(key => [
+    key.key || "(none)",
+    { text: `${key.stream_seq}`, href: path("messages", "stream", stream, key.stream_seq) },
+    moment(key.since),
+    key.given_up ? { trouble: "given up" } : key.num_failed > 0 ? { trouble: `failed ${number(key.num_failed)} times` } : "being handled",
+    key.num_held,
+  ]), "No key is blocked.");
+}
+
+function showLetters(body, page) {
+  const settle = (verb, action, { sequence }) =>
+    [`${verb}…`, `dead letter ${sequence}`, () => act(verb, `dead letter ${sequence}`, `/bayou/dead_letters/${action}`, { ...body, sequences: [sequence] })];
+  const header = (message, name) => message.headers.find(line => line.startsWith(`${name}: `))?.slice(name.length + 2);
+  const reason = message => header(message, "Nats-Dead-Letter-Reason") === "terminated"
+    ? ["terminated", header(message, "Bayou-Dead-Letter-Detail")].filter(Boolean).join(": ")
+    : `failed ${header(message, "Nats-Dead-Letter-Deliveries")} times`;
+  $("dead").hidden = !page;
+  $("dead-title").textContent = !page?.stored_in ? "Dead letters" : `${page.next ? "The oldest dead" : "Dead"} letters in ${page.stored_in}`;
+  show($("letters"), messageHeads(true).toSpliced(2, 0, "Reason"), (page?.messages ?? []).map(message =>
+    messageLine({ stream: page.stored_in }, message).toSpliced(2, 0, reason(message))
+      .with(-1, [settle("Send again", "resend", message), settle("Drop", "drop", message)])), page?.problem ?? "There are none.");
+}
+
 // The last message that was seen to fail. It stays on the page after a mended client has dropped it, so that it can be sent again.
 let failure = null;
 
@@ -189,11 +216,14 @@ export const consumer = (stream, name) => ({
     const page = await read("/bayou/consumer", body);
     const { info, oldest } = page;
     const [config, what] = [info.config, `${name} of ${stream}`];
+    const letters = info.dead_letters && await read("/bayou/dead_letters", body).catch(failure => ({ problem: failure.message }));
+    const resendAll = () => act("Send again", `all dead letters of ${what}`, "/bayou/dead_letters/resend", { ...body, all: true });
     return () => {
       showDetail([["Streams", "#streams"], [stream, path("streams", stream)], name], [
         ["Messages from its position", path("messages", "stream", stream, oldest?.sequence ?? Math.max(1, info.ack_floor.stream_seq))],
         ["Settings…", () => edit(what, "/bayou/consumers/update", body, config)],
         info.paused ? ["Resume…", () => act("Resume", what, "/bayou/consumers/pause", body)] : ["Pause…", () => pause(what, body)],
+        ...letters?.messages?.length > 0 ? [["Send all dead letters again…", resendAll]] : [],
         ["Delete…", async () => await act("Delete", what, "/bayou/consumers/delete", body) && location.assign(path("streams", stream))],
       ], [
         ["Description", config.description],
@@ -208,7 +238,11 @@ export const consumer = (stream, name) => ({
         ["Waiting requests", !config.deliver_subject && number(info.num_waiting)],
         ["Ack wait", config.ack_wait && span(config.ack_wait)],
         ["Deliveries at most", config.max_deliver > 0 && number(config.max_deliver)],
+        ["Ordered by", info.order && config.metadata["bayou.order_by"]],
+        ["Held behind their keys", info.order && number(info.order.num_held)],
       ]);
+      showKeys(stream, info.order);
+      showLetters(body, letters);
       $("diagnosis").hidden = false;
       $("findings").className = page.state === "stalled" ? "trouble" : "";
       $("findings").replaceChildren(...page.findings.map(text => Object.assign(document.createElement("li"), { textContent: plain(text) })));

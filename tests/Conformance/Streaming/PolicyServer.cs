@@ -15,9 +15,11 @@ public sealed class PolicyServer : StreamingServer
         bayou {
           duplicate_clients: replace
           wildcard_subscriptions: true
+          consumers { "*.by_policy": { order_by: subject } }
           channels {
             "patient.*": { redelivery_waits: [ "1500ms", "3s" ] }
             "single.*": { single_active: true }
+            "keyed.*": { order_by: "json:id" }
             "work.*": { retention: acknowledged }
             "once.*": { deduplication_window: "2m" }
             "late.*": { delivery_delay: "1500ms" }

@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Text.Json;
+using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan;
 using Bayou.TestKit.Stan.Wire;
 using Xunit;
@@ -35,6 +37,42 @@ public sealed class PolicyTests(PolicyServer server) : StreamingTests(server)
         Assert.Equal(Range(1, 3), SequencesOf(await subscription.TakeAsync(3)));
         await client.RequestCloseAsync();
         Assert.DoesNotContain("Delivery to subscription", (await server.GetAsync()).Log, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Queue_group_gets_one_message_of_each_key_at_a_time()
+    {
+        var client = await NewClientAsync();
+        var channel = NewChannel("keyed.x");
+        var first = await client.SubscribeAsync(channel, InGroup);
+        foreach (var key in "aabab")
+        {
+            await client.PublishAsync(channel, $$"""{"id":"{{key}}"}""");
+        }
+
+        Assert.Equal([1UL, 3], SequencesOf(await first.TakeAsync(2)));
+        first.Ack(3);
+        Assert.Equal((5UL, false), await first.NextAsync() is var held ? (held.Sequence, held.Redelivered) : default);
+        first.Ack(5);
+
+        var second = await (await NewClientAsync()).SubscribeAsync(channel, InGroup);
+        Assert.Equal("", await first.CloseAsync());
+        Assert.Equal([1UL, 2, 4], SequencesOf(await second.TakeAndAckAsync(3)));
+    }
+
+    [Fact]
+    public async Task Consumer_is_ordered_by_policy_and_a_wrong_key_is_refused()
+    {
+        var (nats, stream) = (await ConnectAsync(), NewChannel("S"));
+        await nats.AskJetStreamAsync($"STREAM.CREATE.{stream}", $$"""{"name":"{{stream}}"}""");
+        var info = await CreateAsync("{}");
+        Assert.Equal(0, info.GetProperty("order").GetProperty("num_held").GetInt32());
+        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => CreateAsync("""{"bayou.dead_letters":"NOWHERE"}"""));
+        Assert.Contains("which does not exist", refusal.Message, StringComparison.Ordinal);
+
+        Task<JsonElement> CreateAsync(string metadata) => nats.AskJetStreamAsync(
+            $"CONSUMER.CREATE.{stream}.by_policy",
+            $$"""{"stream_name":"{{stream}}","config":{"durable_name":"by_policy","ack_policy":"explicit","metadata":{{metadata}} } }""");
     }
 
     [Fact]

@@ -22,6 +22,12 @@ internal static class ChannelPolicySchema
         Option.Boolean<ChannelPolicy>("single_active", (policy, value) => policy with { IsSingleActive = value })
             .Means("Deliver everything to the oldest member of a queue group; the next one takes over when it leaves, fails its heartbeats or "
                 + "cannot be reached for an ack wait.", "false"),
+        Option.Checked<ChannelPolicy>("order_by", OptionType.String, static (policy, value, entry, reader) =>
+                policy with { OrderBy = ConsumerPolicySchema.ReadKey(value, entry, reader) })
+            .Means("The key whose messages a queue group gets [one at a time](../programs/order-by-key.md#nats-streaming): `json:field` of the payload, or "
+                + "`subject` for the whole channel."),
+        Option.Int32<ChannelPolicy>("max_held", (policy, value) => policy with { MaxHeld = value }).Within(1, int.MaxValue)
+            .Means("Messages of a queue group that may wait behind others of their keys.", "2000000"),
         Option.Int32<ChannelPolicy>("max_deliveries", (policy, value) => policy with { MaxDeliveries = value }).Within(0, int.MaxValue)
             .Means(
                 "Deliveries of a message to a subscription or queue group before it is [given up](../programs/delivery.md#dead-letters); 0 is no limit.", "0"),

@@ -22,6 +22,9 @@ internal static class RootSchema
         Option.Block<ServerOptions>("channels", ChannelPolicySchema.Channel, ChannelPolicySchema.ReadChannels)
             .Means("[Delivery by channel](../programs/delivery.md), by name or pattern (`orders.*`, `orders.>`), a block each. The "
                 + "narrowest entry that matches holds as a whole."),
+        Option.Block<ServerOptions>("consumers", ConsumerPolicySchema.Consumer, ConsumerPolicySchema.ReadConsumers)
+            .Means("[Order and dead letters](../programs/order-by-key.md#by-policy) of durable JetStream consumers, by `\"STREAM.consumer\"`, where either "
+                + "may be `*`, a block each. The narrowest entry that matches holds."),
         Option.Checked<ServerOptions>("dashboard", OptionType.Address, SetDashboard)
             .Means("Address of the [dashboard](../operate/dashboard.md): a port on this machine, or `host:port`."),
         Option.Checked<ServerOptions>("duplicate_clients", OptionType.String, SetDuplicateClients)

@@ -129,6 +129,15 @@ internal static class OpenApiTexts
             new("stream", "ACCOUNT/NAME in an account.", IsRequired: true),
             new("consumer", IsRequired: true))
         { MayRefuse = true },
+        ["/bayou/dead_letters"] = new(
+            "The dead letters of a consumer",
+            new("stream", "ACCOUNT/NAME in an account.", IsRequired: true),
+            new("consumer", IsRequired: true),
+            new("from", "The first ones from this sequence on.", Type: typeof(long)),
+            FewLimit)
+        { MayRefuse = true },
+        ["/bayou/dead_letters/resend"] = new("Send dead letters again to their consumer, and delete them"),
+        ["/bayou/dead_letters/drop"] = new("Delete dead letters, and let their keys go on"),
         ["/bayou/consumers/create"] = new("Create a durable consumer"),
         ["/bayou/consumers/update"] = new("Change settings of a consumer"),
         ["/bayou/consumers/pause"] = new("Pause a consumer, or end its pause"),

@@ -19,7 +19,7 @@ using Xunit;
 namespace Bayou.Unit.Grains.Consumers;
 
 /// <summary>The consumers of one stream on a silo of its own. Its clients are <see cref="Inboxes"/>, and their time passes when a test says so.</summary>
-internal sealed class ConsumerFixture : IAsyncDisposable
+internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
 {
     private readonly MemoryDisk _disk = new();
     private readonly AppliedEntries _log = new();
@@ -71,7 +71,8 @@ internal sealed class ConsumerFixture : IAsyncDisposable
     public void Lead()
     {
         _consumers?.End();
-        _consumers = new ChannelConsumers(Channel, Inboxes, _host.Services with { Time = Time }, NullLogger.Instance);
+        _consumers = new ChannelConsumers(
+            Channel, Inboxes, new ConsumerDeadLetters(Channel, this, _host.Registry.Streams.Find), _host.Services with { Time = Time }, NullLogger.Instance);
     }
 
     public async Task<ConsumerDelivery> CreateAsync(ConsumerSettings settings)
@@ -95,6 +96,14 @@ internal sealed class ConsumerFixture : IAsyncDisposable
 
         // The publisher is answered a moment before the others can see the messages: in the same turn of the worker.
         await Channel.Replica.QueryAsync(static () => true);
+    }
+
+    async Task<PublishResult> IPublishPort.PublishAsync(ChannelName channel, BatchBytes batch)
+    {
+        var target = (await _host.OpenChannelAsync(channel, maxChannels: 0)).Channel!;
+        var published = target.Enqueue(batch);
+        target.Run();
+        return await published;
     }
 
     /// <summary>Takes a message out: as "deleted" one, "purged" with its subject, or "trimmed" with all before it, as limits do it.</summary>

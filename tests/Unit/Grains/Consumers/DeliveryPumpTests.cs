@@ -167,6 +167,26 @@ public sealed class DeliveryPumpTests
         Assert.False(inbox.IsWatched);
     }
 
+    /// <summary>All messages of the fake channel have one subject. A leader has left 1 and 2 pending.</summary>
+    [Fact]
+    public void OrderedQueueGroup_GoesOnWithTheFirstPendingMessageOfAKey_AndSendsTheNextWhenItsAckIsInTheLog()
+    {
+        _channel.Policy = new() { OrderBy = "subject" };
+        _channel.Publish(3);
+        var state = new SubscriptionSnapshot(
+            DurableName: "", "group", new ClientId("client"), 2, 2, Pending: [new(1, 2)], new Dictionary<ulong, uint>(), [Plans.NewMember(1).State]);
+        var subscription = new SubscriptionDelivery(
+            new SubscriptionId(_channel.Group, 1), _channel, state, new DeliveryWays(_inboxes, Link: null!), deadLetters: null, _channel.Turns, _channel.Time,
+            FakeChannel.Fail);
+        subscription.Resume();
+        for (var sequence = 1UL; sequence <= 3; sequence++)
+        {
+            _channel.Run();
+            Assert.Equal(((int)sequence, (int)sequence - 1), (Arrivals(1), _channel.Log.Sum(static progress => progress.Acknowledged.Count)));
+            subscription.Acknowledge(new AckBatch(1, [new SequenceRange(sequence, sequence)]));
+        }
+    }
+
     private int Arrivals(int receivers) => Enumerable.Range(1, receivers).Sum(receiver => _inboxes[$"_INBOX.{receiver}"].MessageCount);
 
     private (Action<ulong> Acknowledge, Func<Task> Leave) Begin(Kind kind, int receivers)

@@ -45,11 +45,13 @@ internal sealed class FakeChannel : IChannelView, IReplicaScheduler
 
     public GroupId Group { get; } = new(1);
 
-    public ChannelPolicy Policy => ChannelPolicy.Default;
+    public ChannelPolicy Policy { get; set; } = ChannelPolicy.Default;
 
     public StreamSettings? Stream => null;
 
     public MessageSubjects Subjects { get; } = new("orders");
+
+    public RecordEncryption Encryption => RecordEncryption.None;
 
     public ulong FirstSequence { get; set; } = 1;
 

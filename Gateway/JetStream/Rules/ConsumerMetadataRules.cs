@@ -1,0 +1,77 @@
+using System.Globalization;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Settings;
+using Bayou.Grains.Interfaces.Streams;
+using static Bayou.Gateway.JetStream.Protocol.ConsumerMetadata;
+
+namespace Bayou.Gateway.JetStream.Rules;
+
+/// <summary>Checks the keys under <c>bayou.</c> in a consumer's metadata, and adds those that the operator's policy has for it.</summary>
+internal static class ConsumerMetadataRules
+{
+    private static readonly string[] Features = [OrderBy, MaxHeld, DeadLetters, OnDeadLetter];
+
+    private static readonly MetadataKeys Keys = new(
+        "a consumer",
+        new(OrderBy, $"{Off}, {MessageKey.Forms}", static value => value == Off || MessageKey.Parse(value) is not null),
+        new(MaxHeld, "a number above 0", static value => ReadCount(value) > 0),
+        new(DeadLetters, "the name of a stream", static value => value.Length == 0 || IsStream(value)),
+        new(OnDeadLetter, "continue or wait", static value => value is "continue" or "wait"),
+        new(ChannelMetadataKeys.TakesOver, "client/durable or group/durable", static _ => true));
+
+    /// <summary>Describes the first mistake in a request; null if there is none. A key that the consumer has already, with the same value, is none.</summary>
+    /// <param name="requested">The configuration as the client sent it.</param>
+    /// <param name="completed">The same after <see cref="Complete"/>.</param>
+    /// <param name="current">The existing consumer; null for none.</param>
+    /// <param name="stream">The name of its stream.</param>
+    public static string? FindMistake(ConsumerConfig requested, ConsumerConfig completed, ConsumerConfig? current, string stream)
+    {
+        var added = Array.FindAll(Features, key => IsNew(key, requested, current) && requested.Metadata![key] is not ("" or "continue"));
+        return Keys.FindMistake(requested.Metadata, current?.Metadata) ?? added switch
+        {
+            [] => null,
+            [OrderBy] when requested.Metadata![OrderBy] == Off => null,
+            [var key, ..] when requested.AckPolicy != AckPolicy.Explicit => $"metadata key \"{key}\" needs the ack policy explicit",
+            _ when added.Contains(DeadLetters) && DeadLettersOf(completed) == stream => $"metadata key \"{DeadLetters}\" must name another stream",
+            _ when added.Contains(MaxHeld) && OrderOf(completed) == "" => $"metadata key \"{MaxHeld}\" needs {OrderBy}",
+            _ when added.Contains(OnDeadLetter) && !KeyWaits(completed) => $"metadata key \"{OnDeadLetter}\" needs {OrderBy} and {DeadLetters}",
+            _ => null,
+        };
+    }
+
+    /// <summary>Whether a request gives a key a value that the consumer does not have yet.</summary>
+    public static bool IsNew(string key, ConsumerConfig requested, ConsumerConfig? current) =>
+        requested.Metadata?.GetValueOrDefault(key) is { } value && value != current?.Metadata?.GetValueOrDefault(key);
+
+    /// <summary>
+    /// Adds the keys that a durable consumer leaves out from the narrowest policy. They are stored with it, so every leader goes by the same. Streams whose
+    /// names begin with a dollar belong to the server.
+    /// </summary>
+    public static ConsumerConfig Complete(
+        ConsumerCreateRequest request, ConsumerConfig? current, string stream, IReadOnlyDictionary<string, ConsumerPolicy> policies)
+    {
+        var config = request.Config;
+        if (config is not { DurableName: { } name, AckPolicy: AckPolicy.Explicit } || stream.StartsWith('$')
+            || Array.Find([$"{stream}.{name}", $"{stream}.*", $"*.{name}", "*.*"], policies.ContainsKey) is not { } pattern)
+        {
+            return config;
+        }
+
+        var policy = policies[pattern];
+        var metadata = config.Metadata?.ToDictionary(StringComparer.Ordinal) ?? new(StringComparer.Ordinal);
+        Fill(OrderBy, policy.OrderBy);
+        Fill(MaxHeld, policy.MaxHeld?.ToString(CultureInfo.InvariantCulture));
+        Fill(DeadLetters, policy.DeadLetters == stream ? null : policy.DeadLetters);
+        Fill(OnDeadLetter, policy.KeyWaits ? "wait" : null);
+        return config with { Metadata = metadata };
+
+        void Fill(string key, string? value)
+        {
+            // A request that may only create must go on finding the consumer that it made before the policy came.
+            if ((current is not null && request.Action == ConsumerAction.Create ? current.Metadata?.GetValueOrDefault(key) : value) is { } given)
+            {
+                metadata.TryAdd(key, given);
+            }
+        }
+    }
+}

@@ -1,0 +1,202 @@
+using System.ComponentModel.DataAnnotations;
+using System.Text.Json.Nodes;
+using System.Text.Json.Serialization;
+using Bayou.Gateway.SystemServices.Monitoring;
+using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+
+namespace Bayou.Gateway.Pages.Administration;
+
+/// <summary>Lists the dead letters of a consumer, and sends them again or drops them. A letter is deleted only after its consumer has taken it.</summary>
+internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdministration messages, TimeProvider time)
+{
+    /// <summary>A request for all letters stops after this time, well before its caller gives up.</summary>
+    private static readonly TimeSpan LongestWork = TimeSpan.FromSeconds(5);
+
+    /// <summary>Maps <c>GET /bayou/dead_letters</c>, and <c>POST /bayou/dead_letters/resend</c> and <c>drop</c>.</summary>
+    public void Map(IEndpointRouteBuilder endpoints, AdministrationResponder responder)
+    {
+        responder.MapContents<DeadLettersReport>(endpoints, "/bayou/dead_letters", ReadAsync);
+        responder.MapAction<DeadLettersRequest>(endpoints, "/bayou/dead_letters/resend", request => ActAsync(request, isDropped: false));
+        responder.MapAction<DeadLettersRequest>(endpoints, "/bayou/dead_letters/drop", request => ActAsync(request, isDropped: true));
+    }
+
+    private async Task<IResult> ReadAsync(IQueryCollection query)
+    {
+        var box = await OpenAsync(query.Require("stream"), query.Require("consumer"));
+        var limit = query.GetContentsLimit();
+        var (letters, page) = await FindAsync(box, string.IsNullOrEmpty(query["from"]) ? 0 : query.GetUlong("from"), before: null, limit);
+        return new DeadLettersReport
+        {
+            Stream = box.Stream,
+            Consumer = box.Consumer,
+            StoredIn = box.Letters,
+            LastSeq = page.LastSequence,
+            Next = NextOf(page, limit),
+            Messages = [.. letters.Select(MessageReport.Of)],
+        };
+    }
+
+    private async Task<AdminResult> ActAsync(DeadLettersRequest request, bool isDropped)
+    {
+        if (request is not { Stream: { } stream, Consumer: { } consumer })
+        {
+            return await AdministrationResponder.Missing(request.Stream is null ? "stream" : "consumer");
+        }
+
+        if (request.All ? request.Sequences is { Count: > 0 } : request.Sequences is not { Count: > 0 and <= MessageResend.MaxCount })
+        {
+            throw new AdminRefusedException(AdminOutcome.Incomplete, $"Name 1 to {MessageResend.MaxCount} sequences of dead letters, or ask for all.");
+        }
+
+        var box = await OpenAsync(stream, consumer);
+        var config = (await jetStream.RequestAsync("STREAM.INFO", box.Letters))["config"]!;
+        var keepsLetters = (bool?)config["deny_delete"] == true || (bool?)config["sealed"] == true;
+        if (keepsLetters && request.All)
+        {
+            throw new AdminRefusedException(
+                AdminOutcome.Refused, $"Stream {box.Letters} allows no deletes, so it is not known which letters are left. Name them.");
+        }
+
+        var (count, isComplete, begun) = (0, true, time.GetTimestamp());
+        await foreach (var sequences in request.All ? FindAllAsync(box, request.Before) : CheckAsync(box, request.Sequences!))
+        {
+            foreach (var sequence in sequences)
+            {
+                isComplete = !request.All || count == 0 || time.GetElapsedTime(begun) < LongestWork;
+                if (!isComplete)
+                {
+                    break;
+                }
+
+                await (request.DryRun ? Task.CompletedTask : SettleAsync(box, sequence, isDropped, keepsLetters, count));
+                count++;
+            }
+
+            if (!isComplete)
+            {
+                break;
+            }
+        }
+
+        var (what, who) = (ConfigChanges.Count(count, "dead letter"), $"consumer {consumer} of {stream}");
+        var effect = isDropped ? $"{(request.DryRun ? "Drops" : "Dropped")} {what} of {who}."
+            : $"{(request.DryRun ? "Sends" : "Sent")} {what} again to {who}, and to no other.";
+        return count == 0
+            ? new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Consumer {consumer} of {stream} has no dead letters." }
+            : ConfigChanges.Done(effect + (isComplete ? "" : " More are left."));
+    }
+
+    private async Task SettleAsync(LetterBox box, ulong sequence, bool isDropped, bool keepsLetters, int count)
+    {
+        if (await messages.SettleDeadLetterAsync(box.Stream, box.Consumer, box.Channel, sequence, isDropped) is { } refusal)
+        {
+            throw new AdminRefusedException(AdminOutcome.Refused, $"Dead letter {sequence} stays: {refusal}. The {count} before it are done.");
+        }
+
+        if (!keepsLetters)
+        {
+            await jetStream.RequestAsync("STREAM.MSG.DELETE", box.Letters, body: new JsonObject { ["seq"] = sequence, ["no_erase"] = true });
+        }
+    }
+
+    /// <summary>The letters that are there at the start: one that fails again meanwhile is not sent a second time.</summary>
+    private async IAsyncEnumerable<List<ulong>> FindAllAsync(LetterBox box, ulong? before)
+    {
+        for (ulong? from = 0; from is { } first;)
+        {
+            var (letters, page) = await FindAsync(box, first, before, MessageResend.MaxCount);
+            (from, before) = (NextOf(page, MessageResend.MaxCount), before ?? page.LastSequence + 1);
+            yield return letters.ConvertAll(static letter => letter.Sequence);
+        }
+    }
+
+    /// <summary>All named letters are checked before the first is sent.</summary>
+    private async IAsyncEnumerable<List<ulong>> CheckAsync(LetterBox box, IReadOnlyList<ulong> sequences)
+    {
+        foreach (var sequence in sequences)
+        {
+            if (sequence == ulong.MaxValue || (await FindAsync(box, sequence, sequence + 1, limit: 1)).Letters.Count == 0)
+            {
+                throw new AdminRefusedException(AdminOutcome.NotFound, $"Message {sequence} of {box.Letters} is no dead letter of consumer {box.Consumer}.");
+            }
+        }
+
+        yield return [.. sequences.Distinct().Order()];
+    }
+
+    private static ulong? NextOf(MessagePage page, int limit) => page.Next ?? (page.Messages.Count == limit ? page.Messages[^1].Sequence + 1 : null);
+
+    private async Task<(List<ShownMessage> Letters, MessagePage Page)> FindAsync(LetterBox box, ulong from, ulong? before, int limit)
+    {
+        var selection = new MessageSelection
+        {
+            From = from,
+            Before = before,
+            Text = DeadLetterHeaders.LinesOf(ChannelKey.Parse(box.Stream).Name, box.Consumer),
+            Limit = limit,
+            MaxPayloadBytes = AdministrationQuery.MaxShownBytes,
+        };
+        var page = await messages.ReadAsync(box.Channel, selection) ?? throw NoStream(box.Letters);
+
+        // The search also finds the text in a payload, and in any case.
+        return ([.. page.Messages.Where(message => DeadLetterHeaders.Read(message.Headers.Span) is { } origin
+            && (origin.Stream, origin.Consumer) == (ChannelKey.Parse(box.Stream).Name, box.Consumer))], page);
+    }
+
+    private async Task<LetterBox> OpenAsync(string stream, string consumer)
+    {
+        if ((string?)(await jetStream.RequestAsync("CONSUMER.INFO", stream, consumer))["dead_letters"]?["stream"] is not { } name)
+        {
+            throw new AdminRefusedException(
+                AdminOutcome.Refused, $"Consumer {consumer} of {stream} keeps no dead letters: set bayou.dead_letters in its metadata.");
+        }
+
+        var letters = ChannelKey.Parse(stream).Beside(name).ToString();
+        return new LetterBox(stream, consumer, letters, await messages.FindChannelAsync(letters) ?? throw NoStream(letters));
+    }
+
+    private static AdminRefusedException NoStream(string name) => new(AdminOutcome.NotFound, $"There is no stream {name}.");
+
+    /// <summary>A consumer, with the name and the channel of the stream that has its letters.</summary>
+    private sealed record LetterBox(string Stream, string Consumer, string Letters, string Channel);
+}
+
+/// <summary>The content of <c>/bayou/dead_letters</c>.</summary>
+internal sealed record DeadLettersReport : Report
+{
+    public required string Stream { get; init; }
+
+    public required string Consumer { get; init; }
+
+    /// <summary>The stream that has the letters.</summary>
+    public required string StoredIn { get; init; }
+
+    /// <summary>The last sequence of that stream.</summary>
+    public required ulong LastSeq { get; init; }
+
+    /// <summary>The sequence from which to look for more; null if there are none.</summary>
+    public ulong? Next { get; init; }
+
+    /// <summary>Oldest first.</summary>
+    public required IReadOnlyList<MessageReport> Messages { get; init; }
+}
+
+/// <summary>The body of <c>/bayou/dead_letters/resend</c> and <c>drop</c>.</summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+internal sealed record DeadLettersRequest : ConsumerRequest
+{
+    /// <summary>Sequences in the stream that has the letters.</summary>
+    [Length(1, MessageResend.MaxCount)]
+    public IReadOnlyList<ulong>? Sequences { get; init; }
+
+    /// <summary>Takes all letters of the consumer instead, as many as five seconds allow.</summary>
+    public bool All { get; init; }
+
+    /// <summary>With all: only those below this sequence.</summary>
+    public ulong? Before { get; init; }
+}

@@ -1,0 +1,207 @@
+using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Replication;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>
+/// Dead letters. The log first learns that a message is given up, then its letter is stored, and only then does it count as acknowledged. Where its key is to
+/// wait, it is parked instead. A new leader goes on from either step.
+/// </summary>
+internal sealed partial class ConsumerDelivery
+{
+    private static readonly TimeSpan FirstLetterPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan LongestLetterPause = TimeSpan.FromSeconds(5);
+
+    /// <summary>The reasons that clients gave for terminated messages. They are in no log.</summary>
+    private Dictionary<ulong, string>? _reasons;
+
+    /// <summary>The last work on letters. Storing and sending again take turns, or a message that is sent again could end for its earlier letter.</summary>
+    private Task _letterWork = Task.CompletedTask;
+    private bool _hasNewLetters = true;
+    private bool _isStoring;
+    private string? _refusal;
+
+    /// <summary>Stores dead letters in the consumer's stream for them.</summary>
+    public Func<ConsumerSettings, IReadOnlyList<DeadLetter>, Task<LetterOutcome>>? StoreLetters { get; init; }
+
+    /// <summary>Called in the delivery's turns with a message whose dead letter is refused, whenever the reason changes.</summary>
+    public Action<ConsumerSettings, ulong, string> LetterRefused { get; init; } = static (_, _, _) => { };
+
+    private bool HasDeadLetters => Settings.DeadLetters.Length > 0;
+
+    private IEnumerable<ulong> Unstored => _plan.Failed.GivenUp.Where(sequence => !(Settings.KeyWaits && _plan.Failed.IsParked(sequence)));
+
+    /// <summary>
+    /// Delivers the original of a dead letter again, with a new count of deliveries. False if it is gone, or about to go. One call at a time; after a failure
+    /// the delivery must be stopped.
+    /// </summary>
+    public Task<bool> ReviveAsync(ulong sequence, long timestamp) => Executor.RunAsync(() =>
+    {
+        var revival = ReviveAfterAsync(_letterWork, sequence, timestamp);
+        _letterWork = revival;
+        return revival;
+    });
+
+    /// <summary>Ends the original of a dead letter if it is parked, so that its key goes on. Completes when that is in the log.</summary>
+    public Task<bool> UnparkAsync(ulong sequence, long timestamp) => Executor.RunAsync(async () =>
+    {
+        await Task.WhenAny(_letterWork);
+        RequireRunning();
+        if (_plan.Failed.IsParked(sequence) && (!TryRead(_reader, sequence, out var original) || original.Timestamp == timestamp))
+        {
+            End(sequence);
+            Pump();
+        }
+
+        return await Progress!.ReportAsync() ? true : throw ProposalQueue.NotLeader(leader: null);
+    });
+
+    private async Task<bool> ReviveAfterAsync(Task previous, ulong sequence, long timestamp)
+    {
+        await Task.WhenAny(previous);
+        RequireRunning();
+        if (!await Progress!.ReportAsync())
+        {
+            throw ProposalQueue.NotLeader(leader: null);
+        }
+
+        RequireRunning();
+        if (!TryRead(_reader, sequence, out var original) || original.Timestamp != timestamp)
+        {
+            return false;
+        }
+
+        var key = _keys?.HashOf(original) ?? 0;
+        if (!_plan.Failed.IsGivenUp(sequence))
+        {
+            if (sequence > _plan.LastSent || _plan.IsUnacknowledged(sequence) || _order?.IsInherited(sequence) == true || _order?.IsHeld(sequence, key) == true)
+            {
+                return true;
+            }
+
+            if (Channel.RemovesAcknowledged)
+            {
+                return false;
+            }
+        }
+
+        await Channel.ProposeAsync(new ChannelCommand { ReviveMessage = new ReviveMessage { Subscription = _number!.Value, Sequence = sequence } });
+        RequireRunning();
+        if (_order is null || _plan.Failed.IsGivenUp(sequence))
+        {
+            _plan.Failed.Forget(sequence);
+            _plan.Queue(sequence, deliveries: 0);
+        }
+        else
+        {
+            _order.Hold(sequence, key);
+        }
+
+        Pump();
+        return true;
+    }
+
+    /// <summary>Gives a message up that its client has terminated.</summary>
+    private void Terminate(in ConsumerAck ack)
+    {
+        if (_plan.Terminate(ack.Sequence))
+        {
+            _hasNewLetters = true;
+            if (ack.Reason is { } reason)
+            {
+                (_reasons ??= [])[ack.Sequence] = reason;
+            }
+        }
+    }
+
+    private void OnGivenUp(ulong sequence)
+    {
+        GivenUp(sequence, _plan.Failed.CountOf(sequence));
+        _hasNewLetters = true;
+        if (!HasDeadLetters)
+        {
+            _order?.Finish(sequence);
+        }
+    }
+
+    private void StoreIfDue()
+    {
+        if (_hasNewLetters && HasDeadLetters && !_isStoring && !_isHeld && IsSureToLead())
+        {
+            _ = StoreAllAsync();
+        }
+    }
+
+    /// <summary>Stores the letters that are due. If some are refused, the next try comes after a growing pause. Deliveries continue meanwhile.</summary>
+    private async Task StoreAllAsync()
+    {
+        (_isStoring, _hasNewLetters) = (true, false);
+        try
+        {
+            for (var pause = FirstLetterPause; !IsStopped && Unstored.Any();)
+            {
+                var round = StoreAfterAsync(_letterWork);
+                _letterWork = round;
+                if (!await round)
+                {
+                    await Task.Delay(pause, Time);
+                    pause = pause * 2 < LongestLetterPause ? pause * 2 : LongestLetterPause;
+                }
+            }
+        }
+        catch (Exception exception)
+        {
+            // No caller awaits this task, so its failure is reported here.
+            _hasNewLetters = true;
+            OnFailed(exception);
+        }
+
+        (_isStoring, _refusal, _reasons) = (false, null, null);
+    }
+
+    /// <summary>One try for all letters; false if some are left.</summary>
+    private async Task<bool> StoreAfterAsync(Task previous)
+    {
+        await Task.WhenAny(previous);
+        var (plan, due) = (_plan, Unstored.ToList());
+        if (IsStopped || !await Progress!.ReportAsync() || IsStopped || !IsSureToLead())
+        {
+            return false;
+        }
+
+        // A parked message is due if keys no longer wait. Its letter is stored.
+        var failed = plan.Failed;
+        var parked = due.FindAll(failed.IsParked);
+        var outcome = await StoreLetters!(Settings, [.. due.Where(sequence => failed.IsGivenUp(sequence) && !failed.IsParked(sequence)).Select(sequence =>
+            new DeadLetter(sequence, failed.DeliveriesOf(sequence), failed.IsTerminated(sequence), _reasons?.GetValueOrDefault(sequence)))]);
+        if (IsStopped || plan != _plan)
+        {
+            return false;
+        }
+
+        foreach (var sequence in parked.Concat(outcome.Stored).Where(failed.IsGivenUp))
+        {
+            _reasons?.Remove(sequence);
+            if (Settings.KeyWaits && !Channel.IsDeleted(sequence))
+            {
+                failed.Park(sequence);
+            }
+            else
+            {
+                End(sequence);
+            }
+        }
+
+        if (outcome.Refusal is { } refusal && refusal != _refusal)
+        {
+            _refusal = refusal;
+            LetterRefused(Settings, outcome.Refused, refusal);
+        }
+
+        Wake();
+        return outcome.Refused == 0;
+    }
+
+    private DeadLetterStats? InspectLetters() => HasDeadLetters ? new DeadLetterStats(Unstored.Count(), _refusal) : null;
+}

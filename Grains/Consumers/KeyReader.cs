@@ -1,0 +1,54 @@
+using System.Text;
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Streams;
+using Bayou.Records;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>Reads the keys of a channel's messages for a <see cref="KeyOrder"/>. Used in the turns of a delivery.</summary>
+/// <param name="channel">The channel.</param>
+/// <param name="orderBy">The setting of a <see cref="MessageKey"/>. With any other text each message is a key of its own.</param>
+internal sealed class KeyReader(IChannelView channel, string orderBy) : IDisposable
+{
+    private const int MaxShownBytes = 256;
+
+    private readonly MessageKey? _key = MessageKey.Parse(orderBy);
+
+    /// <summary>Reads messages out of their order, so that the delivery's own reader keeps its place.</summary>
+    public RecordReader Messages { get; } = new(channel.OpenReader());
+
+    /// <summary>The FNV-1a hash of a message's key. Two keys with the same hash only wait for each other.</summary>
+    public ulong HashOf(in Record message)
+    {
+        if (_key is null)
+        {
+            return message.Sequence;
+        }
+
+        var hash = 14695981039346656037UL;
+        foreach (var part in _key.Find(message, channel.Subjects, channel.Encryption))
+        {
+            hash = (hash ^ part) * 1099511628211UL;
+        }
+
+        return hash;
+    }
+
+    /// <summary>The same by sequence; null if the message is gone.</summary>
+    public ulong? FindHash(ulong sequence) => !channel.IsDeleted(sequence) && Messages.TryRead(sequence, out var message) ? HashOf(message) : null;
+
+    /// <summary>The beginning of a message's key; empty if the message is gone.</summary>
+    public string Show(ulong sequence)
+    {
+        if (_key is null || !Messages.TryRead(sequence, out var message))
+        {
+            return "";
+        }
+
+        var key = _key.Find(message, channel.Subjects, channel.Encryption);
+        return Encoding.UTF8.GetString(key[..Math.Min(key.Length, MaxShownBytes)]);
+    }
+
+    public void Dispose() => Messages.Dispose();
+}

@@ -1,0 +1,229 @@
+using Bayou.Grains.ChannelReplicas;
+using Bayou.Grains.Consumers;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
+using Xunit;
+
+namespace Bayou.Unit.Grains.Consumers;
+
+/// <summary>Consumers that are ordered by key or have dead letters, on a real log.</summary>
+public sealed class OrderedConsumerTests
+{
+    private static readonly ConsumerSettings Plain = new() { Name = "c", Stream = "S", Protocol = 1, MaxPending = 100, Address = "to" };
+    private static readonly ConsumerSettings Ordered = Plain with { OrderBy = "subject" };
+
+    [Fact]
+    public async Task BusyKey_HoldsUpNoOther_AndItsMessagesStayInAWorkQueue()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
+        await fixture.PublishAsync("s.a", "s.a", "s.b", "s.a", "s.c");
+        var consumer = await fixture.CreateAsync(Ordered);
+        await ReceiveAsync(fixture, 1, 3, 5);
+        await AckAsync(consumer, 3, 5);
+        await fixture.AssertMessagesAsync(1, 2, 4);
+        var stats = await consumer.InspectAsync();
+        Assert.Equal((2UL, 1, 0UL), (stats.PendingCount, stats.AckPendingCount, stats.AckFloor));
+        Assert.Equal(("s.a", 1UL, 2UL), stats.Order!.Blocked.Select(static key => (key.Key, key.Sequence, key.HeldCount)).Single());
+
+        await AckAsync(consumer, 1);
+        Assert.Equal(1U, (await ReceiveAsync(fixture, 1, 3, 5, 2))[^1].Deliveries);
+        stats = await consumer.InspectAsync();
+        Assert.Equal((1UL, 1UL), (stats.AckFloor, stats.ShownFloor!.Value.Sequence));
+    }
+
+    [Fact]
+    public async Task NewLeader_LeavesTheMessageUnderWayToItsWorker_AndCountsNoFailureForHeldOnes()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync("s.a", "s.a", "s.a", "s.b");
+        var consumer = await fixture.CreateAsync(Ordered with { MaxDeliveries = 1 });
+        await ReceiveAsync(fixture, 1, 4);
+        await AckAsync(consumer, 4);
+        consumer = await LeadAsync(fixture);
+        await fixture.PublishAsync("s.b");
+        await ReceiveAsync(fixture, 1, 4, 5);
+        await AckAsync(consumer, 5);
+
+        fixture.Time.Advance(Ordered.AckWait);
+        Assert.Equal(1U, (await ReceiveAsync(fixture, 1, 4, 5, 2))[^1].Deliveries);
+        Assert.Equal([(1UL, 1U)], fixture.Inboxes.GivenUp);
+    }
+
+    [Fact]
+    public async Task FullOrder_ReadsOnOnceItsMessagesArePurged()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync("s.1", "s.1", "s.b", "s.1", "s.c");
+        var consumer = await fixture.CreateAsync(Ordered with { MaxHeld = 1 });
+        await ReceiveAsync(fixture, 1, 3);
+        Assert.True((await consumer.InspectAsync()).Order!.IsFull);
+        await fixture.Channel.RemoveAsync(static stream => stream.Purge(new("s.1"u8.ToArray()), before: 0, keep: 0));
+        await fixture.Consumers.PassPurgedAsync("s.1", 5);
+        await ReceiveAsync(fixture, 1, 3, 5);
+        Assert.Equal(0UL, (await consumer.InspectAsync()).PendingCount);
+    }
+
+    [Fact]
+    public async Task OrderThatIsSwitchedOnAndOff_RepeatsNothingAndLosesNothing()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync("s.a", "s.a");
+        await fixture.CreateAsync(Plain);
+        await ReceiveAsync(fixture, 1, 2);
+        await fixture.Consumers.PutAsync(Ordered, ConsumerIntent.Update);
+        await fixture.PublishAsync("s.a", "s.a", "s.b");
+        await ReceiveAsync(fixture, 1, 2, 5);
+        var change = await fixture.Consumers.PutAsync(Plain, ConsumerIntent.Update);
+        await ReceiveAsync(fixture, 1, 2, 5, 3, 4);
+        Assert.Null(change.Consumer!.Order);
+    }
+
+    [Fact]
+    public async Task ResetToTheFloor_GoesOnBeforeHeldMessages()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync("s.a", "s.a", "s.b");
+        var consumer = await fixture.CreateAsync(Ordered);
+        await ReceiveAsync(fixture, 1, 3);
+        fixture.Inboxes["to"].Rest = 0;
+        await AckAsync(consumer, 1, 3);
+        Assert.Equal(1UL, (await consumer.ResetAsync(0)).LastDelivered);
+    }
+
+    [Fact]
+    public async Task GivenUpMessage_LeavesAWorkQueueOnlyWhenItsLetterIsStored()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
+        await fixture.PublishAsync("s.a", "s.a");
+        var consumer = await fixture.CreateAsync(Ordered with { DeadLetters = "DEAD", MaxDeliveries = 1 });
+        await ReceiveAsync(fixture, 1);
+        await consumer.AcknowledgeAsync([new(1, AckMeaning.Again, Deliveries: 1)], isConfirmed: true);
+        await UntilAsync(fixture, async () => (await consumer.InspectAsync()).DeadLetters == new DeadLetterStats(1, "there is no such stream"));
+        await fixture.AssertMessagesAsync(1, 2);
+
+        consumer = await LeadAsync(fixture);
+        var dead = await CreateDeadAsync(fixture);
+        await UntilAsync(fixture, () => Task.FromResult(fixture.Channel.IsDeleted(1)));
+        await ReceiveAsync(fixture, 1, 2);
+        var origin = DeadLetterHeaders.Read(MessageLookup.Read(dead, 1)!.Headers)!;
+        Assert.Equal(("S", "c", 1UL, 1U, "max_deliver"), (origin.Stream, origin.Consumer, origin.Sequence, origin.Deliveries, origin.Reason));
+
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false);
+        await AckAsync(consumer, 2);
+        await ReceiveAsync(fixture, 1, 2, 3);
+        Assert.Equal(1UL, dead.LastSequence);
+    }
+
+    [Fact]
+    public async Task WaitingKey_OutlastsALeader_AndGoesOnInOrderWithItsLetter()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
+        var dead = await CreateDeadAsync(fixture);
+        await fixture.PublishAsync("s.a", "s.a");
+        var consumer = await fixture.CreateAsync(Ordered with { DeadLetters = "DEAD", KeyWaits = true });
+        await ReceiveAsync(fixture, 1);
+        await TerminateAsync(fixture, consumer, 1);
+        consumer = await LeadAsync(fixture);
+        await fixture.PublishAsync("s.b");
+        await ReceiveAsync(fixture, 1, 3);
+        var origin = DeadLetterHeaders.Read(MessageLookup.Read(dead, 1)!.Headers)!;
+        Assert.Equal(("terminated", "bad  price"), (origin.Reason, origin.Detail));
+        Assert.True((await consumer.InspectAsync()).Order!.Blocked.Single().IsGivenUp);
+
+        // The second letter must not be taken for a repetition of the first.
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false);
+        await ReceiveAsync(fixture, 1, 3, 1);
+        await TerminateAsync(fixture, consumer, 1);
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 2)!, isDropped: true);
+        await ReceiveAsync(fixture, 1, 3, 1, 2);
+        await fixture.AssertMessagesAsync(2, 3);
+    }
+
+    [Theory]
+    [InlineData(StreamRetention.Limits, 1UL)]
+    [InlineData(StreamRetention.Interest, 2UL)]
+    public async Task Letter_IsSentAgainToItsConsumerAlone(StreamRetention retention, ulong resent)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(retention);
+        var dead = await CreateDeadAsync(fixture);
+        var consumer = await fixture.CreateAsync(Plain with { DeadLetters = "DEAD" });
+        var other = await fixture.CreateAsync(Plain with { Name = "other", Address = "other" });
+        await fixture.PublishAsync("s.a");
+        await Task.WhenAll(ReceiveAsync(fixture, 1), fixture.Inboxes["other"].ReceiveAsync(1));
+        await AckAsync(other, 1);
+        await TerminateAsync(fixture, consumer, 1);
+
+        var change = await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false);
+        Assert.Equal(ConsumerOutcome.Done, change.Outcome);
+        await ReceiveAsync(fixture, 1, resent);
+        await fixture.PublishAsync("s.b");
+        Assert.Equal([1UL, resent + 1], (await fixture.Inboxes["other"].ReceiveAsync(2)).Select(static arrival => arrival.Sequence));
+        await ReceiveAsync(fixture, 1, resent, resent + 1);
+        await AckAsync(consumer, resent + 1);
+        Assert.Equal(1, (await (await LeadAsync(fixture)).InspectAsync()).AckPendingCount);
+    }
+
+    [Fact]
+    public async Task FullStreamOfLetters_SaysWhy()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
+        await CreateDeadAsync(fixture, maxMessages: 1);
+        await fixture.PublishAsync("s.a", "s.b");
+        var consumer = await fixture.CreateAsync(Plain with { DeadLetters = "DEAD" });
+        await ReceiveAsync(fixture, 1, 2);
+        await consumer.AcknowledgeAsync([new(1, AckMeaning.Ended), new(2, AckMeaning.Ended)], isConfirmed: true);
+        await UntilAsync(fixture, async () =>
+            (await consumer.InspectAsync()).DeadLetters == new DeadLetterStats(1, "maximum messages exceeded") && fixture.Channel.IsDeleted(1));
+        await fixture.AssertMessagesAsync(2);
+    }
+
+    private static async Task<Arrival[]> ReceiveAsync(ConsumerFixture fixture, params ulong[] sequences)
+    {
+        var arrivals = await fixture.Inboxes["to"].ReceiveAsync(sequences.Length);
+        Assert.Equal(sequences, arrivals.Select(static arrival => arrival.Sequence));
+        return arrivals;
+    }
+
+    private static Task<bool> AckAsync(ConsumerDelivery consumer, params ulong[] sequences) =>
+        consumer.AcknowledgeAsync([.. sequences.Select(static sequence => new ConsumerAck(sequence))], isConfirmed: true);
+
+    private static async Task TerminateAsync(ConsumerFixture fixture, ConsumerDelivery consumer, ulong sequence)
+    {
+        await consumer.AcknowledgeAsync([new(sequence, AckMeaning.Ended, Reason: "bad\r\nprice")], isConfirmed: true);
+        await UntilAsync(fixture, async () => (await consumer.InspectAsync()).DeadLetters!.UnstoredCount == 0);
+        await AckAsync(consumer);
+    }
+
+    private static async Task<ConsumerDelivery> LeadAsync(ConsumerFixture fixture)
+    {
+        fixture.Lead();
+        await fixture.Consumers.ResumeAsync();
+        return (await fixture.Consumers.FindAsync("c"))!;
+    }
+
+    private static async Task<ChannelReplica> CreateDeadAsync(ConsumerFixture fixture, long maxMessages = 0)
+    {
+        Assert.Null((await fixture.Host.CreateStreamAsync(new StreamSettings
+        {
+            Name = "DEAD",
+            Channel = "*DEAD",
+            Subjects = ["dead"],
+            Replicas = 1,
+            DuplicateWindow = TimeSpan.FromMinutes(2),
+            MaxMessages = maxMessages,
+            DiscardsNew = true,
+        })).Error);
+        return (await fixture.Host.OpenChannelAsync(new ChannelName("*DEAD"), maxChannels: 0)).Channel!;
+    }
+
+    /// <summary>Lets the consumers' time pass, which their retries wait for, until something is so.</summary>
+    private static async Task UntilAsync(ConsumerFixture fixture, Func<Task<bool>> isReached)
+    {
+        for (var tries = 0; !await isReached(); tries++)
+        {
+            Assert.True(tries < 2000);
+            fixture.Time.Advance(TimeSpan.FromMilliseconds(10));
+            await Task.Delay(5, ConsumerFixture.Cancellation);
+        }
+    }
+}
