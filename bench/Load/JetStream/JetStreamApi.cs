@@ -72,6 +72,13 @@ public sealed class JetStreamApi
         Request($"CONSUMER.DURABLE.CREATE.{stream}.{name}", new JsonObject { ["stream_name"] = stream, ["config"] = config });
     }
 
+    /// <summary>Creates a durable pull consumer with explicit acknowledgement and further settings.</summary>
+    public void CreateConsumer(string stream, string name, JsonObject config)
+    {
+        (config["durable_name"], config["ack_policy"]) = (name, "explicit");
+        Request($"CONSUMER.CREATE.{stream}.{name}", new JsonObject { ["stream_name"] = stream, ["config"] = config });
+    }
+
     /// <summary>Has every new message of a stream pushed to a subject, without acknowledgements, as watchers of a bucket want it.</summary>
     public void CreateWatcher(string stream, string deliverSubject, bool fromFirst)
     {

@@ -7,6 +7,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Replication;
 using Bayou.Simulation.Run;
+using Bayou.Simulation.Workload;
 using Bayou.Storage;
 
 namespace Bayou.Simulation.Hosting;
@@ -76,10 +77,12 @@ internal sealed partial class HostChannelService
 
     private async Task<ServiceReply> ChangeStreamAsync(StreamSettings stream, Func<Task<MetadataResult>> change)
     {
+        var level = stream.Name == SimulatedOrderService.Name ? FormatLevels.KeysAndLetters
+            : stream.AllowsTtl ? FormatLevels.CurrentJetStream
+            : FormatLevels.Streams;
         try
         {
-            return await _host.RequireLevelAsync(stream.AllowsTtl ? FormatLevels.CurrentJetStream : FormatLevels.Streams) is null
-                && (await change()).Error is null
+            return await _host.RequireLevelAsync(level) is null && (await change()).Error is null
                 ? ServiceReply.Served
                 : ServiceReply.Elsewhere(null);
         }

@@ -276,7 +276,8 @@ internal sealed class HostSilo(SiloEnvironment environment) : IVirtualEndpoint
 
     private void StartService(ReplicaHost host)
     {
-        if (environment.Plan.Subscribers.Subscribers.Count + environment.Plan.Streams.Streams.Count > 0 || environment.Plan.HasTimers)
+        if (environment.Plan.Subscribers.Subscribers.Count + environment.Plan.Streams.Streams.Count > 0 || environment.Plan.HasTimers
+            || environment.Plan.HasKeyOrder)
         {
             _service = new HostChannelService(environment, host);
             _service.Start();

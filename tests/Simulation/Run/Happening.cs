@@ -105,6 +105,9 @@ public enum Happening
     /// <summary>A client read and judged a stream with TTLs, schedules and atomic batches.</summary>
     TimersJudged,
 
+    /// <summary>Workers finished all jobs of a consumer that is ordered by key, and its dead letters were judged.</summary>
+    KeyOrderJudged,
+
     /// <summary>A leader answered a read without asking the other replicas.</summary>
     ReadUnderLease,
 

@@ -64,6 +64,9 @@ public sealed record SwarmPlan
     /// <summary>Whether there is a stream with TTLs, schedules and atomic batches. Its client cannot judge times where clocks jump.</summary>
     public bool HasTimers => Variation % 7 == 3 && !Has(FaultKind.ClockJump);
 
+    /// <summary>Whether there is a consumer that is ordered by key and has dead letters.</summary>
+    public bool HasKeyOrder => Variation % 7 == 5;
+
     /// <summary>Whether a fault may spoil what was durable.</summary>
     public bool HasDamage => Has(FaultKind.BitRot) || Has(FaultKind.MisdirectedWrite) || Has(FaultKind.SpoiledRead);
 
@@ -132,6 +135,7 @@ public sealed record SwarmPlan
 
     public override string ToString() =>
         $"{Silos.Count} silos, {Replicas} replicas, {Channels.Count} channels, {Workload}, {Subscribers}, {Streams}, {(HasTimers ? "timers, " : "")}"
+            + (HasKeyOrder ? "order by key, " : "")
             + $"sync {SyncTime.TotalMilliseconds} ms, down "
             + $"{DownTime.TotalSeconds} s, "
         + $"{(HasTinyFiles ? "tiny" : "small")} files, ambush {Ambush:F2}, faults: "

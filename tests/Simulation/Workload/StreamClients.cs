@@ -22,6 +22,7 @@ internal sealed class StreamClients
     private readonly List<SimulatedKeyClient> _keyClients = [];
     private readonly List<SimulatedConsumer> _consumers = [];
     private readonly SimulatedTimerClient? _timers;
+    private readonly SimulatedOrderService? _orders;
 
     public StreamClients(RunServices services, IReadOnlyList<SimulatedGateway> gateways, Random random)
     {
@@ -48,6 +49,11 @@ internal sealed class StreamClients
         }
 
         _timers = services.Plan.HasTimers ? new SimulatedTimerClient(services, new Random(random.Next())) : null;
+        if (services.Plan.HasKeyOrder)
+        {
+            var (orders, others) = (_orders = new SimulatedOrderService(services, new Random(random.Next())), services.Cluster.Consumers.Sent);
+            services.Cluster.Consumers.Sent = parcel => (parcel.Consumer == SimulatedOrderService.Name ? orders.OnSent : others)(parcel);
+        }
     }
 
     /// <summary>Whether every message was acknowledged.</summary>
@@ -83,12 +89,13 @@ internal sealed class StreamClients
             _calls.Ask($"create {stream}", silo => silo.CreateStreamAsync(settings), _ => created++);
         }
 
-        if (_timers is not null)
+        var others = _timers is null ? _orders?.Streams ?? [] : [_timers.Settings];
+        foreach (var settings in others)
         {
-            _calls.Ask("create the stream with timers", silo => silo.CreateStreamAsync(_timers.Settings), _ => created++);
+            _calls.Ask($"create {settings.Name}", silo => silo.CreateStreamAsync(settings), _ => created++);
         }
 
-        if (!_services.Loop.RunUntil(() => created == Plan.Streams.Count + (_timers is null ? 0 : 1), _services.Loop.Now + CreateWithin))
+        if (!_services.Loop.RunUntil(() => created == Plan.Streams.Count + others.Length, _services.Loop.Now + CreateWithin))
         {
             throw new SimulationFailureException($"The streams were not created within {CreateWithin}.");
         }
@@ -100,6 +107,7 @@ internal sealed class StreamClients
         _keyClients.ForEach(static client => client.Start());
         _consumers.ForEach(static consumer => consumer.Start());
         _timers?.Start();
+        _orders?.Start();
     }
 
     /// <summary>Stops the publishers, and makes the consumers acknowledge everything.</summary>
@@ -109,6 +117,7 @@ internal sealed class StreamClients
         _keyClients.ForEach(static client => client.Stop());
         _consumers.ForEach(static consumer => consumer.Settle());
         _timers?.Stop();
+        _orders?.Settle();
         _services.Cluster.Consumers.LossRate = 0;
     }
 
@@ -116,6 +125,7 @@ internal sealed class StreamClients
     public void Drain(TimeSpan limit)
     {
         _timers?.Drain(limit);
+        _orders?.Drain(limit);
         foreach (var consumer in Plan.Consumers)
         {
             _book.Close(consumer.Name);
