@@ -114,10 +114,11 @@ public sealed class OrderVerb
         var begun = Stopwatch.GetTimestamp();
         for (var (left, free) = (count, parse.GetValue(_workers)); left > 0;)
         {
-            // Workers ask one by one. Without work they are one client, which asks for all that it has room for.
-            for (var batch = work > 0 ? 1 : free; free > 0; free -= batch)
+            // One request for all free workers, as client libraries make it: a server takes the requests of one connection one at a time.
+            if (free > 0)
             {
-                output.Write(PublishOperation.Encode($"$JS.API.CONSUMER.MSG.NEXT.{consumer}", inbox, Encoding.ASCII.GetBytes($"{batch}")));
+                output.Write(PublishOperation.Encode($"$JS.API.CONSUMER.MSG.NEXT.{consumer}", inbox, Encoding.ASCII.GetBytes($"{free}")));
+                free = 0;
             }
 
             output.Flush();
