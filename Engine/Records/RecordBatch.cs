@@ -141,6 +141,9 @@ public readonly struct RecordBatch
         return rest.IsEmpty ? RecordBatchError.None : RecordBatchError.Structure;
     }
 
+    /// <summary>The same batch in memory of its own.</summary>
+    public RecordBatch Copy() => new(Bytes.ToArray());
+
     public Enumerator GetEnumerator() => new(this);
 
     /// <summary>

@@ -76,6 +76,21 @@ public sealed class RecordBatchBuilder(RecordEncryption encryption, bool isKept 
     }
 
     /// <summary>
+    /// Finishes the batch as one without a producer that a leader has stamped, in the first <see cref="Length"/> bytes of <paramref name="target"/>. The
+    /// builder keeps its array for the next batch.
+    /// </summary>
+    public RecordBatch BuildStamped(Memory<byte> target, ulong baseSequence, long timestamp, ulong term, uint accountedBytes)
+    {
+        var batch = target[.._length];
+        var bytes = batch.Span;
+        _buffer.AsSpan(HeaderBytes.._length).CopyTo(bytes[HeaderBytes..]);
+        BeginHeader(bytes, Count);
+        RecordBatchStamp.Apply(batch, baseSequence, timestamp, term, accountedBytes);
+        (_length, Count) = (0, 0);
+        return new RecordBatch(batch);
+    }
+
+    /// <summary>
     /// Allocates the array for a batch that stays in memory. The newest batches are kept for a fraction of a second, during which a busy server collects
     /// garbage many times. Large arrays are pinned, because moving them at each collection was measured to cost a sixth of the processor time.
     /// </summary>
@@ -90,7 +105,7 @@ public sealed class RecordBatchBuilder(RecordEncryption encryption, bool isKept 
         return batch;
     }
 
-    private static void WriteHeader(Span<byte> batch, int count, ulong producerId, ulong batchNumber, uint ahead)
+    private static Span<byte> BeginHeader(Span<byte> batch, int count)
     {
         var header = batch[..HeaderBytes];
         header.Clear();
@@ -98,6 +113,12 @@ public sealed class RecordBatchBuilder(RecordEncryption encryption, bool isKept 
         header[1] = FormatVersion;
         BinaryPrimitives.WriteUInt32LittleEndian(header[LengthOffset..], (uint)batch.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(header[CountOffset..], (uint)count);
+        return header;
+    }
+
+    private static void WriteHeader(Span<byte> batch, int count, ulong producerId, ulong batchNumber, uint ahead)
+    {
+        var header = BeginHeader(batch, count);
         BinaryPrimitives.WriteUInt64LittleEndian(header[ProducerIdOffset..], producerId);
         BinaryPrimitives.WriteUInt64LittleEndian(header[BatchNumberOffset..], batchNumber);
         BinaryPrimitives.WriteUInt32LittleEndian(header[AheadOffset..], ahead);

@@ -195,6 +195,15 @@ public sealed class PostgresStore : ISiloStore
     }
 
     /// <inheritdoc/>
+    public void Import(GroupId group, ReadOnlySpan<RecordBatch> batches, ulong logIndex)
+    {
+        foreach (var batch in batches)
+        {
+            Import(group, batch.Copy(), logIndex++);
+        }
+    }
+
+    /// <inheritdoc/>
     public ICheckpoint BeginCheckpoint()
     {
         lock (_gate)

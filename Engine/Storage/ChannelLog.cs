@@ -100,15 +100,7 @@ public sealed partial class ChannelLog : IChannelLog, ITail
         TailBatch added;
         lock (_gate)
         {
-            if (_isDeleted || _isInstalling || batch.Count == 0 || batch.BaseSequence != _last + 1 || logIndex <= _lastLogIndex)
-            {
-                throw new InvalidOperationException(
-                    _isInstalling
-                        ? $"Group {Group} has an import in place that waits to be installed."
-                        : $"Batch {batch.BaseSequence}..{batch.LastSequence} at log index {logIndex} does not follow {_last} at {_lastLogIndex} in group "
-                            + $"{Group}.");
-            }
-
+            RequireNext(batch, logIndex);
             var segment = ActiveFor(SegmentLayout.FrameHeaderBytes + batch.Bytes.Length, batch.BaseSequence, batch.Timestamp);
             var early = TakeEarly(segment, logIndex, batch.Term);
             if (early is { } frame)
@@ -117,14 +109,8 @@ public sealed partial class ChannelLog : IChannelLog, ITail
                 _writer.AdvanceOver(segment, frame, stored.Span);
             }
 
-            segment.Index ??= new SparseIndex(segment.Length);
-            segment.Index.Add(batch.BaseSequence, batch.Timestamp, segment.Length);
             added = new TailBatch(batch, logIndex, segment.Length) { Stored = early is null ? stored : default };
-            segment.Length += SegmentLayout.FrameHeaderBytes + stored.Length;
-            segment.SavedBytes += batch.Bytes.Length - stored.Length;
-            segment.Last = _last = batch.LastSequence;
-            segment.LastTimestamp = batch.Timestamp;
-            segment.LastLogIndex = _lastLogIndex = logIndex;
+            Extend(segment, batch, logIndex, stored.Length);
             _tail.Add(added);
             _unwrittenCount += early is null ? 1 : 0;
             if (segment.Length - segment.Written >= _services.Options.SegmentWriteBytes)
@@ -319,6 +305,30 @@ public sealed partial class ChannelLog : IChannelLog, ITail
     /// <summary>Whether a segment of this plain length takes one more frame. An empty one takes a frame of any size.</summary>
     private bool Fits(long plainLength, int frameBytes) =>
         plainLength == SegmentLayout.HeaderBytes || plainLength + frameBytes <= _services.Options.SegmentBytes;
+
+    private void RequireNext(in RecordBatch batch, ulong logIndex)
+    {
+        if (_isDeleted || _isInstalling || batch.Count == 0 || batch.BaseSequence != _last + 1 || logIndex <= _lastLogIndex)
+        {
+            throw NotNext(batch, logIndex);
+        }
+    }
+
+    private InvalidOperationException NotNext(in RecordBatch batch, ulong logIndex) => new(_isInstalling
+        ? $"Group {Group} has an import in place that waits to be installed."
+        : $"Batch {batch.BaseSequence}..{batch.LastSequence} at log index {logIndex} does not follow {_last} at {_lastLogIndex} in group {Group}.");
+
+    /// <summary>Counts the frame of the next batch as part of the active segment.</summary>
+    private void Extend(ChannelSegment segment, in RecordBatch batch, ulong logIndex, int storedBytes)
+    {
+        segment.LastTimestamp = batch.Timestamp;
+        segment.Index ??= new SparseIndex(segment.Length);
+        segment.Index.Add(_last + 1, segment.LastTimestamp, segment.Length);
+        segment.Length += SegmentLayout.FrameHeaderBytes + storedBytes;
+        segment.SavedBytes += batch.Bytes.Length - storedBytes;
+        segment.Last = _last += (ulong)batch.Count;
+        segment.LastLogIndex = _lastLogIndex = logIndex;
+    }
 
     private ChannelSegment ActiveFor(int frameBytes, ulong first, long timestamp)
     {

@@ -101,6 +101,9 @@ public interface ISiloStore : IDisposable
     /// <summary>Adds a batch from another server to a channel of an empty store. The import is durable only with the first checkpoint.</summary>
     void Import(GroupId group, in RecordBatch batch, ulong logIndex);
 
+    /// <summary>Adds many batches in the same way, with consecutive log indexes. The caller may use their memory again afterwards.</summary>
+    void Import(GroupId group, ReadOnlySpan<RecordBatch> batches, ulong logIndex);
+
     /// <summary>Begins a checkpoint. May wait for what was queued before. One at a time; not to be called from a callback of the store.</summary>
     ICheckpoint BeginCheckpoint();
 

@@ -337,6 +337,8 @@ public sealed partial class SiloStore : ISiloStore
 
     void ISiloStore.Import(GroupId group, in RecordBatch batch, ulong logIndex) => OpenLog(group).Append(batch, logIndex);
 
+    void ISiloStore.Import(GroupId group, ReadOnlySpan<RecordBatch> batches, ulong logIndex) => OpenLog(group).AppendRun(batches, logIndex);
+
     void ISiloStore.ConfirmLosses()
     {
         // A file store reports no lost messages: it either refuses to open or is repaired from other replicas.

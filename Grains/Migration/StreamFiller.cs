@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
@@ -21,10 +23,16 @@ internal sealed class StreamFiller(ISiloStore store, GroupId group, ImportedStre
 
     private const int ProgressBytes = 1 << 20;
 
+    /// <summary>Bytes of the batches that go to the store at a time. They fit the processor's cache, together with their frames.</summary>
+    private const int RunBytes = 256 << 10;
+
     private readonly ChannelStateMachine _machine = new(StreamChannels.ChannelOf(stream.Settings));
     private readonly RecordBatchBuilder _builder = new(encryption, isKept: false);
     private readonly List<(ulong Sequence, uint Size)> _standIns = [];
     private readonly Dictionary<string, ulong> _sources = new(StringComparer.Ordinal);
+    private readonly List<RecordBatch> _run = [];
+    private byte[] _runBuffer = [];
+    private int _runLength;
 
     /// <summary>The log index of the last batch.</summary>
     public ulong Index { get; private set; } = index;
@@ -66,6 +74,7 @@ internal sealed class StreamFiller(ISiloStore store, GroupId group, ImportedStre
             Skip(messages.LastSequence + 1, messages.LastTimestamp);
         }
 
+        Flush(nextBytes: 0);
         var removal = RemovedRuns.ToEntry(_standIns);
         removal.Remains = new Remains { Sources = { _sources.Select(static source => new SourcePosition { Source = source.Key, Sequence = source.Value }) } };
         _machine.Apply(new ChannelCommand { Remove = removal });
@@ -141,21 +150,37 @@ internal sealed class StreamFiller(ISiloStore store, GroupId group, ImportedStre
     private uint Append(in NewRecord message, long timestamp)
     {
         _builder.Add(message);
-        var bytes = _builder.Build(producerId: 0, batchNumber: 0);
-        var (sequence, time, size) = (_machine.LastSequence + 1, Math.Max(timestamp, _machine.LastTimestamp), Accounting.SizeOf(message));
-        RecordBatchStamp.Apply(bytes, sequence, time, term, size);
-        if (encryption.Cipher is not null)
+        if (_runLength + _builder.Length > _runBuffer.Length)
         {
-            RecordBatchStamp.Apply(bytes, sequence, time, term, size = Accounting.SizeOf(LoggedBatch.Read(bytes), channelNameBytes: 0));
+            Flush(Math.Max(RunBytes, _builder.Length));
         }
 
-        Apply(LoggedBatch.Read(bytes));
+        var bytes = _runBuffer.AsMemory(_runLength, _builder.Length);
+        _runLength += bytes.Length;
+        var (sequence, time, size) = (_machine.LastSequence + 1, Math.Max(timestamp, _machine.LastTimestamp), Accounting.SizeOf(message));
+        var batch = _builder.BuildStamped(bytes, sequence, time, term, size);
+        if (encryption.Cipher is not null)
+        {
+            RecordBatchStamp.Apply(bytes, sequence, time, term, size = Accounting.SizeOf(batch, channelNameBytes: 0));
+        }
+
+        Apply(batch);
         return size;
     }
 
     private void Apply(in RecordBatch batch)
     {
         _machine.Apply(batch);
-        store.Import(group, batch, ++Index);
+        _run.Add(batch);
+    }
+
+    /// <summary>Gives the gathered batches to the store, and makes room for the next ones.</summary>
+    private void Flush(int nextBytes)
+    {
+        store.Import(group, CollectionsMarshal.AsSpan(_run), Index + 1);
+        Index += (ulong)_run.Count;
+        _run.Clear();
+        ArrayPool<byte>.Shared.Return(_runBuffer);
+        (_runBuffer, _runLength) = (ArrayPool<byte>.Shared.Rent(nextBytes), 0);
     }
 }

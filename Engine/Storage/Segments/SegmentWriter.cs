@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Hashing;
+using Bayou.Records;
 using static Bayou.Storage.Segments.SegmentLayout;
 
 namespace Bayou.Storage.Segments;
@@ -43,6 +44,36 @@ internal sealed class SegmentWriter(OpenFiles files, int chunkBytes)
                 throw new InvalidOperationException("The batches in memory are not those the segment lacks.");
             }
 
+            Write(segment, buffer.AsSpan(0, bytes));
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+    }
+
+    /// <summary>Writes the batches that the segment lacks, with consecutive log indexes.</summary>
+    public void Write(ChannelSegment segment, ReadOnlySpan<RecordBatch> batches, ulong logIndex)
+    {
+        var bytes = (int)(segment.Length - segment.Written);
+        var buffer = ArrayPool<byte>.Shared.Rent(bytes);
+        try
+        {
+            var at = 0;
+            if (segment.Written == 0)
+            {
+                WriteHeader(buffer, segment.Key);
+                at = HeaderBytes;
+            }
+
+            foreach (ref readonly var batch in batches)
+            {
+                var length = FrameHeaderBytes + batch.Bytes.Length;
+                WriteFrame(buffer.AsSpan(at, length), segment.Key, segment.Written + at, logIndex++, batch.Bytes.Span);
+                at += length;
+            }
+
+            HasBursts = true;
             Write(segment, buffer.AsSpan(0, bytes));
         }
         finally
