@@ -59,7 +59,10 @@ internal sealed class StreamIndex
         }
     }
 
-    /// <summary>Adds the file that nats-server 2.9 has beside a block. It has no checksum, and is passed over if its figures contradict each other.</summary>
+    /// <summary>
+    /// Adds the file that nats-server 2.9 has beside a block. A purge of deleted messages leaves figures in it that contradict each other. nats-server then
+    /// believes only the first sequence, which keeps the purged messages away.
+    /// </summary>
     public void AddBlock(long number, ReadOnlySpan<byte> file)
     {
         if (file is not [BlockMagic, (1 or 2) and var version, .. var rest])
@@ -89,6 +92,10 @@ internal sealed class StreamIndex
                 Blocks.TryAdd(number, new IndexedBlock(first, last, messages));
                 Deleted.Add(deleted);
                 (LastSequence, LastTimestamp) = last > LastSequence ? (last, lastTime) : (LastSequence, LastTimestamp);
+            }
+            else if (first <= last && last < BlockRecord.TombstoneFlag)
+            {
+                Blocks.TryAdd(number, new IndexedBlock(first, last, Messages: 0));
             }
         }
         catch (InvalidDataException)

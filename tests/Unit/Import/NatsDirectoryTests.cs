@@ -29,6 +29,12 @@ public sealed class NatsDirectoryTests
             .ReadSequences());
 
     [Fact]
+    public void BlockIndexThatStillCountsAPurgedDeletion_SaysWhereTheBlockBegins() => Assert.Equal(
+        [3, 4],
+        new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2, 3, 4)).With("msgs/1.idx", [22, 1, .. Numbers(2, 0, 3, 0, 4, 0, 1), .. new byte[8]])
+            .ReadSequences());
+
+    [Fact]
     public void TornTail_IsNoDamageAtAnyLength() => Assert.All(Enumerable.Range(0, Stored(1, 3).Length), length =>
     {
         var files = new NatsFiles().WithStream().With("msgs/1.blk", [.. BlockOf(1, 1, 2), .. Stored(1, 3)[..length]]);
