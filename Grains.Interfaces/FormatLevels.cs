@@ -33,6 +33,9 @@ public static class FormatLevels
     /// <summary>Consumer acks and pulls sent over links. They are never stored, so it is enough that the receiver knows the level.</summary>
     public const int LinkedAcks = 3;
 
+    /// <summary>Streams of a cluster of nats-servers that move back to the server that had them, when that joins.</summary>
+    public const int Homes = 4;
+
     /// <summary>Increments and totals of counters that are encrypted wherever they are stored.</summary>
     public const int EncryptedCounters = 4;
 

@@ -18,6 +18,9 @@ public sealed record ClusterSettings
     /// <summary>False for a silo that joins a cluster which others have founded.</summary>
     public bool MayFound { get; init; } = true;
 
+    /// <summary>If routes form the cluster: the one that has this silo's streams. An empty silo then founds none and joins no other.</summary>
+    public Guid Awaited { get; init; }
+
     /// <summary>
     /// Returns the servers that the routes lead to, if routes form the cluster; null if <see cref="Peers"/> do. With routes, a silo is identified by its data
     /// directory and may change its name. Any thread.
@@ -39,4 +42,7 @@ public sealed record Neighbours(IReadOnlyList<string> Peers, int Expected, IRead
 {
     /// <summary>Servers needed to form a cluster: a majority, so that no second cluster can have as many.</summary>
     public int Needed => (Expected / 2) + 1;
+
+    /// <summary>Whether a server has streams of nats-server, from which a cluster is going to be made. No empty one is founded meanwhile.</summary>
+    public bool IsTakeoverDue { get; init; }
 }

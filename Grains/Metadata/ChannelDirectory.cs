@@ -208,6 +208,18 @@ internal sealed class ChannelDirectory(Func<SiloNumber, IEnumerable<string>?, bo
         return MetadataResult.Of(placement.Group);
     }
 
+    /// <summary>Moves the only replica of each group to a silo. A stream that was deleted or got more replicas meanwhile is passed over.</summary>
+    public void Return(SiloNumber silo, IEnumerable<ulong> groups)
+    {
+        foreach (var group in groups)
+        {
+            if (Find(new GroupId(group)) is { Replicas: [var only], Leaving: [] } placement && MayGet(silo, placement))
+            {
+                Put(_namesByGroup[placement.Group], placement.Leave(new ReplicaId(only).Silo).Add(silo));
+            }
+        }
+    }
+
     /// <summary>Leaves each channel the one replica that <paramref name="held"/> names, as if it had never had others; deletes those that have none.</summary>
     public void KeepOnly(Func<ChannelPlacement, ReplicaId?> held)
     {

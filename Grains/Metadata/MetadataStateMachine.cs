@@ -15,6 +15,9 @@ public sealed class MetadataStateMachine
     /// <summary>Begins the key of a row with the creation of a channel that is to replace a lost one. The lost group's number follows.</summary>
     internal const string RecreationPrefix = "recreation/";
 
+    /// <summary>Begins the key of a row with a <see cref="Home"/>. The name of a silo that has yet to join follows.</summary>
+    internal const string HomePrefix = "home/";
+
     /// <summary>More voters would make the metadata slower without making it safer in practice.</summary>
     private const int MaxVoters = 5;
 
@@ -233,6 +236,10 @@ public sealed class MetadataStateMachine
         {
             _channels.Extend(number);
             ElectVoters();
+            if (_rows.Remove(HomePrefix + identity.Name, out var home))
+            {
+                _channels.Return(number, Home.Parser.ParseFrom(home.Value.Span).Groups);
+            }
         }
 
         return MetadataResult.Of(number);

@@ -9,6 +9,7 @@ using Bayou.Grains.Streams;
 using Bayou.Import;
 using Bayou.Records;
 using Bayou.Storage;
+using Google.Protobuf;
 
 namespace Bayou.Grains.Migration;
 
@@ -28,10 +29,26 @@ public sealed partial class ImportWriter
         var encryption = new RecordEncryption(_cipher, part => _metadata.Level >= FormatLevels.Of(part));
         var created = streams.ToDictionary(
             static stream => stream.Settings.Name, stream => (Stream: stream, Group: Create(stream.Settings)), StringComparer.Ordinal);
+        var filled = new Dictionary<GroupId, (ChannelStateMachine Machine, ulong Index)>();
         foreach (var (stream, group) in created.Values)
         {
             var filler = new StreamFiller(_store, group, stream, encryption, FoundingIndex, Term);
-            var machine = filler.Fill(now, report, advance);
+            filled[group] = (filler.Fill(now, report, advance), filler.Index);
+        }
+
+        foreach (var (stream, group) in created.Values)
+        {
+            var (machine, index) = filled[group];
+            foreach (var source in stream.Settings.Sources.Where(source => GoesOnByTime(source, machine)))
+            {
+                if (created.TryGetValue(source.KeyBeside(stream.Settings.Name), out var copied))
+                {
+                    var log = _store.OpenLog(copied.Group);
+                    var after = log.TryFindByTime(machine.LastTimestamp, out var next) ? next - 1 : filled[copied.Group].Machine.LastSequence;
+                    var position = new SourcePosition { Source = source.Key, Sequence = after };
+                    machine.Apply(new ChannelCommand { Remove = new Remove { Remains = new Remains { Sources = { after > 0 ? [position] : [] } } } });
+                }
+            }
 
             // A mirror that does not know its origin compares times with it, and those of the sequences that a filter has passed over are not the origin's.
             if (stream.Settings.Mirror is { IsLocal: true } mirror && created.TryGetValue(mirror.KeyBeside(stream.Settings.Name), out var origin)
@@ -50,9 +67,21 @@ public sealed partial class ImportWriter
                 machine.Apply(new ChannelCommand { CreateSubscription = record });
             }
 
-            Keep(group, filler.Index, machine);
+            Keep(group, index, machine);
+        }
+
+        foreach (var home in created.Values.Where(static one => one.Stream.Home is not null).GroupBy(static one => one.Stream.Home, StringComparer.Ordinal))
+        {
+            Raise(FormatLevels.Homes);
+            var groups = new Home { Groups = { home.Select(static one => one.Group.Value) } };
+            _metadata.Apply(new MetadataCommand { PutRow = new PutRow { Key = MetadataStateMachine.HomePrefix + home.Key, Value = groups.ToByteString() } });
         }
     }
+
+    /// <summary>Whether no message is left that shows the position of a source, so that nats-server would go on at the stream's last time.</summary>
+    private static bool GoesOnByTime(StreamSource source, ChannelStateMachine machine) => source is { IsLocal: true, StartSequence: 0, Consumer: "" }
+        && !machine.Sources.ContainsKey(source.Key) && !machine.Sources.ContainsKey(source.Name)
+        && machine.LastTimestamp > source.StartTime && (machine.FirstSequence > 1 || source.StartTime > 0);
 
     /// <summary>
     /// A consumer whose progress was in memory only. One that asks for the last message gets that of each of its subjects, since these are not known yet.

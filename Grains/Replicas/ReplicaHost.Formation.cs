@@ -98,7 +98,7 @@ public sealed partial class ReplicaHost : IFormationOwner
                 _services.Peers.Replace(known.With(join.Silos, join.Silos.Keys.Max()));
                 OpenMetadata(new ReplicaId(join.Number), new MetadataStateMachine(), ConfState.Empty, default);
                 break;
-            case FormationStep.Deserted deserted when !((IFormationOwner)this).MayHaveUnlistedChannels:
+            case FormationStep.Deserted deserted when _cluster.Awaited == Guid.Empty && !((IFormationOwner)this).MayHaveUnlistedChannels:
                 ((IFormationOwner)this).OnOutranked(deserted.Peer);
                 break;
             case FormationStep.Contradicted contradicted:
@@ -131,7 +131,7 @@ public sealed partial class ReplicaHost : IFormationOwner
     {
         var own = new PeerIdentity(_cluster.Name, _store.Identity.Silo);
         return _cluster.Neighbours is { } neighbours
-            ? new RouteFormation(own, neighbours, _store.BoundTo)
+            ? new RouteFormation(own, neighbours, _store.BoundTo == Guid.Empty ? _cluster.Awaited : _store.BoundTo)
             : new ClusterFormation(own, _cluster.Peers, _cluster.MayFound, _store.BoundTo);
     }
 

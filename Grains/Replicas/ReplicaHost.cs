@@ -38,6 +38,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     private readonly ISiloStore _store;
     private readonly int _maxChannels;
     private readonly ClusterSettings _cluster;
+    private readonly bool _hadChannels;
     private readonly ReplicaServices _services;
     private readonly ReplicaWorker[] _workers;
     private readonly ILogger<ReplicaHost> _logger;
@@ -72,6 +73,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
         _store = store;
         _maxChannels = streaming.MaxChannels;
         _cluster = cluster;
+        _hadChannels = store.Groups.Any(static group => group.Group != GroupId.Metadata);
         _logger = logger;
         _fail = fail;
         _starts = new IncarnationHistory(store.Starts);
@@ -121,6 +123,9 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 
     /// <summary>The cluster that this silo belongs to; empty until it does. Any thread.</summary>
     public Guid Cluster => _services.Peers.Current.Cluster;
+
+    /// <summary>Whether this silo knows of no channel of its cluster, and began without any. Any thread.</summary>
+    public bool IsEmpty => !_hadChannels && _cluster.Awaited == Guid.Empty && _channels.PlacementCount == 0;
 
     /// <summary>Raised, on a worker, when this silo begins to lead a channel. Handlers must not block.</summary>
     public event Action<ChannelReplica>? ChannelLed;

@@ -30,7 +30,8 @@ internal static class NatsImport
         await using var target = import.DryRun ? null
             : options.Streaming.Store == StoreKind.File ? new StagedStore(options.Streaming.Directory)
             : await ImportTargets.CreateAsync(options);
-        await new StoreTakeover(options, new TakeoverLog(output.WriteLine, output.WriteLine)).RunAsync(files, target, CancellationToken.None);
+        var takeover = new StoreTakeover(options, new TakeoverLog(output.WriteLine, output.WriteLine));
+        await takeover.RunAsync(files, target, TakeoverOccasion.Command, CancellationToken.None);
         if (target is null)
         {
             await output.WriteLineAsync("Nothing was written: this was a dry run");

@@ -15,6 +15,9 @@ public sealed record NatsStream(string Account, string Name, Description Descrip
     /// <summary>The server of a cluster from which the messages come; empty for a server alone.</summary>
     public string Server { get; init; } = "";
 
+    /// <summary>The ids of the servers of a cluster that had its replicas.</summary>
+    public IReadOnlyList<string> Peers { get; init; } = [];
+
     public override string ToString() => $"{Account} > {Name}";
 }
 

@@ -95,10 +95,10 @@ internal sealed class Assignments
 internal sealed record AssignedStream(string Account, string Name, Assignment Assignment, SortedDictionary<string, Assignment> Consumers);
 
 /// <summary>The settings of a stream or a consumer, and its Raft group, which has a log only if it has several peers.</summary>
-internal sealed record Assignment(Description Description, string Group, int Peers)
+internal sealed record Assignment(Description Description, string Group, IReadOnlyList<string> Peers)
 {
     public static Assignment Of(JsonElement fields, string settings) => new(
         new Description(fields.Field(settings), fields.Time("created")),
         fields.Field("group").Text("name"),
-        fields.Field("group").Field("peers").Items().Count());
+        [.. fields.Field("group").Field("peers").Items().Select(static peer => peer.ValueKind == JsonValueKind.String ? peer.GetRawText()[1..^1] : "")]);
 }

@@ -6,8 +6,12 @@ namespace Bayou.Import.JetStreamCluster;
 /// <summary>Brings the progress of a consumer up to date with its Raft log. Entries that its file has already change nothing.</summary>
 internal static class ConsumerReplay
 {
+    /// <param name="state">The progress in the consumer's file.</param>
+    /// <param name="log">Its log.</param>
+    /// <param name="consumer">Its settings.</param>
+    /// <param name="acknowledged">Takes the sequence of each ack in the log.</param>
     /// <exception cref="InvalidDataException">An entry is malformed, or of an unknown kind.</exception>
-    public static ConsumerFile? Apply(ConsumerFile? state, IEnumerable<LogEntry> log, Description consumer)
+    public static ConsumerFile? Apply(ConsumerFile? state, IEnumerable<LogEntry> log, Description consumer, List<ulong> acknowledged)
     {
         var (policy, limit) = (consumer.Config.Text("ack_policy"), (ulong)consumer.Config.Number("max_deliver"));
         foreach (var entry in log)
@@ -27,7 +31,8 @@ internal static class ConsumerReplay
                     break;
                 case Operation.Acknowledged:
                     reader.ReadNumber();
-                    Acknowledge(state ??= new(), reader.ReadNumber(), isOfAll: policy != "explicit");
+                    acknowledged.Add(reader.ReadNumber());
+                    Acknowledge(state ??= new(), acknowledged[^1], isOfAll: policy != "explicit");
                     break;
                 case Operation.Skip:
                     state ??= new();

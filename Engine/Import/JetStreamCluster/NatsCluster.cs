@@ -55,6 +55,15 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         : isComplete ? [.. copies.OrderBy(static copy => copy.Created).TakeLast(1)]
         : [];
 
+    /// <summary>
+    /// Whether an ack in a consumer's log has removed its message, which a kill may have left in the files. From 2.11 on, the server finds such messages by
+    /// the progress of the consumers.
+    /// </summary>
+    private static bool IsDone(ulong sequence, Description stream, List<NatsConsumer> consumers) => stream.RequiredLevel is null
+        && stream.Config.Text("retention") is var retention and ("workqueue" or "interest")
+        && consumers.TrueForAll(consumer => consumer.Progress?.Pending.Contains(sequence) != true
+            && (retention == "workqueue" || consumer.Progress?.LastSent >= sequence));
+
     private Assignments ReadAssignments()
     {
         var (assignments, furthest) = (new Assignments(), servers[0]);
@@ -97,23 +106,27 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
             assignment,
             IsComplete);
         var best = copies.OrderBy(static copy => (copy.Files.Messages.LastSequence, copy.Log?.End ?? default)).LastOrDefault();
+        var (folders, acknowledged) = (copies.ConvertAll(static copy => (copy.Server, Consumers: copy.Files.Folder.Open("obs"))), new List<ulong>());
+        var consumers = stream.Consumers.Select(consumer => Read(stream, consumer.Key, consumer.Value, folders, acknowledged)).ToList();
         if (best is not null)
         {
             var log = copies.Select(static copy => copy.Log).OfType<RaftLog>().MaxBy(static log => log.End);
-            best.Files.Messages.Settle(config, log is null ? null : Replay(
-                log, () => new StreamReplay(stream, best.Files.Messages, log, copies.Count >= assignment.Peers, map, report).Run(), otherwise: null));
+            var changes = log is null ? null : Replay(
+                log, () => new StreamReplay(stream, best.Files.Messages, log, copies.Count >= assignment.Peers.Count, map, report).Run(), otherwise: null);
+            changes?.Deleted.AddRange(acknowledged.Where(sequence => sequence <= changes.LastSequence && IsDone(sequence, assignment.Description, consumers)));
+            best.Files.Messages.Settle(config, changes);
         }
 
-        var folders = copies.ConvertAll(static copy => (copy.Server, Consumers: copy.Files.Folder.Open("obs")));
-        var consumers = stream.Consumers.Select(consumer => Read(stream, consumer.Key, consumer.Value, folders)).ToList();
         return new NatsStream(stream.Account, stream.Name, assignment.Description, best?.Files.Messages, consumers)
         {
             IsEncrypted = copies.Exists(static copy => copy.Files.Description.Key is not null),
             Server = best?.Server.Name ?? "",
+            Peers = assignment.Peers,
         };
     }
 
-    private NatsConsumer Read(AssignedStream stream, string name, Assignment assignment, List<(NatsDirectory Server, NatsFolder Consumers)> folders)
+    private NatsConsumer Read(
+        AssignedStream stream, string name, Assignment assignment, List<(NatsDirectory Server, NatsFolder Consumers)> folders, List<ulong> acknowledged)
     {
         var copies = Current(
             [.. from folder in folders
@@ -125,7 +138,7 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         var best = copies.OrderBy(static copy => (copy.Log?.End ?? default, copy.Files.Progress?.Deliveries ?? 0)).LastOrDefault();
         var progress = best?.Files.Progress;
         return new NatsConsumer(name, assignment.Description, best?.Log is { } log
-            ? Replay(log, () => ConsumerReplay.Apply(progress, log.Read(report), assignment.Description), otherwise: progress)
+            ? Replay(log, () => ConsumerReplay.Apply(progress, log.Read(report), assignment.Description, acknowledged), otherwise: progress)
             : progress);
     }
 
@@ -133,7 +146,7 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
     {
         try
         {
-            return assignment.Peers > 1 ? OpenLog(server, assignment.Group) : null;
+            return assignment.Peers.Count > 1 ? OpenLog(server, assignment.Group) : null;
         }
         catch (InvalidDataException exception)
         {

@@ -47,6 +47,7 @@ internal sealed class RouteFormation(PeerIdentity own, Func<Neighbours> neighbou
             return Members.Select(static heard => heard.Word.Refusal).FirstOrDefault(static refusal => refusal.Length > 0)
                 ?? (Members.Any() ? $"for the cluster of {string.Join(" and ", Members.Select(static heard => heard.Identity.Name))} to take this server in"
                 : bound != Guid.Empty ? $"for a peer that belongs to cluster {bound}, whose metadata this server does not have"
+                : known.IsTakeoverDue ? "for the takeover of the streams of nats-server"
                 : silent.Length > 0 ? $"for {string.Join(" and ", silent)} to answer"
                 : lacking > 0 ? $"for {lacking} more of the {known.Expected} servers that the routes speak of, to form a JetStream cluster"
                 : known.Peers.Count + 1 < known.Expected ? "some seconds for the other servers that the routes speak of, before the cluster forms without them"
@@ -100,7 +101,7 @@ internal sealed class RouteFormation(PeerIdentity own, Func<Neighbours> neighbou
 
         var hasHeardAll = _heard.Count == known.Peers.Count;
         ChooseCluster(hasHeardAll);
-        var isReady = hasHeardAll && known.Peers.Count + 1 >= known.Needed && _heard.Values.All(IsForThisFounder) && Founder == own;
+        var isReady = hasHeardAll && !known.IsTakeoverDue && known.Peers.Count + 1 >= known.Needed && _heard.Values.All(IsForThisFounder) && Founder == own;
         _readyTicks = isReady ? _readyTicks + 1 : 0;
         var timeout = known.Peers.Count + 1 < known.Expected ? StragglerTicks : known.Peers.Count == 0 ? SeedTicks : SettleTicks;
         return _readyTicks > timeout ? new FormationStep.Found(ClusterFormation.ClusterOf([own]), [own]) : FormationStep.Wait;

@@ -28,6 +28,7 @@ internal static class ClusterServices
             Name = peers.NodeId,
             Peers = peers.Peers,
             MayFound = peers.Bootstrap || peers.Peers.Count > 0,
+            Awaited = options.Takeover.Awaited,
             StreamingId = options.Streaming.ClusterId,
         }
         : ClusterSettings.Alone with { StreamingId = options.Streaming.ClusterId };

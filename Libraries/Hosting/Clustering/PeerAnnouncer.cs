@@ -59,6 +59,7 @@ internal sealed partial class PeerAnnouncer(
         description[PeerDescription.SharesKey] = authenticator.LocksOwnPorts ? AllUses : AllUses & ~own;
         description[PeerDescription.LocksKey] = authenticator.LocksOwnPorts ? own : 0;
         description[PeerDescription.FormedKey] = replicas.Cluster.ToString("N");
+        description[PeerDescription.EmptyKey] = replicas.IsEmpty ? 1 : 0;
         description[EncryptionKey] = _fingerprint;
         if (options.Takeover.IsDone)
         {
@@ -80,7 +81,7 @@ internal sealed partial class PeerAnnouncer(
         if (PeerDescription.Find(description, PeerDescription.TakeoverKey, JsonValueKind.Object) is not null)
         {
             // It counts, or a server with a new disk would found an empty cluster meanwhile.
-            census?.Add(peer.ServerId, peer.ServerName, "waits for the files of nats-server to be taken over");
+            census?.Add(peer.ServerId, peer.ServerName, RouteCensus.Takeover);
             return;
         }
 

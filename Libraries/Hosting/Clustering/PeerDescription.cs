@@ -58,6 +58,9 @@ internal static class PeerDescription
     /// <summary>The id of the cluster that the server belongs to; all zeros until it has one.</summary>
     public const string FormedKey = "formed";
 
+    /// <summary>Whether the server knows of no stream or channel in that cluster.</summary>
+    public const string EmptyKey = "empty";
+
     /// <summary>The address at which a server takes one kind of call; null if it announces none, or has not sent its ticket yet.</summary>
     public static LinkAddress? AddressOf(RoutePeer peer, JsonElement description, PortUse use)
     {

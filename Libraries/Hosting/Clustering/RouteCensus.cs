@@ -8,6 +8,9 @@ namespace Bayou.Hosting.Clustering;
 /// <param name="survey">Returns the state of the configured routes.</param>
 internal sealed class RouteCensus(Func<ConfiguredRoutes> survey)
 {
+    /// <summary>The obstacle of a server that has streams, and no store yet.</summary>
+    public const string Takeover = "waits for the files of nats-server to be taken over";
+
     /// <summary>Servers that are meant to be members, by server id, each with the obstacle that keeps it out, if any.</summary>
     private volatile ImmutableDictionary<string, (string Name, string? Obstacle)> _servers = ImmutableDictionary<string, (string, string?)>.Empty;
 
@@ -24,7 +27,10 @@ internal sealed class RouteCensus(Func<ConfiguredRoutes> survey)
         return new Neighbours(
             [.. servers.Values.Where(static server => server.Obstacle is null).Select(static server => server.Name).Distinct().Order(StringComparer.Ordinal)],
             expected,
-            [.. routes.Failures, .. obstacles]);
+            [.. routes.Failures, .. obstacles])
+        {
+            IsTakeoverDue = servers.Values.Any(static server => server.Obstacle == Takeover),
+        };
     }
 
     public void Add(string serverId, string name, string? obstacle = null) => _servers = _servers.SetItem(serverId, (name, obstacle));

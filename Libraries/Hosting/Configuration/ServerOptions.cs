@@ -194,4 +194,7 @@ internal sealed record TakeoverOptions
 
     /// <summary>Whether this server's directory has the note of a takeover. Not a setting.</summary>
     public bool IsDone { get; init; }
+
+    /// <summary>The cluster that has the streams of this server's files, as that note says; empty for none. Not a setting.</summary>
+    public Guid Awaited { get; init; }
 }

@@ -18,9 +18,13 @@ internal sealed class StagedStore : IImportTarget
     /// <summary>The files by which a directory counts as a store. They move last.</summary>
     private const string IdentityFiles = "IDENT.";
 
+    private const long WriteBehindBytes = 32 << 20;
+
     private readonly string _directory;
     private readonly RealDisk _disk;
     private SiloStore? _store;
+    private Task _syncing = Task.CompletedTask;
+    private long _unsyncedBytes;
 
     /// <summary>Locks the directory.</summary>
     /// <exception cref="IOException">A server has the directory open, or it has a store.</exception>
@@ -86,19 +90,32 @@ internal sealed class StagedStore : IImportTarget
         disk.SyncDirectory(string.Empty);
     }
 
-    public Task CompleteAsync()
+    /// <summary>Lets the disk work while the store is filled. The system would keep gigabytes in memory, and write them only for the last sync.</summary>
+    /// <exception cref="IOException">An earlier sync has failed.</exception>
+    public void NoteWritten(long bytes)
     {
+        if ((_unsyncedBytes += bytes) >= WriteBehindBytes && _syncing.IsCompleted)
+        {
+            _syncing.GetAwaiter().GetResult();
+            _unsyncedBytes = 0;
+            _syncing = Task.Factory.StartNew(_disk.SyncAll, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        }
+    }
+
+    public async Task CompleteAsync()
+    {
+        await _syncing;
         CloseStore();
         RealDisk.MoveDirectory(Folder, Path.Combine(_directory, Filled));
         Finish(_directory, _disk);
-        return Task.CompletedTask;
     }
 
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
+        // A store that is discarded need not have reached the disk.
+        await _syncing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Discard();
         _disk.Dispose();
-        return ValueTask.CompletedTask;
     }
 
     /// <summary>Removes what has been written of a store that is not complete.</summary>

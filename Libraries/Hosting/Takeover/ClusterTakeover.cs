@@ -12,6 +12,7 @@ namespace Bayou.Hosting.Takeover;
 /// <summary>
 /// One server's part in the takeover of a cluster. One of them reads the files of all, and makes the only store, as a cluster of one. The others lend it their
 /// files, and then join it with empty stores and get their replicas from it. So there is one moment at which the streams appear, whole, for all servers.
+/// A lender notes the id of that cluster before it has a store, and so can become part of no other.
 /// </summary>
 internal sealed class ClusterTakeover
 {
@@ -39,7 +40,7 @@ internal sealed class ClusterTakeover
         }
 
         return options.Gateway.ServerName is { Length: > 0 } name
-            ? new ClusterTakeover(options, files, new TakeoverPeers(name, NatsCluster.PeersOf(directory), options.Takeover.Without))
+            ? new ClusterTakeover(options, files, new TakeoverPeers(name, NatsCluster.PeersOf(directory), options.Takeover.Without, RoomOf(options)))
             : throw new SourceException($"{files.Name} is of a server in a cluster. Set the server_name that nats-server had, by which the others know it.");
     }
 
@@ -54,13 +55,12 @@ internal sealed class ClusterTakeover
         using var exchange = new FileExchange(host.GetRequiredService<AccountTable>(), _peers.Name, _files);
         using var timer = new PeriodicTimer(LookPause, time);
         var (looks, told, toldAt) = (0, "", time.GetTimestamp());
-        while (await timer.WaitForNextTickAsync(cancellation) && _peers.Look() is { IsDone: false } outlook)
+
+        // The note of a store that was removed.
+        TakeoverNote.Delete(_options.Streaming.Directory);
+        while (await timer.WaitForNextTickAsync(cancellation) && _peers.Met is null)
         {
-            if (_peers.HasMetOtherCluster)
-            {
-                log.Warn($"The streams of nats-server in {_files.Name} are not read: this server joins a cluster of Bayou. Nothing is merged");
-                return;
-            }
+            var outlook = _peers.Look();
 
             // Again and again, since a route that is being made at that moment misses the news.
             if (outlook.Reader != _peers.Announced || ++looks % LooksPerAnnouncement == 0)
@@ -83,15 +83,23 @@ internal sealed class ClusterTakeover
             }
         }
 
-        TakeoverNote.Write(_options.Streaming.Directory, _files);
+        if (_peers.Met is not { IsTakenOver: true } cluster)
+        {
+            log.Warn($"The streams of nats-server in {_files.Name} are not read: this server joins a cluster of Bayou. Nothing is merged");
+            return;
+        }
+
+        TakeoverNote.Write(_options.Streaming.Directory, _files, cluster.Awaited);
         log.Tell("The streams of the cluster have been taken over. This server joins it, and gets its replicas from there");
     }
+
+    private static long RoomOf(ServerOptions options) => new DriveInfo(Directory.CreateDirectory(options.Streaming.Directory).FullName).AvailableFreeSpace;
 
     private async Task<bool> TryTakeOverAsync(List<IStoreFiles> others, StagedStore target, TakeoverLog log, CancellationToken cancellation)
     {
         try
         {
-            await new StoreTakeover(_options, log) { KnowsWhoIsMissing = true }.RunAsync([_files, .. others], target, cancellation);
+            await new StoreTakeover(_options, log).RunAsync([_files, .. others], target, TakeoverOccasion.StartOfCluster, cancellation);
             return true;
         }
         catch (TimeoutException exception)

@@ -17,10 +17,6 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
     private readonly TimeProvider _time = TimeProvider.System;
     private readonly HashSet<string> _problems = new(StringComparer.Ordinal);
-    private bool _isStart;
-
-    /// <summary>Whether the operator has named the servers of a cluster whose files are not at hand, so that their absence is no damage.</summary>
-    public bool KnowsWhoIsMissing { get; init; }
 
     /// <summary>The keys with which the files may be encrypted.</summary>
     private string[] Secrets =>
@@ -69,25 +65,26 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
     /// <inheritdoc cref="RunAsync" path="/exception"/>
     public async Task RunAtStartAsync(LocalFiles files, CancellationToken cancellation)
     {
-        _isStart = true;
         RunningNatsServer.RequireFreePort(options.Gateway);
         await using var target = new StagedStore(options.Streaming.Directory);
-        await RunAsync([files], target, cancellation);
+        await RunAsync([files], target, TakeoverOccasion.Start, cancellation);
     }
 
     /// <summary>Reads the files and fills the target.</summary>
     /// <param name="servers">The files of one server, or of those of a cluster. The first ones are on this machine.</param>
     /// <param name="target">Null to read the files just the same, and write nothing.</param>
+    /// <param name="occasion">Decides whether files that are missing of a cluster are refused.</param>
     /// <param name="cancellation">Ends the takeover.</param>
     /// <exception cref="SourceException">The files are refused.</exception>
     /// <exception cref="IOException">A file cannot be read or written.</exception>
-    public async Task RunAsync(IReadOnlyList<IStoreFiles> servers, IImportTarget? target, CancellationToken cancellation)
+    public async Task RunAsync(IReadOnlyList<IStoreFiles> servers, IImportTarget? target, TakeoverOccasion occasion, CancellationToken cancellation)
     {
         var local = servers.OfType<LocalFiles>().ToList();
         local.ForEach(RunningNatsServer.RequireNone);
         var (begun, before) = (_time.GetTimestamp(), local.ConvertAll(static files => files.Fingerprint(withTimes: true)));
         log.Tell($"Reading the streams of nats-server in {string.Join(", ", servers.Select(static files => files.Name))}");
-        var plan = MakePlan(Read([.. servers.Select(files => new NatsDirectory(files, Secrets, Report))]), cancellation);
+        var streams = Read([.. servers.Select(files => new NatsDirectory(files, Secrets, Report))], occasion);
+        var plan = MakePlan(streams, lenders: [.. servers.Except(local).Select(static files => files.Name)], cancellation);
         if (target is null)
         {
             foreach (var stream in plan.Streams)
@@ -109,11 +106,11 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
         await NewStore.FillAsync(target, options, writer =>
         {
-            writer.AddStreams(plan.Streams, Now, Report, Progress(plan.Bytes, cancellation));
+            writer.AddStreams(plan.Streams, Now, Report, Progress(plan.Bytes, target as StagedStore, cancellation));
             Conclude();
             if (target is StagedStore staged)
             {
-                TakeoverNote.Write(staged.Folder, local[0]);
+                TakeoverNote.Write(staged.Folder, local[0], awaited: Guid.Empty);
             }
         });
         var seconds = _time.GetElapsedTime(begun).TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
@@ -134,7 +131,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
     private static byte[] Map(string source, string destination, byte[] subject) =>
         SubjectTransform.Parse(source, destination, out var transform) is null && transform!.TryApply(subject, out var mapped) ? mapped.ToArray() : subject;
 
-    private IEnumerable<NatsStream> Read(List<NatsDirectory> servers)
+    private IEnumerable<NatsStream> Read(List<NatsDirectory> servers, TakeoverOccasion occasion)
     {
         if (servers.Find(static server => !server.IsOfCluster) is { } alone)
         {
@@ -144,7 +141,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         if (servers is [var only] && options.Peers is null)
         {
             // So does a nats-server without a cluster. The Raft logs may be from long ago, and would call every newer stream deleted.
-            (_isStart ? log.Warn : (Action<string>)Report)(
+            (occasion == TakeoverOccasion.Command ? Report : (Action<string>)log.Warn)(
                 $"{only.Name} has been in a cluster, and this server is in none: only the streams in its own folders are read. "
                     + "For those of the whole cluster, give \"bayou import\" a --from for each server");
             return only.ReadStreams();
@@ -154,16 +151,23 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         if (servers.Count < cluster.Size)
         {
             var lack = $"The cluster had {cluster.Size} servers, and {servers.Count} are read. Streams and messages that only the others had will be missing";
-            (KnowsWhoIsMissing ? log.Warn : (Action<string>)Report)(KnowsWhoIsMissing ? lack : $"{lack}: give \"bayou import\" a --from for each server");
+            if (occasion == TakeoverOccasion.StartOfCluster)
+            {
+                log.Warn(lack);
+            }
+            else
+            {
+                Report($"{lack}: give \"bayou import\" a --from for each server");
+            }
         }
 
         return cluster.ReadStreams();
     }
 
-    private TakeoverPlan MakePlan(IEnumerable<NatsStream> streams, CancellationToken cancellation)
+    private TakeoverPlan MakePlan(IEnumerable<NatsStream> streams, IReadOnlyList<string> lenders, CancellationToken cancellation)
     {
         var isEncrypting = options.Streaming.EncryptionKey.Length > 0;
-        var plan = new TakeoverPlan(isEncrypting, options.Gateway.JetStream.Domain, log, Report);
+        var plan = new TakeoverPlan(isEncrypting, options.Gateway.JetStream.Domain, lenders, log, Report);
         foreach (var stream in streams)
         {
             cancellation.ThrowIfCancellationRequested();
@@ -182,12 +186,13 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         return plan;
     }
 
-    private Action<long> Progress(long total, CancellationToken cancellation)
+    private Action<long> Progress(long total, StagedStore? target, CancellationToken cancellation)
     {
         var (done, told) = (0L, _time.GetTimestamp());
         return bytes =>
         {
             cancellation.ThrowIfCancellationRequested();
+            target?.NoteWritten(bytes);
             done += bytes;
             if (_time.GetElapsedTime(told) >= ProgressPause)
             {
@@ -216,4 +221,16 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
                     + "\"bayou import\" with --skip-damaged, or start with bayou { takeover { skip_damaged: true } }.");
         }
     }
+}
+
+internal enum TakeoverOccasion
+{
+    /// <summary><c>bayou import</c>.</summary>
+    Command,
+
+    /// <summary>The first start of a server that waits for no other.</summary>
+    Start,
+
+    /// <summary>The first start of a cluster, whose operator has named the servers that are left out.</summary>
+    StartOfCluster,
 }

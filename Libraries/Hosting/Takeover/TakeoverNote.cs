@@ -3,7 +3,10 @@ using Bayou.Import.JetStream;
 
 namespace Bayou.Hosting.Takeover;
 
-/// <summary>A file beside the store that says in which state the files of nats-server were when they were taken over.</summary>
+/// <summary>
+/// A file beside the store. Its first line says in which state the files of nats-server were when they were taken over, and its second one which cluster
+/// has their streams, if another server has made it.
+/// </summary>
 internal static class TakeoverNote
 {
     private const string Name = "TAKEOVER";
@@ -12,12 +15,18 @@ internal static class TakeoverNote
 
     /// <summary>Whether the files are still as they were then.</summary>
     public static bool Matches(string directory, LocalFiles files) =>
-        File.ReadAllText(Path.Combine(directory, Name)).Trim() == files.Fingerprint(withTimes: false);
+        File.ReadLines(Path.Combine(directory, Name)).FirstOrDefault() == files.Fingerprint(withTimes: false);
 
-    public static void Write(string directory, LocalFiles files)
+    /// <summary>The only cluster that the server may join; empty for any.</summary>
+    public static Guid ReadAwaited(string directory) =>
+        Exists(directory) && Guid.TryParse(File.ReadLines(Path.Combine(directory, Name)).ElementAtOrDefault(1), out var cluster) ? cluster : Guid.Empty;
+
+    public static void Delete(string directory) => File.Delete(Path.Combine(directory, Name));
+
+    public static void Write(string directory, LocalFiles files, Guid awaited)
     {
         using var file = File.Create(Path.Combine(directory, Name));
-        file.Write(Encoding.ASCII.GetBytes(files.Fingerprint(withTimes: false) + "\n"));
+        file.Write(Encoding.ASCII.GetBytes($"{files.Fingerprint(withTimes: false)}\n{awaited}\n"));
         file.Flush(flushToDisk: true);
     }
 }

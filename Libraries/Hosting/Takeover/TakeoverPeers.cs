@@ -9,17 +9,19 @@ namespace Bayou.Hosting.Takeover;
 
 /// <summary>
 /// Lets the servers of a cluster agree on the one that takes over all their files. Each tells the others over the routes which servers nats-server had, which
-/// of them the operator has given up, and which one it expects to take over: the one with the smallest id among the rest. That one begins when all the rest are
-/// there and expect it. They must be a majority, so two parts of a cluster never both begin. Any thread.
+/// of them the operator has given up, and which one it expects to take over: among the rest, the one with the most room on its disk. That one begins when all
+/// the rest are there and expect it. They must be a majority, so two parts of a cluster never both begin. Any thread.
 /// </summary>
 /// <param name="name">This server's name.</param>
 /// <param name="peers">The ids of the servers that nats-server has known here.</param>
 /// <param name="without">Names or ids of the servers to go on without.</param>
-internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IReadOnlyList<string> without) : IRouteInfoExtension
+/// <param name="freeBytes">The room on this server's disk.</param>
+internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IReadOnlyList<string> without, long freeBytes) : IRouteInfoExtension
 {
     private const string PeersKey = "peers";
     private const string WithoutKey = "without";
     private const string ReaderKey = "reader";
+    private const string RoomKey = "room";
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Word> _heard = new(StringComparer.Ordinal);
@@ -29,22 +31,12 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
         .Union("abcdefghiABCDEFGHI".Select(letter => $"{name[..^1]}{letter}"))
         .DistinctBy(ImportedSettings.IdOf).ToDictionary(ImportedSettings.IdOf, StringComparer.Ordinal);
 
-    private bool _isDone;
-    private bool _hasMetCluster;
+    private volatile MetCluster? _met;
 
     public string Name => name;
 
-    /// <summary>Whether a server has been met whose cluster has formed without a takeover. Its streams are the ones that count.</summary>
-    public bool HasMetOtherCluster
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _hasMetCluster && !_isDone;
-            }
-        }
-    }
+    /// <summary>The cluster of Bayou that this server is to join instead of waiting; null until one is met. One that was taken over comes first.</summary>
+    public MetCluster? Met => _met;
 
     /// <summary>The id of the server that this one has last told the others it expects.</summary>
     public string Announced { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } = "";
@@ -56,6 +48,7 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
             [PeersKey] = new JsonArray([.. peers.Select(static peer => JsonValue.Create(peer))]),
             [WithoutKey] = new JsonArray([.. without.Select(static server => JsonValue.Create(server))]),
             [ReaderKey] = Announced,
+            [RoomKey] = freeBytes,
         },
     };
 
@@ -63,12 +56,11 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
     {
         lock (_gate)
         {
-            _isDone |= PeerDescription.NumberOf(description, PeerDescription.TakenOverKey) > 0;
-            _hasMetCluster |= Guid.TryParse(PeerDescription.TextOf(description, PeerDescription.FormedKey), out var formed) && formed != Guid.Empty;
+            _met = _met is { IsTakenOver: true } ? _met : ClusterOf(description) ?? _met;
             if (PeerDescription.Find(description, PeerDescription.TakeoverKey, JsonValueKind.Object) is { } word)
             {
-                _heard[peer.ServerId] = new Word(
-                    peer.ServerName, TextsOf(word, PeersKey), TextsOf(word, WithoutKey), PeerDescription.TextOf(word, ReaderKey) ?? "");
+                var (room, reader) = (PeerDescription.NumberOf(word, RoomKey), PeerDescription.TextOf(word, ReaderKey) ?? "");
+                _heard[peer.ServerId] = new Word(peer.ServerName, TextsOf(word, PeersKey), TextsOf(word, WithoutKey), room, reader);
             }
         }
     }
@@ -85,12 +77,13 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
     {
         lock (_gate)
         {
-            List<Word> words = [.. _heard.Values, new Word(name, peers, without, Reader: null)];
+            List<Word> words = [.. _heard.Values, new Word(name, peers, without, freeBytes, Reader: null)];
             var names = words.DistinctBy(static word => word.Name).ToDictionary(static word => ImportedSettings.IdOf(word.Name), static word => word.Name);
             var all = words.SelectMany(static word => word.Peers).Union(names.Keys).Order(StringComparer.Ordinal).ToList();
             var givenUp = words.SelectMany(static word => word.Without).ToList();
             var needed = all.Except(givenUp).Except(givenUp.Select(ImportedSettings.IdOf)).ToList();
-            var (reader, missing) = (needed.FirstOrDefault() ?? "", needed.Except(names.Keys).ToList());
+            var reader = needed.MaxBy(id => words.Find(word => ImportedSettings.IdOf(word.Name) == id)?.FreeBytes ?? 0) ?? "";
+            var missing = needed.Except(names.Keys).ToList();
             var present = string.Join(", ", names.Values.Order(StringComparer.Ordinal));
             var obstacle = needed.Count * 2 <= all.Count ? $"for a majority of the {all.Count} servers: takeover {{ without }} leaves only {needed.Count}"
                 : missing.Count > 0 ? $"for {string.Join(" and ", missing.Select(GuessName))} to start as Bayou; here are {present}. To go on without a "
@@ -99,23 +92,39 @@ internal sealed class TakeoverPeers(string name, IReadOnlyList<string> peers, IR
                 : words.Exists(word => word.Reader is { } other && other != reader && needed.Contains(ImportedSettings.IdOf(word.Name)))
                     ? "for the servers to find each other"
                 : null;
-            return new TakeoverOutlook(_isDone, reader, obstacle, obstacle is null ? [.. needed.Select(id => names[id])] : []);
+            return new TakeoverOutlook(reader, obstacle, obstacle is null ? [.. needed.Select(id => names[id])] : []);
         }
     }
 
     /// <summary>The files have only the hash of a server's name. Most names in a cluster differ in their last number or letter alone.</summary>
     private string GuessName(string id) => _likelyNames.GetValueOrDefault(id) ?? $"the server with the id {id}";
 
+    /// <summary>
+    /// A server that has yet to join has no cluster to offer. Nor has one of an empty cluster, which it may have founded while the others still ran
+    /// nats-server: that cluster gives way to the one that is taken over.
+    /// </summary>
+    private static MetCluster? ClusterOf(JsonElement description)
+    {
+        var isTakenOver = PeerDescription.NumberOf(description, PeerDescription.TakenOverKey) > 0;
+        var isEmpty = PeerDescription.NumberOf(description, PeerDescription.EmptyKey) > 0;
+        var formed = Guid.TryParse(PeerDescription.TextOf(description, PeerDescription.FormedKey), out var id) ? id : Guid.Empty;
+        return formed != Guid.Empty && (isTakenOver || !isEmpty) ? new MetCluster(isEmpty ? Guid.Empty : formed, isTakenOver) : null;
+    }
+
     private static string[] TextsOf(JsonElement word, string key) => PeerDescription.Find(word, key, JsonValueKind.Array) is { } list
         ? [.. list.EnumerateArray().Where(static item => item.ValueKind == JsonValueKind.String).Select(static item => item.GetString()!)]
         : [];
 
-    private sealed record Word(string Name, IReadOnlyList<string> Peers, IReadOnlyList<string> Without, string? Reader);
+    private sealed record Word(string Name, IReadOnlyList<string> Peers, IReadOnlyList<string> Without, long FreeBytes, string? Reader);
 }
 
 /// <summary>How far the servers are with their takeover.</summary>
-/// <param name="IsDone">Whether a server has been met that runs on what was taken over.</param>
 /// <param name="Reader">The id of the server that is to take over.</param>
 /// <param name="Obstacle">What this server waits for, after the word "Waiting"; null if it is to begin.</param>
 /// <param name="Servers">Then, the names of the servers whose files it is to read.</param>
-internal sealed record TakeoverOutlook(bool IsDone, string Reader, string? Obstacle, IReadOnlyList<string> Servers);
+internal sealed record TakeoverOutlook(string Reader, string? Obstacle, IReadOnlyList<string> Servers);
+
+/// <summary>A cluster of Bayou on the same routes.</summary>
+/// <param name="Awaited">Its id; empty if it has no streams, so that any other cluster is as good.</param>
+/// <param name="IsTakenOver">Whether it was made from the files of nats-server.</param>
+internal sealed record MetCluster(Guid Awaited, bool IsTakenOver);

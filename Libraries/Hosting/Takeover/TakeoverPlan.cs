@@ -9,9 +9,10 @@ namespace Bayou.Hosting.Takeover;
 /// <summary>The streams that a takeover will write, with the settings that they get. Each is listed for the operator as it is added.</summary>
 /// <param name="isEncrypting">Whether the new store has a key.</param>
 /// <param name="domain">The server's JetStream domain.</param>
+/// <param name="lenders">The names of the other servers whose files are read, and which join afterwards.</param>
 /// <param name="log">Takes the list.</param>
 /// <param name="refuse">Takes what cannot be taken over.</param>
-internal sealed class TakeoverPlan(bool isEncrypting, string? domain, TakeoverLog log, Action<string> refuse)
+internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyList<string> lenders, TakeoverLog log, Action<string> refuse)
 {
     /// <summary>Bytes that a message takes here beyond its size in nats-server: it keeps its time, and so gets a batch of its own.</summary>
     private const int MessageOverheadBytes = 80;
@@ -59,7 +60,10 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, TakeoverLo
                 }
             }
 
-            _streams.Add(new ImportedStream(stream, settings, consumers));
+            _streams.Add(new ImportedStream(stream, settings, consumers)
+            {
+                Home = stream.Peers is [var only] ? lenders.FirstOrDefault(server => ImportedSettings.IdOf(server) == only) : null,
+            });
             (stream.Messages is null ? log.Warn : (Action<string>)log.Tell)($"Stream {stream}: {Describe(stream)}, consumers: {consumers.Count}");
             notes.ForEach(note => log.Warn($"Stream {stream}: {note}"));
         }
