@@ -123,6 +123,33 @@ public sealed class LiveMigrationTests : IAsyncDisposable
 
     [Fact]
     [Trait("Stage", "long")]
+    public async Task Finish_keeps_what_came_since_a_consumer_chose_its_start_and_consumers_without_acks()
+    {
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        foreach (var (stream, policy) in ((string, string)[])[("LAST", "last"), ("EACH", "last_per_subject")])
+        {
+            await FillAsync(there, stream, "", 1, 2);
+            await there.PutConsumerAsync(stream, $"\"deliver_policy\":\"{policy}\",\"filter_subject\":\"{stream}.x\",");
+            await PublishAsync(there, stream, 3, 4);
+        }
+
+        await there.Connection.AskJetStreamAsync(
+            "CONSUMER.CREATE.LAST.named", """{"stream_name":"LAST","config":{"name":"named","ack_policy":"none","inactive_threshold":3600000000000}}""");
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(there, here, "LAST", "EACH");
+
+        Assert.Equal((0, "Clients publish here from now on. Streams: 2, consumers: 3.\n"), await MirrorAsync(server, "finish"));
+        foreach (var stream in (string[])["LAST", "EACH"])
+        {
+            var pending = (await here.Connection.AskJetStreamAsync($"CONSUMER.INFO.{stream}.c")).GetProperty("num_pending").GetInt32();
+            Assert.EndsWith("2 3 4", await TakeAsync(here, stream, acknowledges: new bool[pending]), StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
     public async Task A_large_copy_survives_kills_and_an_old_server_that_has_lost_its_disk()
     {
         var old = await _servers.StartAsync(NatsServer, "");

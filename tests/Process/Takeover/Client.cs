@@ -44,7 +44,7 @@ internal static class Client
         // nats-server 2.9 leaves such a pull unanswered if it has counted deleted messages as pending. Its answer to a request comes after any delivery.
         async Task<NatsMessage?> NextAsync()
         {
-            if (await inbox.NextOrNullAsync(Site.NatsVersion < new Version(2, 10) ? Timeouts.Silence : Timeouts.Long) is { } message)
+            if (await inbox.NextOrNullAsync(Site.IsNats29 ? Timeouts.Silence : Timeouts.Long) is { } message)
             {
                 return message;
             }

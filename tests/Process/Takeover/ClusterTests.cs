@@ -19,13 +19,14 @@ public sealed class ClusterTests : IAsyncDisposable
     [InlineData(true, "key: \"the first secret\"")]
     public async Task Cluster_answers_as_nats_server_did_before_it_stopped(bool isKilled, string encryption)
     {
-        Assert.SkipWhen(Site.NatsVersion < new Version(2, 10), "A restarted cluster of nats-server 2.9 answers differently. Set BAYOU_NATS_SERVER.");
         Configure(encryption);
         var history = new RandomHistory(TestSeed.Value, encryption.Length > 0, replicas: 3);
         var nats = await StartNatsServersAsync();
+        List<string> streams;
         await using (var client = await NatsConnection.ConnectAsync(_sites[0].Port))
         {
             await history.RunAsync(client, steps: 500);
+            streams = await RandomHistory.ObserveStreamsAsync(client);
         }
 
         await Task.WhenAll(nats.Select(server => isKilled ? server.KillAsync() : server.InterruptAsync()));
@@ -43,7 +44,53 @@ public sealed class ClusterTests : IAsyncDisposable
         await StartNatsServersAsync();
         await using var again = await NatsConnection.ConnectAsync(_sites[0].Port);
         await UntilReplicatedAsync(again);
-        HistoryTests.AssertSame(await history.ObserveAsync(again), ofBayou, TestSeed.Value);
+        HistoryTests.AssertSame([.. streams, .. await history.ObserveConsumersAsync(again)], ofBayou, TestSeed.Value);
+    }
+
+    [Fact]
+    public async Task Others_wait_for_the_server_that_died_with_the_streams_and_then_get_their_own_back()
+    {
+        Configure();
+        var nats = await StartNatsServersAsync();
+        await using (var client = await NatsConnection.ConnectAsync(_sites[0].Port))
+        {
+            await FillOneOnEachAsync(client);
+        }
+
+        await Task.WhenAll(nats.Select(static server => server.InterruptAsync()));
+        var bayous = await Task.WhenAll(_sites.Select(site => KeepAsync(Task.FromResult(site.BeginBayou()))));
+        var freezing = Array.ConvertAll(bayous, FreezeBeforeItJoinsAsync);
+        var reader = await await Task.WhenAny(bayous.Select(static async server =>
+        {
+            await server.WaitForLogAsync("Took over 3 streams");
+            return server;
+        }));
+        await Task.WhenAll(freezing.Where((_, place) => bayous[place] != reader));
+        await reader.KillAsync();
+        var lenders = Array.FindAll(bayous, server => server != reader);
+        lenders[0].Thaw();
+        await lenders[0].WaitForLogAsync("Waiting for a peer that belongs to cluster");
+        await lenders[0].KillAsync();
+        lenders[0] = await KeepAsync(Task.FromResult(ServerProcess.Begin(lenders[0].Launch)));
+        lenders[1].Thaw();
+        await Task.WhenAll(lenders.Select(static server => server.WaitForLogAsync("Waiting for a peer that belongs to cluster")));
+
+        await KeepAsync(reader.StartAgainAsync());
+        await Task.WhenAll(lenders.Select(static server => server.ReadyAsync()));
+        await using var later = await NatsConnection.ConnectAsync(lenders[0].Port);
+        for (var server = 0; server < _sites.Length; server++)
+        {
+            await Client.UntilAsync(async () => await later.TryAsync($"$JS.API.STREAM.INFO.ON{server}") is { } info
+                && info.TryGetProperty("cluster", out var cluster) && cluster.TryGetProperty("leader", out var leader) && leader.ValueEquals($"n{server}")
+                && !cluster.TryGetProperty("replicas", out _));
+            Assert.Equal(1, (await later.StateOfAsync($"ON{server}")).Number("messages"));
+        }
+
+        static async Task FreezeBeforeItJoinsAsync(ServerProcess server)
+        {
+            await server.WaitForLogAsync("The streams of the cluster have been taken over");
+            server.Freeze();
+        }
     }
 
     [Fact]
@@ -56,12 +103,7 @@ public sealed class ClusterTests : IAsyncDisposable
             await client.CreateStreamAsync("ORDERS", ""","num_replicas":3""");
             await client.CreateStreamAsync("GONE", ""","num_replicas":3""");
             await client.CreateStreamAsync("CACHE", ""","num_replicas":3,"storage":"memory" """);
-            for (var server = 0; server < _sites.Length; server++)
-            {
-                await client.CreateStreamAsync($"ON{server}", $$""","placement":{"tags":["n{{server}}"]}""");
-                await client.StoreAsync($"ON{server}.a", "only here");
-            }
-
+            await FillOneOnEachAsync(client);
             await client.StoreAsync("ORDERS.a", "early");
             await client.StoreAsync("GONE.a", "early");
             await nats[2].InterruptAsync();
@@ -77,7 +119,7 @@ public sealed class ClusterTests : IAsyncDisposable
         Assert.Contains("Stream $G > ON1: 1 messages", whole.Output, StringComparison.Ordinal);
         var part = await ImportProcess.RunAsync(key: null, ["--from", _sites[0].Store, "--dry-run"]);
         Assert.Equal((0, 1), (whole.ExitCode, part.ExitCode));
-        Assert.Contains("The cluster had 3 servers", part.Output, StringComparison.Ordinal);
+        Assert.Contains("has been in a cluster", part.Output, StringComparison.Ordinal);
 
         var first = await KeepAsync(Task.FromResult(_sites[0].BeginBayou()));
         await first.WaitForLogAsync("for n2 and n1 to start as Bayou; here are n0");
@@ -120,6 +162,15 @@ public sealed class ClusterTests : IAsyncDisposable
     private static Task DeleteAsync(NatsConnection client, string stream) => Client.UntilAsync(async () =>
         await client.TryAsync($"$JS.API.STREAM.DELETE.{stream}") is { } answer
         && (!answer.TryGetProperty("error", out var error) || error.Number("code") == 404));
+
+    private async Task FillOneOnEachAsync(NatsConnection client)
+    {
+        for (var server = 0; server < _sites.Length; server++)
+        {
+            await client.CreateStreamAsync($"ON{server}", $$""","placement":{"tags":["n{{server}}"]}""");
+            await client.StoreAsync($"ON{server}.a", "only here");
+        }
+    }
 
     private void Configure(string jetStream = "", string more = "")
     {

@@ -23,11 +23,47 @@ public sealed class HistoryTests
     public Task Bayou_answers_as_nats_server_does_after_many_histories(int offset) =>
         CompareAsync(TestSeed.Value + 1 + offset, isKilled: offset % 2 == 0, ((string[])["", ChaCha, Aes])[offset % 3]);
 
+    /// <summary>No file has the position of a source whose messages are purged, or the values that a consumer of the last ones has yet to get.</summary>
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Positions_that_only_memory_had_are_those_after_a_restart_of_nats_server()
+    {
+        using var site = new Site();
+        await using (var nats = await site.StartNatsServerAsync())
+        {
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            await client.CreateStreamAsync("KEYS");
+            await client.CreateStreamAsync("ALL", ""","sources":[{"name":"KEYS"}]""");
+            foreach (var key in "abb")
+            {
+                await client.StoreAsync($"KEYS.{key}", "value");
+            }
+
+            await client.CreateConsumerAsync("KEYS", "latest", ""","ack_policy":"explicit","deliver_policy":"last_per_subject","filter_subject":"KEYS.*" """);
+            await client.AnswerAsync(Assert.Single(await client.PullAsync("KEYS", "latest", 1)), "+ACK");
+            await Client.UntilAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") == 3);
+            await client.AskJetStreamAsync("STREAM.PURGE.ALL");
+            await nats.InterruptAsync();
+        }
+
+        foreach (var start in (Func<Task<ServerProcess>>[])[site.StartBayouAsync, site.StartNatsServerAsync])
+        {
+            await using var server = await start();
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            var inbox = client.Subscribe(UniqueName.Inbox());
+            client.Publish("$JS.API.CONSUMER.MSG.NEXT.KEYS.latest", "2"u8, inbox.Subject);
+            Assert.Equal(("KEYS.b", "KEYS.b"), ((await inbox.NextAsync()).Subject, (await inbox.NextAsync()).Subject));
+            await client.StoreAsync("KEYS.c", "new");
+            await Client.UntilAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") > 0);
+            var copied = await client.AskJetStreamAsync("STREAM.MSG.GET.ALL", """{"seq":4}""");
+            Assert.Equal("KEYS.c", copied.GetProperty("message").GetProperty("subject").GetString());
+        }
+    }
+
     internal static void AssertSame(List<string> ofNats, List<string> ofBayou, int seed)
     {
         // After a purge nats-server 2.9 forgets some messages that its file still has as pending.
-        ofBayou = ofBayou.FindAll(
-            line => Site.NatsVersion >= new Version(2, 10) || !line.Contains(" gets again ", StringComparison.Ordinal) || ofNats.Contains(line));
+        ofBayou = ofBayou.FindAll(line => !Site.IsNats29 || !line.Contains(" gets again ", StringComparison.Ordinal) || ofNats.Contains(line));
         Assert.True(ofNats.Count > 200, $"Only {ofNats.Count} answers were compared.");
         Assert.True(
             ofNats.SequenceEqual(ofBayou), $"Seed {seed}.\nOnly nats-server:\n{Some(ofNats.Except(ofBayou))}\nOnly Bayou:\n{Some(ofBayou.Except(ofNats))}");

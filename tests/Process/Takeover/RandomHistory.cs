@@ -43,7 +43,7 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
     {
         foreach (var (name, settings) in Streams)
         {
-            var compression = Site.NatsVersion >= new Version(2, 10) && name is ("SMALL" or "PLAIN") ? ",\"compression\":\"s2\"" : "";
+            var compression = !Site.IsNats29 && name is ("SMALL" or "PLAIN") ? ",\"compression\":\"s2\"" : "";
             var limits = isEncrypted && name == "SMALL" ? ",\"max_bytes\":127000,\"max_msgs\":20" : settings;
             await client.CreateStreamAsync(name, $"{limits},\"num_replicas\":{replicas}{compression}");
         }
@@ -64,11 +64,10 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
         }
     }
 
-    /// <summary>
-    /// Asks for all streams, messages and consumers, and then takes what each consumer gets next: first the rest, and then again what it has not acknowledged.
-    /// Times are cut to the 100 ns that Bayou shows.
-    /// </summary>
-    public async Task<List<string>> ObserveAsync(NatsConnection client)
+    public async Task<List<string>> ObserveAsync(NatsConnection client) => [.. await ObserveStreamsAsync(client), .. await ObserveConsumersAsync(client)];
+
+    /// <summary>Asks for all streams and messages, and changes nothing. Times are cut to the 100 ns that Bayou shows.</summary>
+    public static async Task<List<string>> ObserveStreamsAsync(NatsConnection client)
     {
         var seen = new List<string>();
         foreach (var (name, _) in Streams)
@@ -91,7 +90,15 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
             }
         }
 
-        foreach (var (stream, name, _) in Consumers)
+        return seen;
+    }
+
+    /// <summary>Asks for each consumer, and takes what it gets next: first the rest, and then again what it has not acknowledged.</summary>
+    public async Task<List<string>> ObserveConsumersAsync(NatsConnection client)
+    {
+        // When a cluster of nats-server 2.9 starts, it takes each purge in its log for one of the whole stream, and so loses messages.
+        var seen = new List<string>();
+        foreach (var (stream, name, _) in Consumers.Where(consumer => replicas == 1 || !Site.IsNats29 || consumer.Stream is not ("PLAIN" or "JOBS")))
         {
             await ObserveAsync(client, stream, name, seen);
         }
@@ -124,7 +131,10 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
     private async Task ObserveAsync(NatsConnection client, string stream, string name, List<string> seen)
     {
         var info = await client.AskJetStreamAsync($"CONSUMER.INFO.{stream}.{name}");
-        seen.Add($"{name} created {TimeOf(info, "created")} {Show(info.GetProperty("config"), "ack_policy", "ack_wait", "filter_subject", "max_ack_pending")}");
+
+        // Each replica of nats-server 2.9 has its own time for a consumer, and Bayou has that of the cluster's log.
+        var created = replicas > 1 && Site.IsNats29 ? "" : TimeOf(info, "created");
+        seen.Add($"{name} created {created} {Show(info.GetProperty("config"), "ack_policy", "ack_wait", "filter_subject", "max_ack_pending")}");
         seen.Add($"{name} {Show(info.GetProperty("delivered"), "consumer_seq")}");
         var rest = await client.PullAsync(stream, name, 1000);
         seen.AddRange(rest.Select(delivery => $"{name} gets {string.Join(' ', PlaceOf(delivery))} {delivery.Subject} {delivery.Text}"));
@@ -161,7 +171,10 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
         foreach (var delivery in name == "careless" ? [] : deliveries)
         {
             _unacknowledged[(name, SequenceOf(delivery))] = delivery;
-            if (_random.Next(10) is var choice && choice < 6)
+
+            // At its start nats-server 2.9 purges an interest stream up to the ack floor of a consumer that it picks by chance, unless all floors are 0.
+            var choice = Site.IsNats29 && stream == "WANTED" && SequenceOf(delivery) == 1 ? int.MaxValue : _random.Next(10);
+            if (choice < 6)
             {
                 await client.AnswerAsync(delivery, "+ACK");
                 _unacknowledged.Remove((name, SequenceOf(delivery)));

@@ -25,8 +25,10 @@ internal sealed class Site : IDisposable
     /// <summary>The <c>store_dir</c>.</summary>
     public string Store => _directory.File("data");
 
+    public static bool IsNats29 => NatsVersion < new Version(2, 10);
+
     /// <summary>The version of nats-server: Debian's, or the one that <c>BAYOU_NATS_SERVER</c> names.</summary>
-    public static Version NatsVersion => field ??= Version.Parse(Programs.RunAsync([NatsServer, "-v"]).GetAwaiter().GetResult().Split(" v")[1].Split('-')[0]);
+    private static Version NatsVersion => field ??= Version.Parse(Programs.RunAsync([NatsServer, "-v"]).GetAwaiter().GetResult().Split(" v")[1].Split('-')[0]);
 
     private static string NatsServer
     {

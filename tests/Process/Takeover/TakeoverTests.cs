@@ -34,6 +34,17 @@ public sealed class TakeoverTests
     }
 
     [Fact]
+    [Trait("Stage", "long")]
+    public async Task Running_nats_server_is_seen_through_a_symbolic_link()
+    {
+        using var site = new Site();
+        await using var nats = await FillAsync(site, count: 1);
+        var link = Directory.CreateSymbolicLink(site.Store + ".link", site.Store).FullName;
+        var refused = await ImportProcess.RunAsync(key: null, ["--from", link, "--dry-run"]);
+        Assert.Contains($"as process {nats.ProcessId}", refused.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Damage_is_named_and_refused_until_it_is_skipped()
     {
         using var site = new Site();

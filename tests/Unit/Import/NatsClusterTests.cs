@@ -51,6 +51,10 @@ public sealed class NatsClusterTests
     }
 
     [Fact]
+    public void DeletionOfAMessageThatHadYetToCome_HasFailed() => Assert.Equal(
+        [1, 2], SequencesOf(Read(Server("n1", stored: [1, 2], Message(1), Entry(Operation.DeleteMessage, """{"seq":2}"""), Message(2))).Single(), _damage.Add));
+
+    [Fact]
     public void MessagesThatAnOldVersionMayHaveRefused_AreNotStored()
     {
         // The second entry was refused, so the third has sequence 2.
@@ -89,6 +93,21 @@ public sealed class NatsClusterTests
         Assert.Equal(KeyValuePair.Create(2UL, 1UL), Assert.Single(progress.Redeliveries));
     }
 
+    [Theory]
+    [InlineData("limits", false, 1, 2)]
+    [InlineData("workqueue", true, 2)]
+    [InlineData("interest", false, 2)]
+    [InlineData("interest", true, 1, 2)]
+    public void AckInTheLogOfAnOldVersion_RemovesWhatNoConsumerNeeds(string retention, bool hasIdleConsumer, params int[] left)
+    {
+        var server = Server("n1", stored: [1, 2]).With("obs/c/meta.inf", "{}"u8.ToArray());
+        var stream = Entry(Operation.AssignStream, Assigned + $$""" "stream":{"name":"S","retention":"{{retention}}"} }""");
+        var idle = Entry(Operation.AssignConsumer, Assigned + """ "name":"idle","stream":"S","consumer":{} }""");
+        Log(server, "_meta_", term: 1, stream, AssignConsumer, hasIdleConsumer ? idle : AssignConsumer);
+        Log(server, "CG", term: 1, Delivered(1, 1, 1), Delivered(2, 2, 1), [(byte)Operation.Acknowledged, 1, 1]);
+        Assert.Equal(left.Select(static sequence => (ulong)sequence), SequencesOf(Read(server).Single(), _damage.Add));
+    }
+
     [Fact]
     public void AnyBytes_GiveStreamsOrARefusalWithinALimitOfMemory() => Mutations.Of(Whole).ForAll(
         files => Mutations.Survive(() =>
@@ -101,16 +120,17 @@ public sealed class NatsClusterTests
         PropertyCases.Count / 5);
 
     [Theory]
-    [InlineData("a b c", "", 1)]
-    [InlineData("a b", "", 0)]
-    [InlineData("a b", "c", 1)]
-    [InlineData("b c", "a", 1)]
-    [InlineData("a b c", "a", 1)]
-    [InlineData("a", "b c", 0)]
-    public void OneServerBegins_WhenAllThatAreWaitedForAreThereAndAMajority(string present, string without, int beginning)
+    [InlineData("a b c", "", "c")]
+    [InlineData("a b", "", "")]
+    [InlineData("a b", "c", "b")]
+    [InlineData("b c", "a", "c")]
+    [InlineData("a b c", "c", "b")]
+    [InlineData("a", "b c", "")]
+    public void ServerWithTheMostRoom_BeginsWhenAllThatAreWaitedForAreThereAndAMajority(string present, string without, string beginning)
     {
         var ids = Array.ConvertAll(["a", "b", "c"], ImportedSettings.IdOf);
-        var servers = present.Split(' ').Select((name, place) => new TakeoverPeers(name, ids, place == 0 ? without.Split(' ') : [])).ToList();
+        var servers = present.Split(' ').Select((name, place) => new TakeoverPeers(name, ids, place == 0 ? without.Split(' ') : [], freeBytes: name[0]))
+            .ToList();
         for (var round = 0; round < 2; round++)
         {
             Assert.Equal(0, servers.Count(static server => server.Look().Obstacle is null));
@@ -122,7 +142,20 @@ public sealed class NatsClusterTests
             servers.ForEach(static server => server.Announced = server.Look().Reader);
         }
 
-        Assert.Equal(beginning, servers.Count(static server => server.Look().Obstacle is null));
+        Assert.Equal(beginning, string.Concat(servers.Where(static server => server.Look().Obstacle is null).Select(static server => server.Name)));
+    }
+
+    [Theory]
+    [InlineData(true, """ "taken_over":1 """, true, true)]
+    [InlineData(true, """ "taken_over":1,"empty":1 """, false, true)]
+    [InlineData(true, """ "empty":0 """, true, false)]
+    [InlineData(true, """ "empty":1 """, false, null)]
+    [InlineData(false, """ "taken_over":1 """, false, null)]
+    public void ServerWithFiles_JoinsOnlyAClusterThatHasStreamsOrWasTakenOver(bool isFormed, string fields, bool isAwaited, bool? isTakenOver)
+    {
+        var (server, cluster) = (new TakeoverPeers("a", [], [], freeBytes: 0), isFormed ? Guid.NewGuid() : Guid.Empty);
+        server.OnPeer(new RoutePeer("b", "b", Address: null), JsonElement.Parse($$"""{"formed":"{{cluster:N}}",{{fields}}}"""));
+        Assert.Equal(isTakenOver is { } known ? new MetCluster(isAwaited ? cluster : Guid.Empty, known) : null, server.Met);
     }
 
     private static NatsFiles Whole()
@@ -133,9 +166,9 @@ public sealed class NatsClusterTests
         Log(server, "CG", term: 1, Delivered(1, 1, 1), Delivered(2, 2, 1), [(byte)Operation.Acknowledged, 1, 1], Delivered(3, 2, 2), Delivered(4, 3, 1));
         server.Files["$SYS/_js_/SG/snapshots/snap.1.0"] = Sign("SG", [.. BitConverter.GetBytes(1L), .. new byte[12], 42, 1, .. Numbers(0, 0, 0, 0, 0, 0)]);
         return server.With("obs/c/meta.inf", "{}"u8.ToArray());
-
-        static byte[] Delivered(ulong delivery, ulong sequence, ulong count) => [(byte)Operation.Delivered, .. Numbers(delivery, sequence, count, 0)];
     }
+
+    private static byte[] Delivered(ulong delivery, ulong sequence, ulong count) => [(byte)Operation.Delivered, .. Numbers(delivery, sequence, count, 0)];
 
     private static NatsFiles Server(string name, ulong[] stored, params byte[][] log)
     {

@@ -16,6 +16,9 @@ internal sealed class NatsFiles(string name = "n1") : IStoreFiles
 
     public List<Damage> Damage { get; } = [];
 
+    /// <summary>The size of the stream, as its index states it.</summary>
+    public ulong IndexedBytes { get; init; }
+
     public static byte[] Numbers(params ulong[] numbers)
     {
         using var bytes = new MemoryStream();
@@ -68,7 +71,7 @@ internal sealed class NatsFiles(string name = "n1") : IStoreFiles
     /// <summary>Adds an index that knows the blocks as they are now, each with its first and last message.</summary>
     public NatsFiles WithIndex(byte version, params (ulong First, ulong Last)[] blocks) => With("msgs/index.db", Sign("S",
     [
-        11, version, .. Numbers(blocks[^1].Last + 1 - blocks[0].First, 0, blocks[0].First, 0, blocks[^1].Last, 0, 0, (ulong)blocks.Length),
+        11, version, .. Numbers(blocks[^1].Last + 1 - blocks[0].First, IndexedBytes, blocks[0].First, 0, blocks[^1].Last, 0, 0, (ulong)blocks.Length),
         .. blocks.SelectMany(static (block, place) => Numbers((ulong)place + 1, 0, block.First, 0, block.Last, 0, 0, 0, 0)),
         .. Numbers((ulong)blocks.Length), .. Files[$"{Stream}/msgs/{blocks.Length}.blk"][^8..],
     ]));

@@ -2,6 +2,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Records;
+using Google.Protobuf;
 using Xunit;
 using static Bayou.Unit.Grains.Metadata.SiloChangeTests;
 
@@ -59,6 +60,21 @@ public sealed class StreamTagsTests
         Assert.Equal(StreamOutcome.Done, Move(group, silo: 2));
         Assert.Equal(Ids(3), _machine.Find(group)!.Replicas);
         Assert.Equal(Ids(2), _machine.Find(group)!.Leaving);
+    }
+
+    [Fact]
+    public void OnlyReplica_MovesToItsHomeWhenThatJoins()
+    {
+        var group = Create(_machine, replicas: 1);
+        var home = new Home { Groups = { group.Value, group.Value + 1 } };
+        _machine.Apply(new MetadataCommand { PutRow = new PutRow { Key = MetadataStateMachine.HomePrefix + "home", Value = home.ToByteString() } });
+        Register(_machine, "other", directory: 5);
+        Assert.Equal(Ids(1), _machine.Find(group)!.Replicas);
+
+        Register(_machine, "home", directory: 6);
+        Assert.Equal(Ids(6), _machine.Find(group)!.Replicas);
+        Assert.Equal(Ids(1), _machine.Find(group)!.Leaving);
+        Assert.Empty(_machine.Rows);
     }
 
     private static GroupId Create(MetadataStateMachine machine, int replicas, params string[] tags) => machine.Apply(new MetadataCommand

@@ -1,0 +1,87 @@
+using Bayou.Hosting.Stores;
+using Bayou.Hosting.Takeover;
+using Bayou.Import;
+using Bayou.Import.JetStream;
+using Bayou.TestKit;
+using Bayou.Unit.Silo;
+using Xunit;
+using static Bayou.Unit.Import.NatsFiles;
+
+namespace Bayou.Unit.Import;
+
+public sealed class StoreTakeoverTests : IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+    private readonly List<string> _log = [];
+
+    public void Dispose() => _directory.Dispose();
+
+    /// <summary>Three messages of 34 bytes, each of which may count 82 more.</summary>
+    [Fact]
+    public async Task StreamThatEncryptionWouldOverfill_IsRefusedWithTheLimitThatItNeeds()
+    {
+        const string Encrypting = "jetstream { key: \"a key for the new store\" }";
+        await Assert.ThrowsAsync<SourceException>(() => RunAsync(Stream(""","max_bytes":347"""), Encrypting));
+        Assert.Contains(_log, static line => line.EndsWith("Raise its max_bytes to 348 first", StringComparison.Ordinal));
+
+        await RunAsync(Stream(""","max_bytes":348"""), Encrypting);
+        await RunAsync(Stream(""","max_bytes":102"""));
+    }
+
+    [Fact]
+    public async Task ServerThatWasOnceInACluster_KeepsTheStreamsThatItsOldLogDoesNotName()
+    {
+        var files = Stream();
+        files.Files["$SYS/_js_/_meta_/peers.idx"] = [1, 0, 0, 0, 1, 0, 0, 0, .. "aaaaaaaa"u8];
+        await RunAsync(files);
+        Assert.Contains(_log, static line => line.StartsWith("Stream $G > S: 3 messages", StringComparison.Ordinal));
+
+        // By hand, the directories of the other servers may have been forgotten.
+        await Assert.ThrowsAsync<SourceException>(() => RunAsync(files, occasion: TakeoverOccasion.Command));
+    }
+
+    [Fact]
+    public async Task TooLittleDisk_IsSaidBeforeAnythingIsWritten()
+    {
+        var files = new NatsFiles { IndexedBytes = 1UL << 55 }.WithStream().With("msgs/1.blk", BlockOf(1, 1, 2, 3)).WithIndex(4, (1, 3));
+        await using var target = new StagedStore(_directory.Path);
+        var refusal = await Assert.ThrowsAsync<SourceException>(() => RunAsync(files, target: target));
+        Assert.Matches("^The new store needs about .* GB, and .* has .* free", refusal.Message);
+        Assert.Equal(["LOCK"], Directory.GetFileSystemEntries(_directory.Path).Select(Path.GetFileName));
+    }
+
+    [Fact]
+    public void StoreOfNatsStreaming_IsNotHiddenByANewOne()
+    {
+        File.WriteAllBytes(_directory.File("server.dat"), []);
+        Assert.Contains("has a store of NATS Streaming", Assert.Throws<IOException>(() => new StagedStore(_directory.Path)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Note_MatchesACopyOfTheFilesButNotAnAckThatKeptTheirSizes()
+    {
+        var (cluster, files) = (Guid.NewGuid(), Stream().With("obs/c/o.dat", [22, 2, 1, 1, 3, 3, 0, 0]));
+        TakeoverNote.Write(_directory.Path, Save(files, "first"), cluster);
+        Assert.Equal(cluster, TakeoverNote.ReadAwaited(_directory.Path));
+        Assert.True(TakeoverNote.Matches(_directory.Path, Save(files, "copy")));
+        Assert.False(TakeoverNote.Matches(_directory.Path, Save(files.With("obs/c/o.dat", [22, 2, 2, 2, 3, 3, 0, 0]), "first")));
+    }
+
+    private static NatsFiles Stream(string settings = "") => new NatsFiles().WithStream(settings).With("msgs/1.blk", BlockOf(1, 1, 2, 3));
+
+    private LocalFiles Save(NatsFiles files, string folder)
+    {
+        foreach (var (path, content) in files.Files)
+        {
+            var file = new FileInfo(Path.Combine(_directory.File(folder), "jetstream", path));
+            file.Directory!.Create();
+            File.WriteAllBytes(file.FullName, content);
+        }
+
+        return LocalFiles.Find(_directory.File(folder))!;
+    }
+
+    private Task RunAsync(NatsFiles files, string settings = "jetstream {}", TakeoverOccasion occasion = TakeoverOccasion.Start, StagedStore? target = null) =>
+        new StoreTakeover(Loading.Options(settings), new TakeoverLog(_log.Add, _log.Add))
+            .RunAsync([files], target, occasion, TestContext.Current.CancellationToken);
+}

@@ -1,0 +1,33 @@
+using Bayou.Replication;
+using Bayou.Replication.Formation;
+using Bayou.Replication.Peers;
+using Xunit;
+
+namespace Bayou.Unit.Replication;
+
+/// <summary>Two of three servers have no store, and the third, which has the streams of nats-server, is not with them.</summary>
+public sealed class RouteFormationTests
+{
+    private static readonly PeerIdentity[] Silos = [new("a", new Guid(1, 0, 0, new byte[8])), new("b", new Guid(2, 0, 0, new byte[8]))];
+
+    [Theory]
+    [InlineData(-1, false, true)]
+    [InlineData(-1, true, false)]
+    [InlineData(0, false, false)]
+    [InlineData(1, false, false)]
+    public void Majority_FoundsNoClusterWhileOneAwaitsAnotherOrATakeoverIsDue(int awaiting, bool isTakeoverDue, bool isFounded)
+    {
+        var servers = Silos.Select((silo, place) => new RouteFormation(
+            silo, () => new Neighbours([Silos[1 - place].Name], 3, []) { IsTakeoverDue = isTakeoverDue }, place == awaiting ? Guid.NewGuid() : Guid.Empty))
+            .ToList();
+        var steps = new List<FormationStep>();
+        for (var turn = 0; turn < 1000; turn++)
+        {
+            var (own, other) = (turn % 2, 1 - (turn % 2));
+            servers[own].OnWord(Silos[other].Name, Silos[other].Silo, servers[other].WordTo(Silos[own].Name));
+            steps.Add(servers[own].Decide());
+        }
+
+        Assert.Equal(isFounded, steps.Exists(static step => step is FormationStep.Found));
+    }
+}
