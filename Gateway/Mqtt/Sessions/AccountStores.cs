@@ -15,7 +15,8 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 
 /// <summary>
 /// The three stores of an account, and the ways by which a message gets into them. Every message is a core message. One of QoS 1 or 2 is also added to the
-/// log, by the server at which it enters. Between systems that have a log each, that copy travels on <c>$MQTT.msgs.</c>, as with nats-server. Any thread.
+/// log, by the server at which it enters. Between systems that have a log each, that copy travels on a subject of its own, as with nats-server.
+/// Any thread.
 /// </summary>
 internal sealed class AccountStores : IInternalSubscriber
 {
@@ -35,7 +36,7 @@ internal sealed class AccountStores : IInternalSubscriber
     }
 
     /// <summary>The subjects on which other systems send their copies, for this object to subscribe to.</summary>
-    public static ReadOnlySpan<byte> CopySubjects => "$MQTT.msgs.>"u8;
+    public static byte[] CopySubjects => [.. SubjectRules.MqttCopyPrefix, (byte)'>'];
 
     public Account Account { get; }
 
@@ -50,8 +51,6 @@ internal sealed class AccountStores : IInternalSubscriber
     public InternalPublishers Publishers { get; }
 
     public TimeProvider Time { get; }
-
-    private static ReadOnlySpan<byte> CopyPrefix => CopySubjects[..^1];
 
     /// <summary>Dispatches a message whose sizes no publisher has written.</summary>
     public static PublishOutcome Dispatch(MessageDispatcher dispatcher, in PublishedMessage message)
@@ -133,7 +132,7 @@ internal sealed class AccountStores : IInternalSubscriber
     /// <summary>Takes the copy of another system. Its reply subject is for that system's own stream.</summary>
     void IInternalSubscriber.OnMessage(in PublishedMessage message)
     {
-        var subject = message.Subject[CopyPrefix.Length..];
+        var subject = SubjectRules.OriginalOf(message.Subject);
         subject = message.Publisher is { Kind: ConnectionKind.Leaf } && Account.Router.Tree.IsMapped(subject) ? DrawDestination(subject) : subject;
         if (message.Publisher is { Kind: not ConnectionKind.Client } peer && MqttHeaders.ReadQos(message.Headers) > 0 && MayStore(subject))
         {
@@ -164,10 +163,11 @@ internal sealed class AccountStores : IInternalSubscriber
     /// <summary>Sends the copy for other logs, if another server has asked for it.</summary>
     private void Relay(MessageDispatcher dispatcher, scoped ReadOnlySpan<byte> subject, in PublishedMessage message)
     {
-        var rented = ArrayPool<byte>.Shared.Rent(CopyPrefix.Length + subject.Length);
-        var copy = rented.AsSpan(0, CopyPrefix.Length + subject.Length);
-        CopyPrefix.CopyTo(copy);
-        subject.CopyTo(copy[CopyPrefix.Length..]);
+        var prefix = SubjectRules.MqttCopyPrefix;
+        var rented = ArrayPool<byte>.Shared.Rent(prefix.Length + subject.Length);
+        var copy = rented.AsSpan(0, prefix.Length + subject.Length);
+        prefix.CopyTo(copy);
+        subject.CopyTo(copy[prefix.Length..]);
         if (dispatcher.Match(copy).Peers.Length > 0)
         {
             // The other system may store the copy as it is, so it too must not steer a stream.

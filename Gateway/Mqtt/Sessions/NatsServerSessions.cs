@@ -19,7 +19,6 @@ internal sealed class NatsServerSessions(AccountStores stores, Func<string, Mqtt
 {
     public const string StreamName = "$MQTT_sess";
 
-    private const string MessagePrefix = "$MQTT.msgs.";
     private const int PageLength = 256;
 
     /// <summary>Returns the number of sessions that were moved.</summary>
@@ -119,7 +118,7 @@ internal sealed class NatsServerSessions(AccountStores stores, Func<string, Mqtt
         {
             await Task.WhenAll(page.Messages.Select(message =>
             {
-                var subject = message.EncodeSubject()[MessagePrefix.Length..];
+                var subject = SubjectRules.OriginalOf(message.EncodeSubject()).ToArray();
                 var subscription = patterns.Where(one => one.Matches(subject)).MaxBy(static one => one.Record.Qos)?.Record;
                 var published = new PublishedMessage { Subject = subject, Headers = message.Headers };
                 var id = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"moved:{key}:{message.Sequence}"));

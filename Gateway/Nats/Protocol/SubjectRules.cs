@@ -6,6 +6,9 @@ public static class SubjectRules
     /// <summary>The separator between tokens.</summary>
     public const byte Separator = (byte)'.';
 
+    /// <summary>The beginning of the subjects on which MQTT messages of QoS 1 and 2 travel a second time.</summary>
+    public static ReadOnlySpan<byte> MqttCopyPrefix => "$MQTT.msgs."u8;
+
     private static ReadOnlySpan<byte> GatewayReplyPrefix => "_GR_."u8;
 
     /// <summary><c>*</c> as a whole token.</summary>
@@ -81,9 +84,8 @@ public static class SubjectRules
     /// <summary>Whether the queue group is one that servers keep for themselves.</summary>
     public static bool IsReservedQueueGroup(ReadOnlySpan<byte> queueGroup) => queueGroup.SequenceEqual("_sys_"u8);
 
-    /// <summary>The subject behind <c>$MQTT.msgs.</c>, on which a message of QoS 1 or 2 travels a second time; empty for any other subject.</summary>
-    public static ReadOnlySpan<byte> OriginalOf(ReadOnlySpan<byte> subject) =>
-        subject.StartsWith("$MQTT.msgs."u8) ? subject["$MQTT.msgs."u8.Length..] : default;
+    /// <summary>The subject behind <see cref="MqttCopyPrefix"/>; empty for any other subject.</summary>
+    public static ReadOnlySpan<byte> OriginalOf(ReadOnlySpan<byte> subject) => subject.StartsWith(MqttCopyPrefix) ? subject[MqttCopyPrefix.Length..] : default;
 
     public static int CountTokens(ReadOnlySpan<byte> subject) => subject.Count(Separator) + 1;
 
