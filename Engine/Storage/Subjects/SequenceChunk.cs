@@ -418,7 +418,9 @@ internal sealed class SequenceChunk
             return this;
         }
 
-        ushort[] data = [.. _data.AsSpan(0, begin * 2), (ushort)from, (ushort)to, .. _data.AsSpan(end * 2)];
+        // Three parts: the compiler builds an array of more in a list, element by element.
+        ReadOnlySpan<ushort> merged = [(ushort)from, (ushort)to];
+        ushort[] data = [.. _data.AsSpan(0, begin * 2), .. merged, .. _data.AsSpan(end * 2)];
         return new SequenceChunk(First, Last, _form, data, count, data.Length / 2);
     }
 

@@ -117,7 +117,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 entry.LostCount = isConnected ? 0 : entry.LostCount + 1;
                 if (entry.LostCount >= LostSweeps)
                 {
-                    work.Add(() => AbandonAsync(entry.Session, entry.Record));
+                    work.Add(() => EndLostAsync(entry));
                 }
             }
             else if (entry.Record.WillDue <= now)
@@ -138,6 +138,15 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         foreach (var page in work.Chunk(PageLength))
         {
             await Task.WhenAll(page.Select(static start => start()));
+        }
+    }
+
+    /// <summary>Ends a session's connection that no server has. If the record has changed, the session may have expired before a sweep saw that.</summary>
+    private async Task EndLostAsync(Entry entry)
+    {
+        if (!await AbandonAsync(entry.Session, entry.Record))
+        {
+            await ExpireAsync(entry);
         }
     }
 

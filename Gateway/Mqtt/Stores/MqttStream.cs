@@ -109,7 +109,7 @@ internal sealed class MqttStream : IPubAckWriter
 
     /// <summary>
     /// As <see cref="ScanAsync"/>, for filters that may match few messages. A scan reads thousands of others before it asks the index, which many sessions
-    /// that come back at once cannot afford. So the index is asked for the first match, and for the number of the others.
+    /// that come back at once cannot afford. So the index is asked for the first two matches, and only then for the number of the others.
     /// </summary>
     public async Task<ScanPage> ReadNextAsync(string[] filters, ulong after, int count)
     {
@@ -118,14 +118,20 @@ internal sealed class MqttStream : IPubAckWriter
             return await ScanAsync(filters, after, count);
         }
 
-        if (await FindFirstAsync(filters, after) is not { } found)
+        var found = await Task.WhenAll(filters.Select(filter => FindNextAsync(filter, after)));
+        if (found.OfType<StoredMessage>().MinBy(static message => message.Sequence) is not { } first)
         {
             return new ScanPage([], 0);
         }
 
         // A filter that had no match may have got one before the match of another was stored. A second look sees all up to that.
-        var first = filters.Length == 1 ? found : Math.Min(found, await FindFirstAsync(filters, after) ?? found);
-        var page = await ScanAsync(filters, first - 1, count: 1);
+        var others = await Task.WhenAll(filters.Select((filter, i) => FindNextAsync(filter, found[i]?.Sequence == first.Sequence ? first.Sequence : after)));
+        if (others.Min(static message => message?.Sequence) is not { } second)
+        {
+            return new ScanPage([first], 0);
+        }
+
+        var page = await ScanAsync(filters, Math.Min(first.Sequence, second) - 1, count: 1);
         if (page is not { PendingCount: > 0, Messages: [var only] })
         {
             return page;
@@ -159,9 +165,7 @@ internal sealed class MqttStream : IPubAckWriter
         }
     }
 
-    private async Task<ulong?> FindFirstAsync(string[] filters, ulong after) =>
-        (await Task.WhenAll(filters.Select(filter => _services.Channels.ReadAsync(_channel, new MessageQuery(after + 1, filter)).AsTask())))
-        .Min(message => (message ?? throw Gone()).Sequence is > 0 and var sequence ? sequence : (ulong?)null);
+    private Task<StoredMessage?> FindNextAsync(string filter, ulong after) => ReadAsync(new MessageQuery(after + 1, filter)).AsTask();
 
     private bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> token)
     {

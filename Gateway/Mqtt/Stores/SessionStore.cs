@@ -21,6 +21,9 @@ internal sealed class SessionStore(MqttStream stream, TimeProvider time)
     private const string Prefix = "session.";
     private const int PageLength = 1024;
 
+    /// <summary>The record of a session that has ended stays for two sweeps. A sweeper that has missed it keeps messages for that session.</summary>
+    private const int ShortestLifeSeconds = 6;
+
     /// <summary>The time of the records.</summary>
     public long Now => time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -44,7 +47,7 @@ internal sealed class SessionStore(MqttStream stream, TimeProvider time)
     public Task<ulong?> TryWriteAsync(string key, ulong version, SessionRecord record)
     {
         var life = record is { Will: null, End: { } end }
-            ? string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {1 + (Math.Max(0, end - Now) / 1000)}\r\n")
+            ? string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {Math.Max(ShortestLifeSeconds, 1 + ((end - Now) / 1000))}\r\n")
             : "";
         var headers = string.Create(CultureInfo.InvariantCulture, $"NATS/1.0\r\nNats-Expected-Last-Subject-Sequence: {version}\r\n{life}\r\n");
         return stream.WriteAsync(
