@@ -59,20 +59,22 @@ internal sealed class SessionsPage(MqttAccounts accounts, AccountTable table)
             ? table.Find(name) ?? throw new MonitoringQueryException($"account {name} does not exist")
             : table.Global;
         var (after, limit) = (query.GetUlong("after"), Math.Clamp(query.GetInt("limit", DefaultLimit), 1, MaxLimit));
-        if (accounts.Find(account)?.Stores is not { } stores)
+        var stores = accounts.Find(account)?.Stores;
+        string[] names = [.. accounts.All.Select(static one => one.Stores.Account.Name).Order(StringComparer.Ordinal)];
+        if (stores is null)
         {
-            return new Report(account.Name, [], Next: null);
+            return new Report(account.Name, names, [], Next: null);
         }
 
         var (sessions, last, hasMore) = query["mqtt_client"].ToString() is { Length: > 0 } clientId
             ? ([await stores.Sessions.ReadAsync(SessionStore.KeyOf(clientId))], 0, false)
             : await stores.Sessions.ReadChangesAsync(Math.Min(after, long.MaxValue), limit);
         var records = sessions.Select(static session => session.Record).OfType<SessionRecord>().Where(record => !(record.End <= stores.Sessions.Now));
-        return new Report(account.Name, await Task.WhenAll(records.Select(record => DescribeAsync(stores, record))), hasMore ? last : null);
+        return new Report(account.Name, names, await Task.WhenAll(records.Select(record => DescribeAsync(stores, record))), hasMore ? last : null);
     }
 
-    /// <summary>A page of sessions, with the <c>after</c> of the next page if there is one.</summary>
-    private sealed record Report(string Account, SessionReport[] Sessions, ulong? Next);
+    /// <summary>A page of sessions, with all accounts that use MQTT, and the <c>after</c> of the next page if there is one.</summary>
+    private sealed record Report(string Account, string[] Accounts, SessionReport[] Sessions, ulong? Next);
 
     private sealed record SessionReport(
         string ClientId, string? ServerId, string? Left, string? Expires, Filter[] Subscriptions, int Unacknowledged, ulong Waiting);

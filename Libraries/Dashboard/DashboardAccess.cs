@@ -12,7 +12,7 @@ namespace Bayou.Dashboard;
 internal sealed class DashboardAccess(CurrentSettings settings)
 {
     /// <summary>Paths that the server's own page reads and posts to.</summary>
-    private static readonly PathString[] Data = ["/bayou", "/streaming", "/connz", "/leafz"];
+    private static readonly PathString[] Data = ["/bayou", "/streaming", "/connz", "/leafz", "/mqttz"];
 
     /// <summary>The middleware; runs before the pages.</summary>
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)

@@ -1,3 +1,4 @@
+using Bayou.TestKit;
 using Xunit;
 using static Bayou.MqttTests.Wire;
 
@@ -29,6 +30,36 @@ public sealed class OperationTests
         await clients[0].SendAsync(clients[0].EncodePublish("a", "still here"));
         Assert.Equal("still here", await clients[0].TakeAsync());
         Array.ForEach(clients, static client => client.Dispose());
+    }
+
+    [Fact]
+    public async Task The_dashboard_shows_what_waits_for_a_device()
+    {
+        var (browser, port) = (Programs.Find("chromium"), FreePort.Find());
+        Assert.SkipWhen(browser is null, "chromium is not installed; the dashboard is not tried in a browser.");
+        await NodePackages.EnsureAsync();
+        await using var server = new MqttServer
+        {
+            More = $$"""
+                bayou { dashboard: {{port}} }
+                accounts { FARM { jetstream: enabled, users: [ { user: farm, password: f } ] }, SYS { users: [ { user: admin, password: a } ] } }
+                system_account: SYS
+                no_auth_user: farm
+                """,
+        };
+        using var valve = await ConnectAsync(await server.GetPortAsync(), Hello.Lasting() with { Id = "valve-7" });
+        await valve.SubscribeAsync("commands/valve-7", 1);
+        await valve.DisconnectAsync();
+        List<Wire> sensors = [];
+        while (sensors.Count < 60)
+        {
+            sensors.Add(await ConnectAsync(server.Port, new Hello { Id = $"sensor-{sensors.Count}" }));
+        }
+
+        await sensors[0].PublishAsync("commands/valve-7", "open");
+        await sensors[0].PublishAsync("commands/valve-7", "close");
+        await Programs.RunAsync(["node", "devices.mjs", browser, $"http://127.0.0.1:{port}"], NodePackages.Folder);
+        sensors.ForEach(static sensor => sensor.Dispose());
     }
 
     [Fact]

@@ -17,13 +17,16 @@ function sort(column, order) {
   changed();
 }
 
+/** The text in the filter, for a view that reads its pages itself. */
+export const searched = () => state.search;
+
 /** Shows the controls of a view's list, or hides them if it has none. */
 export function open(address, view) {
   $("tools").hidden = !view.order;
   state = !view.order ? null : states.get(address) ?? { search: "", sort: view.order[0], order: view.order[1], offset: 0 };
   if (!state) return;
   if (!address.includes("/")) states.set(address, state);
-  $("filter").value = state.search;
+  Object.assign($("filter"), { value: state.search, placeholder: view.hint ?? "a part of a name, or orders.*" });
   const button = (text, onclick) => Object.assign(document.createElement("button"), { type: "button", textContent: text, onclick });
   $("shortcuts").replaceChildren(
     ...(view.shortcuts ?? []).map(([text, column]) => button(text, () => sort(column, "desc"))),

@@ -5,6 +5,7 @@ import * as buckets from "./buckets.js";
 import { channels, subscriptions } from "./channels.js";
 import { draw } from "./chart.js";
 import { clients } from "./clients.js";
+import { devices } from "./devices.js";
 import * as list from "./list.js";
 import * as messages from "./messages.js";
 import { read } from "./server.js";
@@ -38,6 +39,7 @@ const views = {
   buckets: name => name ? {} : buckets.buckets,
   objects: name => name ? {} : buckets.stores,
   clients: () => clients,
+  devices,
   servers: () => servers,
   leaves: () => leaves,
 };

@@ -8,8 +8,8 @@ const $ = id => document.getElementById(id);
 export async function read(path, parameters = {}) {
   const query = new URLSearchParams(Object.entries(parameters).filter(([, value]) => value !== undefined && value !== ""));
   const response = await fetch(query.size > 0 ? `${path}?${query}` : path);
-  if (!response.ok) throw new Error((await response.json().catch(() => ({}))).error ?? `${path} answers ${response.status}`);
-  return response.json();
+  if (response.ok) return response.json();
+  throw new Error((await response.json().catch(() => ({}))).error ?? `${path} answers ${response.status}`, { cause: response.status });
 }
 
 export async function post(path, body) {
