@@ -1,3 +1,5 @@
+using System.Buffers.Text;
+using System.Text.Json;
 using Bayou.TestKit;
 using NATS.NKeys;
 using Xunit;
@@ -10,7 +12,7 @@ public sealed class AccessTests(SharedServer server)
 {
     private readonly string _name = UniqueName.Next("name");
 
-    /// <summary>3.1.4-5: nothing behind a refused CONNECT counts.</summary>
+    /// <summary>Nothing behind a refused CONNECT counts: v3 3.1.4-5; v5 3.1.4-2 3.1.4-6 3.14.0-1.</summary>
     [Theory]
     [InlineData(4, "sensor", "wrong", 5), InlineData(5, "sensor", "wrong", 0x87), InlineData(4, "stranger", "", 5)]
     [InlineData(4, "service", "s", 5), InlineData(4, "browser", "b", 5), InlineData(4, "bare", "b", 3), InlineData(5, "bare", "b", 0x88)]
@@ -26,7 +28,7 @@ public sealed class AccessTests(SharedServer server)
         Assert.Equal("first", await watcher.TakeAsync());
     }
 
-    /// <summary>3.3.5-2.</summary>
+    /// <summary>v3 3.3.5-2; v5 3.4.2-1 3.5.2-1.</summary>
     [Theory, InlineData(4, 0, 0x80), InlineData(5, 0x87, 0x87)]
     public async Task Permissions_hold_for_live_logged_and_retained_messages(int version, int publishRefusal, int subscribeRefusal)
     {
@@ -46,6 +48,22 @@ public sealed class AccessTests(SharedServer server)
         await home.SubscribeAsync($"closed/{_name}", 1);
         await home.SendAsync(home.EncodePublish($"closed/{_name}", "first"));
         Assert.Equal("first", await home.TakeAsync());
+    }
+
+    /// <summary>v5 4.3.3-9.</summary>
+    [Fact]
+    public async Task The_packet_id_of_a_refused_message_is_free_at_once()
+    {
+        using var home = await ConnectAsync(await server.GetPortAsync());
+        await home.SubscribeAsync($"open/{_name}", 1);
+        using var sensor = await ConnectAsync(server.Port, Hello.Lasting(5) with { Login = ("sensor", "s") });
+        foreach (var (topic, reason) in (ValueTuple<string, int>[])[("closed", 0x87), ("open", 0)])
+        {
+            await sensor.SendAsync(sensor.EncodePublish($"{topic}/{_name}", topic, qos: 2, id: 1));
+            Assert.Equal(reason, await sensor.ExpectAckAsync(PubRec, 1));
+        }
+
+        Assert.Equal("open", await home.TakeAsync());
     }
 
     [Fact]
@@ -89,12 +107,15 @@ public sealed class AccessTests(SharedServer server)
         Assert.Equal((false, "shared", 0), (other.HasSession, message.Payload, message.Qos));
     }
 
+    /// <summary>v5 3.2.2-9 3.2.2-10 3.2.2-12.</summary>
     [Fact, Trait("Stage", "long")]
     public async Task A_token_and_a_jwt_go_in_the_password()
     {
         await using var withToken = new MqttServer { MoreMqtt = "authorization { token: t0ken }, reject_qos2_publish: true, downgrade_qos2_subscribe: true" };
         using var wrong = await ConnectAsync(await withToken.GetPortAsync(), new Hello(), code: 5);
         using var right = await ConnectAsync(withToken.Port, new Hello(5) { Login = ("any", "t0ken") });
+        Assert.Equal([0x24, 1], right.ConnAck[^2..]);
+        using var willing = await ConnectAsync(withToken.Port, new Hello(5) { Login = ("any", "t0ken"), WillTopic = "a", WillQos = 2 }, code: 0x9B);
         Assert.Equal(1, await right.SubscribeAsync("a", 2));
         await right.SendAsync(right.EncodePublish("a", "", qos: 2, id: 1));
         Assert.Equal(0x9B, await right.ExpectEndAsync());
@@ -110,5 +131,41 @@ public sealed class AccessTests(SharedServer server)
         using var otherType = await ConnectAsync(port, Login(new { bearer_token = true, allowed_connection_types = (string[])["STANDARD"] }), code: 5);
 
         Hello Login(object? more) => new() { Login = ("any", signer.SignUser(user, more)) };
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task A_callout_decides_about_a_device_and_gives_it_an_account_and_permissions()
+    {
+        using var issuer = new TestUserKey(PrefixByte.Account);
+        await using var asking = new MqttServer
+        {
+            More = $$"""
+                accounts { AUTH { users: [ { user: auth, password: p } ] }, FARM { jetstream: enabled } }
+                authorization { timeout: 60, auth_callout { issuer: {{issuer.Public}}, account: AUTH, auth_users: [ auth ] } }
+                """,
+        };
+        await using var service = await asking.ConnectNatsAsync("auth:p@");
+        await using var questions = await NatsTests.SubscribeAsync(service, "$SYS.REQ.USER.AUTH");
+        foreach (var (password, code) in (ValueTuple<string, int>[])[("wrong", 0x87), ("right", 0)])
+        {
+            var connecting = ConnectAsync(asking.Port, new Hello(5) { Id = "valve-7", Login = ("valve", password) }, code);
+            var question = await NatsTests.NextAsync(questions);
+            var request = JsonElement.Parse(Base64Url.DecodeFromChars(question.Data!.Split('.')[1])).GetProperty("nats");
+            Assert.Equal(("mqtt", "valve-7", password), (Read("client_info", "type"), Read("client_info", "mqtt_id"), Read("connect_opts", "pass")));
+
+            var user = request.GetProperty("user_nkey").GetString()!;
+            var rights = new { type = "user", version = 2, subs = -1, data = -1, payload = -1, pub = new { allow = (string[])["open"] } };
+            object verdict = code == 0 ? new { jwt = TestOperator.Sign(issuer, user, rights, audience: "FARM") } : new { error = "wrong password" };
+            var response = TestOperator.Join(new { type = "authorization_response", version = 2 }, verdict);
+            await question.ReplyAsync(TestOperator.Sign(issuer, user, response, audience: Read("server_id", "id")));
+            using var device = await connecting;
+            if (code == 0)
+            {
+                Assert.Equal((0, 0x87), (await device.PublishAsync("open", ""), await device.PublishAsync("closed", "")));
+                Assert.Single((await (await asking.GetAsync()).GetPageAsync("/mqttz?acc=FARM")).GetProperty("sessions").EnumerateArray());
+            }
+
+            string Read(string part, string name) => request.GetProperty(part).GetProperty(name).GetString()!;
+        }
     }
 }

@@ -4,54 +4,85 @@ using static Bayou.MqttTests.Wire;
 
 namespace Bayou.MqttTests;
 
-/// <summary>A packet that breaks a rule ends its connection and no other (4.8.0-1; 4.13.1-1). Cases have the numbers of their rules.</summary>
+/// <summary>A packet that breaks a rule ends its connection and no other (v3 4.8.0-1; v5 4.13.1-1). Cases have the numbers of their rules.</summary>
 public sealed class BadInputTests(SharedServer server)
 {
+    /// <summary>Half of a surrogate pair.</summary>
+    private static readonly byte[] NoText = Binary([0xED, 0xA0, 0x80]);
+
     private static readonly Dictionary<string, (byte[] Packet, int Reason)> Packets = new()
     {
-        ["1.5.3-1 not UTF-8"] = (Packet(0x30, [.. Binary([0xED, 0xA0, 0x80]), 0]), 0x81),
-        ["1.5.3-2, 4.7.3-2 null character"] = (Packet(0x30, [.. Text("a\0b"), 0]), 0x81),
-        ["2.2.2-2, 3.6.1-1 flags of PUBREL"] = (Packet(0x60, Two(1)), 0x81),
-        ["3.8.1-1 flags of SUBSCRIBE"] = (Packet(0x80, [.. Two(1), 0, .. Text("a"), 0]), 0x81),
-        ["3.10.1-1 flags of UNSUBSCRIBE"] = (Packet(0xA0, [.. Two(1), 0, .. Text("a")]), 0x81),
-        ["3.14.1-1 flags of DISCONNECT"] = (Packet(0xE1, []), 0x81),
-        ["2.3.1-1 packet id 0"] = (Packet(0x32, [.. Text("a"), 0, 0, 0]), 0x82),
-        ["3.1.0-2 second CONNECT"] = (new Hello().Encode(), 0x82),
-        ["3.3.1-2 duplicate with QoS 0"] = (Packet(0x38, [.. Text("a"), 0]), 0x81),
-        ["3.3.1-4 QoS 3"] = (Packet(0x36, [.. Text("a"), .. Two(1), 0]), 0x81),
-        ["3.3.2-2 wildcard in a topic"] = (Packet(0x30, [.. Text("a/+"), 0]), 0x90),
-        ["4.7.3-1 empty topic"] = (Packet(0x30, [.. Text(""), 0]), 0x82),
+        ["not UTF-8: v3 1.5.3-1 3.3.2-1; v5 1.5.4-1 3.3.2-1"] = (Packet(0x30, [.. NoText, 0]), 0x81),
+        ["null character: v3 1.5.3-2 4.7.3-2; v5 1.5.4-2 4.7.3-2"] = (Packet(0x30, [.. Text("a\0b"), 0]), 0x81),
+        ["flags of PUBREL: v3 2.2.2-2 3.6.1-1; v5 3.6.1-1"] = (Packet(0x60, Two(1)), 0x81),
+        ["flags of SUBSCRIBE: v3 3.8.1-1; v5 3.8.1-1"] = (Packet(0x80, [.. Two(1), 0, .. Text("a"), 0]), 0x81),
+        ["flags of UNSUBSCRIBE: v3 3.10.1-1; v5 3.10.1-1"] = (Packet(0xA0, [.. Two(1), 0, .. Text("a")]), 0x81),
+        ["flags of DISCONNECT: v3 3.14.1-1; v5 3.14.1-1"] = (Packet(0xE1, []), 0x81),
+        ["packet id 0: v3 2.3.1-1"] = (Packet(0x32, [.. Text("a"), 0, 0, 0]), 0x82),
+        ["second CONNECT: v3 3.1.0-2; v5 3.1.0-2"] = (new Hello().Encode(), 0x82),
+        ["duplicate with QoS 0: v3 3.3.1-2; v5 3.3.1-2"] = (Packet(0x38, [.. Text("a"), 0]), 0x81),
+        ["QoS 3: v3 3.3.1-4; v5 3.3.1-4"] = (Packet(0x36, [.. Text("a"), .. Two(1), 0]), 0x81),
+        ["wildcard in a topic: v3 3.3.2-2 4.7.1-1; v5 3.3.2-2 4.7.0-1"] = (Packet(0x30, [.. Text("a/+"), 0]), 0x90),
+        ["empty topic: v3 4.7.3-1; v5 4.7.3-1"] = (Packet(0x30, [.. Text(""), 0]), 0x82),
         ["length of five bytes"] = ([0x30, 0x80, 0x80, 0x80, 0x80, 1], 0x81),
         ["more than max_payload"] = ([0x30, .. VarInt(100_001)], 0x95),
-        ["topic of 65,535 bytes"] = (Packet(0x30, [.. Text(new string('.', 65_535)), 0]), 0x90),
+        ["topic of 65,535 bytes: v3 4.7.3-3; v5 4.7.3-3"] = (Packet(0x30, [.. Text(new string('.', 65_535)), 0]), 0x90),
         ["packet of a server"] = (Packet(0xD0, []), 0x82),
-        ["5: 3.8.3-2 SUBSCRIBE without a filter"] = (Packet(0x82, [.. Two(1), 0]), 0x82),
-        ["5: 3.10.3-2 UNSUBSCRIBE without a filter"] = (Packet(0xA2, [.. Two(1), 0]), 0x82),
-        ["5: 3.8.3-5 reserved options"] = (Packet(0x82, [.. Two(1), 0, .. Text("a"), 0x40]), 0x81),
-        ["5: 3.8.3-4 shared and no local"] = (Packet(0x82, [.. Two(1), 0, .. Text("$share/g/a"), 4]), 0x82),
-        ["5: 3.3.2-8 alias 0"] = (Packet(0x30, [.. Text("a"), .. Sized([0x23, 0, 0])]), 0x94),
-        ["5: 3.3.2-9 alias above the maximum"] = (Packet(0x30, [.. Text("a"), .. Sized([0x23, 0, 65])]), 0x94),
-        ["5: 3.3.2-14 wildcard in a response topic"] = (Packet(0x30, [.. Text("a"), .. Sized([0x08, .. Text("#")])]), 0x82),
-        ["5: 3.3.4-6 identifier in a publish"] = (Packet(0x30, [.. Text("a"), .. Sized([0x0B, 1])]), 0x82),
+        ["3: SUBSCRIBE without a filter: v3 3.8.3-3"] = (Packet(0x82, Two(1)), 0),
+        ["3: UNSUBSCRIBE without a filter: v3 3.10.3-2"] = (Packet(0xA2, Two(1)), 0),
+        ["3: reserved options: v3 3.8.3-4"] = (Packet(0x82, [.. Two(1), .. Text("a"), 4]), 0),
+        ["3: subscription with QoS 3: v3 3.8.3-4"] = (Packet(0x82, [.. Two(1), .. Text("a"), 3]), 0),
+        ["3: filter that is not UTF-8: v3 3.8.3-1"] = (Packet(0x82, [.. Two(1), .. NoText, 0]), 0),
+        ["3: the same in UNSUBSCRIBE: v3 3.10.3-1"] = (Packet(0xA2, [.. Two(1), .. NoText]), 0),
+        ["5: filter that is not UTF-8: v5 3.8.3-1"] = (Packet(0x82, [.. Two(1), 0, .. NoText, 0]), 0x81),
+        ["5: the same in UNSUBSCRIBE: v5 3.10.3-1"] = (Packet(0xA2, [.. Two(1), 0, .. NoText]), 0x81),
+        ["5: the same in a user property: v5 1.5.7-1"] = (Packet(0x30, [.. Text("a"), .. Sized([0x26, .. Text("k"), .. NoText])]), 0x81),
+        ["5: the same in a response topic: v5 3.3.2-13"] = (Packet(0x30, [.. Text("a"), .. Sized([0x08, .. NoText])]), 0x81),
+        ["5: the same in a content type: v5 3.3.2-19"] = (Packet(0x30, [.. Text("a"), .. Sized([0x03, .. NoText])]), 0x81),
+        ["5: flags of AUTH: v5 3.15.1-1"] = (Packet(0xF1, []), 0x81),
+        ["5: SUBSCRIBE without a filter: v5 3.8.3-2"] = (Packet(0x82, [.. Two(1), 0]), 0x82),
+        ["5: UNSUBSCRIBE without a filter: v5 3.10.3-2"] = (Packet(0xA2, [.. Two(1), 0]), 0x82),
+        ["5: reserved options: v5 3.8.3-5"] = (Packet(0x82, [.. Two(1), 0, .. Text("a"), 0x40]), 0x81),
+        ["5: shared and no local: v5 3.8.3-4"] = (Packet(0x82, [.. Two(1), 0, .. Text("$share/g/a"), 4]), 0x82),
+        ["5: alias 0: v5 3.3.2-8"] = (Packet(0x30, [.. Text("a"), .. Sized([0x23, 0, 0])]), 0x94),
+        ["5: alias above the maximum: v5 3.3.2-9"] = (Packet(0x30, [.. Text("a"), .. Sized([0x23, 0, 65])]), 0x94),
+        ["5: wildcard in a response topic: v5 3.3.2-14"] = (Packet(0x30, [.. Text("a"), .. Sized([0x08, .. Text("#")])]), 0x82),
+        ["5: identifier in a publish: v5 3.3.4-6"] = (Packet(0x30, [.. Text("a"), .. Sized([0x0B, 1])]), 0x82),
         ["5: property twice"] = (Packet(0x30, [.. Text("a"), .. Sized([0x01, 0, 0x01, 0])]), 0x82),
         ["5: session expiry only in DISCONNECT"] = (Packet(0xE0, [0, .. Sized([0x11, .. Four(5)])]), 0x82),
-        ["5: 4.12.0-7 AUTH"] = (Packet(0xF0, []), 0x82),
+        ["5: AUTH: v5 4.12.0-7"] = (Packet(0xF0, []), 0x82),
     };
 
     private static readonly Dictionary<string, byte[]> Beginnings = new()
     {
-        ["3.1.0-1 no CONNECT"] = [0xC0, 0],
+        ["no CONNECT: v3 3.1.0-1; v5 3.1.0-1"] = [0xC0, 0],
         ["NATS"] = "CONNECT {}\r\n"u8.ToArray(),
-        ["3.1.2-1 name of the protocol"] = Packet(0x10, [.. Text("HTTP"), 4, 2, 0, 0, .. Text("a")]),
-        ["3.1.2-3 reserved flag"] = Packet(0x10, [.. Text("MQTT"), 4, 3, 0, 0, .. Text("a")]),
-        ["3.1.2-9 no will behind its flag"] = Packet(0x10, [.. Text("MQTT"), 4, 6, 0, 0, .. Text("a")]),
-        ["3.1.2-13 QoS without a will"] = new Hello { WillQos = 1 }.Encode(),
-        ["3.1.2-14 will with QoS 3"] = new Hello { WillTopic = "a", WillQos = 3 }.Encode(),
-        ["3.1.2-15 retain without a will"] = new Hello { IsWillRetained = true }.Encode(),
-        ["3.1.2-18 user without its flag"] = Packet(0x10, [.. Text("MQTT"), 4, 2, 0, 0, .. Text("a"), .. Text("user")]),
-        ["3.1.2-22 password without a user"] = Packet(0x10, [.. Text("MQTT"), 4, 0x42, 0, 0, .. Text("a"), .. Text("password")]),
+        ["name of the protocol: v3 3.1.2-1; v5 3.1.2-1"] = Packet(0x10, [.. Text("HTTP"), 4, 2, 0, 0, .. Text("a")]),
+        ["password without a user: v3 3.1.2-22"] = Packet(0x10, [.. Text("MQTT"), 4, 0x42, 0, 0, .. Text("a"), .. Text("password")]),
+        ["wildcard in a will's topic: v3 3.2.2-6"] = new Hello { WillTopic = "#" }.Encode(),
         ["silence"] = [0x10],
     };
+
+    /// <summary>The flags of a CONNECT, and its fields from the client id on.</summary>
+    private static readonly Dictionary<string, (byte Flags, byte[][] Fields)> Connects = new()
+    {
+        ["reserved flag: v3 3.1.2-3; v5 3.1.2-3"] = (0x03, [Text("a")]),
+        ["flag without a will: v3 3.1.2-9; v5 3.1.2-9"] = (0x06, [Text("a")]),
+        ["will without its flag: v3 3.1.2-11"] = (0x02, [Text("a"), Text("topic"), Text("gone")]),
+        ["QoS without a will: v3 3.1.2-13; v5 3.1.2-11"] = (0x0A, [Text("a")]),
+        ["will with QoS 3: v3 3.1.2-14; v5 3.1.2-12"] = (0x1E, [Text("a"), Text("topic"), Text("gone")]),
+        ["retain without a will: v3 3.1.2-15; v5 3.1.2-13"] = (0x22, [Text("a")]),
+        ["user without its flag: v3 3.1.2-18; v5 3.1.2-16"] = (0x02, [Text("a"), Text("home")]),
+        ["flag without a user: v3 3.1.2-19; v5 3.1.2-17"] = (0x82, [Text("a")]),
+        ["password without its flag: v3 3.1.2-20; v5 3.1.2-18"] = (0x82, [Text("a"), Text("home"), Text("")]),
+        ["flag without a password: v3 3.1.2-21; v5 3.1.2-19"] = (0xC2, [Text("a"), Text("home")]),
+        ["no client id: v3 3.1.3-3; v5 3.1.3-3"] = (0x02, [[]]),
+        ["client id that is not UTF-8: v3 3.1.3-4; v5 3.1.3-4"] = (0x02, [NoText]),
+        ["the same in a will's topic: v3 3.1.3-10; v5 3.1.3-11"] = (0x06, [Text("a"), NoText, Text("gone")]),
+        ["the same in a user's name: v3 3.1.3-11; v5 3.1.3-12"] = (0x82, [Text("a"), NoText]),
+    };
+
+    public static TheoryData<string> ConnectNames => [.. Connects.Keys];
 
     public static TheoryData<string> PacketNames => [.. Packets.Keys];
 
@@ -60,7 +91,7 @@ public sealed class BadInputTests(SharedServer server)
     [Theory, MemberData(nameof(PacketNames))]
     public async Task A_wrong_packet_ends_the_connection_with_its_reason(string name)
     {
-        foreach (var version in name.StartsWith("5:", StringComparison.Ordinal) ? [5] : (int[])[4, 5])
+        foreach (var version in name switch { ['3', ':', ..] => [4], ['5', ':', ..] => [5], _ => (int[])[4, 5] })
         {
             using var client = await ConnectAsync(await server.GetPortAsync(), version);
             await client.SendAsync(Packets[name].Packet);
@@ -68,7 +99,29 @@ public sealed class BadInputTests(SharedServer server)
         }
     }
 
-    /// <summary>3.1.4-1, 3.2.0-1.</summary>
+    /// <summary>v3 3.1.4-1; v5 3.1.4-1.</summary>
+    [Theory, MemberData(nameof(ConnectNames))]
+    public async Task A_malformed_connect_is_answered_only_in_version_5(string name)
+    {
+        var (flags, fields) = Connects[name];
+        foreach (var version in (byte[])[4, 5])
+        {
+            byte[] none = version == 5 ? [0] : [];
+            byte[] payload = [.. fields[0], .. (flags & 4) == 0 ? [] : none, .. fields[1..].SelectMany(static field => field)];
+            using var client = await OpenAsync(await server.GetPortAsync(), version);
+            await client.SendAsync(Packet(0x10, [.. Text("MQTT"), version, flags, 0, 0, .. none, .. payload]));
+            Assert.Equal(version == 5 ? 0x81 : null, await client.ExpectEndAsync());
+        }
+    }
+
+    [Fact]
+    public async Task A_client_that_is_still_sending_an_oversized_packet_can_finish_and_read_the_reason()
+    {
+        using var client = await ConnectAsync(await server.GetPortAsync(), 5);
+        await client.SendAsync(Packet(0x30, new byte[8 << 20]));
+        Assert.Equal(0x95, await client.ExpectEndAsync());
+    }
+
     [Theory, MemberData(nameof(BeginningNames))]
     public async Task A_wrong_beginning_gets_no_answer(string name)
     {
@@ -77,7 +130,7 @@ public sealed class BadInputTests(SharedServer server)
         Assert.Null(await client.ExpectEndAsync());
     }
 
-    /// <summary>3.3.4-7 of version 5.</summary>
+    /// <summary>v5 3.3.4-7.</summary>
     [Fact]
     public async Task More_unreleased_messages_than_the_server_takes_end_the_connection()
     {

@@ -64,7 +64,7 @@ public sealed class SharedServer : MqttServer
 {
     public SharedServer()
     {
-        MoreMqtt = "max_subscriptions: 20, max_waiting: 5000";
+        MoreMqtt = "max_subscriptions: 20, max_waiting: 5000, max_keep_alive: 3600";
         More = """
             max_payload: 100000
             no_auth_user: home

@@ -1,3 +1,4 @@
+using System.Net.WebSockets;
 using System.Threading.Channels;
 using Bayou.TestKit;
 using MQTTnet;
@@ -12,7 +13,7 @@ public sealed class ClientTests(SharedServer server)
 {
     private readonly string _topic = UniqueName.Next("topic");
 
-    /// <summary>6.0.0-2, 6.0.0-4.</summary>
+    /// <summary>v3 7.0.0-2 7.1.1-1; v5 4.2.0-1.</summary>
     [Theory]
     [InlineData(MqttProtocolVersion.V311, false), InlineData(MqttProtocolVersion.V500, false)]
     [InlineData(MqttProtocolVersion.V311, true), InlineData(MqttProtocolVersion.V500, true)]
@@ -21,6 +22,32 @@ public sealed class ClientTests(SharedServer server)
         var options = new MqttClientOptionsBuilder().WithProtocolVersion(version).WithTcpServer("127.0.0.1", await server.GetPortAsync());
         await ExchangeAsync(!isWebSocket ? options : new MqttClientOptionsBuilder().WithProtocolVersion(version).WithCredentials("browser", "b")
             .WithWebSocketServer(webSocket => webSocket.WithUri($"ws://127.0.0.1:{server.WebSocketPort}/mqtt")));
+    }
+
+    /// <summary>v3 6.0.0-1 6.0.0-2 6.0.0-4; v5 6.0.0-1 6.0.0-2 6.0.0-4.</summary>
+    [Theory, InlineData(4), InlineData(5)]
+    public async Task Packets_lie_anywhere_in_the_binary_frames_of_a_websocket_and_text_ends_it(int version)
+    {
+        await server.GetAsync();
+        using var deadline = new CancellationTokenSource(Timeouts.Long);
+        using var socket = new ClientWebSocket();
+        socket.Options.AddSubProtocol("other");
+        socket.Options.AddSubProtocol("mqtt");
+        await socket.ConnectAsync(new Uri($"ws://127.0.0.1:{server.WebSocketPort}/mqtt"), deadline.Token);
+        byte[] sent = [.. new Hello(version).Encode(), 0xC0, 0];
+        await socket.SendAsync(sent[..5], WebSocketMessageType.Binary, endOfMessage: true, deadline.Token);
+        await socket.SendAsync(sent[5..], WebSocketMessageType.Binary, endOfMessage: true, deadline.Token);
+        var (buffer, count) = (new byte[64], 0);
+        while (buffer[..count] is not [0x20, _, 0, 0, .., 0xD0, 0])
+        {
+            var frame = await socket.ReceiveAsync(buffer.AsMemory(count), deadline.Token);
+            Assert.Equal(WebSocketMessageType.Binary, frame.MessageType);
+            count += frame.Count;
+        }
+
+        // As a packet, this is the beginning of a PUBLISH, for whose end the server would wait.
+        await socket.SendAsync("0z"u8.ToArray(), WebSocketMessageType.Text, endOfMessage: true, deadline.Token);
+        Assert.Equal(("mqtt", WebSocketMessageType.Close), (socket.SubProtocol, (await socket.ReceiveAsync(buffer, deadline.Token)).MessageType));
     }
 
     [Fact, Trait("Stage", "long")]

@@ -15,6 +15,14 @@ public sealed class LimitTests(SharedServer server)
         using var client = await ConnectAsync(await server.GetPortAsync(), 5);
         Assert.Equal([.. new byte[20], 0x97], await client.SubscribeAsync([.. Enumerable.Range(0, 21).Select(number => ($"{topic}/{number}", 0))]));
         await (await server.GetAsync()).WaitForLogAsync($"MQTT subscription to \"{topic}/20\" is refused");
+        Assert.Equal(1, await ReadMetricAsync("mqtt.max_subscriptions"));
+    }
+
+    [Theory, InlineData(0, true), InlineData(3601, true), InlineData(3600, false)]
+    public async Task A_client_that_asks_for_a_longer_keep_alive_is_told_the_longest(int seconds, bool isTold)
+    {
+        using var client = await ConnectAsync(await server.GetPortAsync(), new Hello(5) { KeepAlive = seconds });
+        Assert.Equal(isTold, client.ConnAck.AsSpan().EndsWith([(byte)0x13, .. Two(3600)]));
     }
 
     [Theory, InlineData(64, 0), InlineData(65, 0x8F)]
@@ -22,6 +30,7 @@ public sealed class LimitTests(SharedServer server)
     {
         using var client = await ConnectAsync(await server.GetPortAsync(), 5);
         Assert.Equal(reason, await client.SubscribeAsync(string.Join('/', Enumerable.Repeat("level", levels))));
+        Assert.True(reason == 0 || await ReadMetricAsync("mqtt.filter_levels") > 0);
     }
 
     [Fact]
@@ -60,7 +69,7 @@ public sealed class LimitTests(SharedServer server)
     }
 
     [Fact]
-    public async Task A_session_that_is_away_keeps_its_newest_messages()
+    public async Task A_session_that_is_away_keeps_its_newest_messages_and_the_metrics_count_them()
     {
         var hello = Hello.Lasting() with { Login = ("full", "f") };
         using var first = await ConnectAsync(await server.GetPortAsync(), hello);
@@ -70,6 +79,12 @@ public sealed class LimitTests(SharedServer server)
         await PublishManyAsync(publisher, "a", 5001);
 
         await (await server.GetAsync()).WaitForLogAsync($"\"{hello.Id}\" in account FULL has more than 5000 messages waiting: dropped the oldest 501");
+
+        // The gauges include the clients of other tests.
+        Assert.Equal(1, await ReadMetricAsync("mqtt.max_waiting"));
+        Assert.InRange(await ReadMetricAsync("bayou_mqtt_messages_stored"), 4500, double.MaxValue);
+        Assert.InRange(await ReadMetricAsync("bayou_mqtt_sessions_away"), 1, double.MaxValue);
+        Assert.InRange(await ReadMetricAsync("bayou_mqtt_connections"), 1, double.MaxValue);
         using var second = await ConnectAsync(server.Port, hello);
         Assert.Equal("502", await second.TakeAsync());
     }
@@ -113,5 +128,13 @@ public sealed class LimitTests(SharedServer server)
         {
             await publisher.ExpectAckAsync(PubAck, number);
         }
+    }
+
+    /// <summary>The value in the one line of the metrics that has a text.</summary>
+    private async Task<double> ReadMetricAsync(string text)
+    {
+        using var http = new HttpClient();
+        var lines = (await http.GetStringAsync(new Uri((await server.GetAsync()).Monitoring, "/metrics"))).Split('\n');
+        return double.Parse(lines.Single(line => line is not ['#', ..] && line.Contains(text, StringComparison.Ordinal)).Split(' ')[1]);
     }
 }

@@ -51,13 +51,14 @@ public sealed class NatsTests(SharedServer server)
         Assert.Equal(("kept", 1), (command.Payload, command.Qos));
     }
 
-    [Fact]
-    public async Task A_message_is_in_the_stream_that_captures_it_before_its_acknowledgement_and_has_none_if_that_refuses()
+    /// <summary>v3 4.8.0-2.</summary>
+    [Theory, InlineData(4), InlineData(5)]
+    public async Task A_message_is_in_the_stream_that_captures_it_before_its_acknowledgement_and_has_none_if_that_refuses(int version)
     {
         await using var nats = await server.ConnectNatsAsync();
         var stream = await nats.CreateJetStreamContext()
             .CreateStreamAsync(new StreamConfig(_name, [$"{_name}.>"]) { MaxMsgs = 20, Discard = StreamConfigDiscard.New });
-        using var device = await ConnectAsync(server.Port, Hello.Lasting(5));
+        using var device = await ConnectAsync(server.Port, Hello.Lasting(version));
         for (var count = 1; count <= 20; count++)
         {
             await device.PublishAsync($"{_name}/a", "reading", qos: 1 + (count % 2));
@@ -66,7 +67,7 @@ public sealed class NatsTests(SharedServer server)
         }
 
         await device.SendAsync(device.EncodePublish($"{_name}/a", "too many", qos: 1, id: 1));
-        Assert.Equal(0x97, await device.ExpectEndAsync());
+        Assert.Equal(version == 5 ? 0x97 : null, await device.ExpectEndAsync());
     }
 
     [Fact]

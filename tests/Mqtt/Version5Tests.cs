@@ -11,12 +11,15 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
 
     public static TheoryData<Broker> All => [Broker.Bayou, Broker.Mosquitto];
 
-    /// <summary>3.3.2-4, 3.3.2-15 to 3.3.2-18, 3.3.2-20, 3.1.3-10.</summary>
+    /// <summary>v5 3.1.3-10 3.3.2-4 3.3.2-15 3.3.2-16 3.3.2-17 3.3.2-18 3.3.2-20.</summary>
     [Theory, MemberData(nameof(All))]
     public async Task Properties_arrive_unaltered_by_every_way(Broker broker)
     {
         (string, string)[] pairs =
-            [("b", "1"), ("a", "2"), ("b", "3"), ("", ""), ("with space", " x "), ("Content-Type", "own"), ("Nats-Rollup", "all"), ("Nmqtt-Pub", "0")];
+        [
+            ("b", "1"), ("a", "2"), ("b", "3"), ("", ""), ("with space", " x "), ("Content-Type", "own"), ("Nats-Rollup", "all"), ("Nmqtt-Pub", "0"),
+            ("Nats-Msg-Id", "mqtt:own"),
+        ];
         byte[] properties =
         [
             0x01, 1, 0x03, .. Text("text/plain"), 0x08, .. Text("answer to/me.now"), 0x09, .. Binary([0, 13, 10, 255]),
@@ -37,7 +40,7 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         Assert.Equal(properties, (await subscriber.ReceiveAsync()).Properties);
     }
 
-    /// <summary>3.3.2-5, 3.3.2-6, 4.1.0-2, 3.1.2-8, 3.1.3-9.</summary>
+    /// <summary>v5 3.1.2-8 3.1.3-9 3.3.2-5 3.3.2-6 4.1.0-1 4.1.0-2 4.3.3-7 4.3.3-13.</summary>
     [Fact]
     public async Task Messages_and_sessions_expire_and_wills_wait()
     {
@@ -51,6 +54,12 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
             await client.DisconnectAsync();
         }
 
+        var slow = Hello.Lasting(5);
+        using var receiving = await ConnectAsync(bayou.Port, slow);
+        await receiving.SubscribeAsync($"{_topic}/sent", 2);
+        await watcher.SendAsync(watcher.EncodePublish($"{_topic}/sent", "sent in time", qos: 2, id: 1, properties: [0x02, .. Four(2)]));
+        await watcher.ExpectAckAsync(PubRec, 1);
+        await receiving.ReceiveAsync();
         await watcher.PublishAsync(_topic, "short", retain: true, properties: [0x02, .. Four(1)]);
         await watcher.PublishAsync(_topic, "long", properties: [0x02, .. Four(1000)]);
         var returning = Hello.Lasting(5) with { WillTopic = $"{_topic}/will/withdrawn", WillProperties = [0x18, .. Four(1000)] };
@@ -60,6 +69,9 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
 
         // The delayed will is the clock of this test.
         Assert.Equal($"{_topic}/will/late", (await watcher.ReceiveAsync()).Topic);
+        await watcher.AckAsync(PubRel, 1);
+        using var receivingAgain = await ConnectAsync(bayou.Port, slow);
+        Assert.Equal((0, "sent in time"), (await watcher.ExpectAckAsync(PubComp, 1), await receivingAgain.TakeAsync()));
         using var expired = await ConnectAsync(bayou.Port, brief);
         using var resumed = await ConnectAsync(bayou.Port, lasting);
         var message = await resumed.ReceiveAsync();
@@ -74,7 +86,7 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         Assert.Equal($"{_topic}/will/withdrawn", (await watcher.ReceiveAsync()).Topic);
     }
 
-    /// <summary>3.3.1-10 to 3.3.1-13, 3.8.3-3, 3.3.4-3 to 3.3.4-5.</summary>
+    /// <summary>v5 3.3.1-10 3.3.1-11 3.3.1-13 3.3.4-3 3.8.3-3.</summary>
     [Theory, InlineData(Broker.Bayou, 0), InlineData(Broker.Bayou, 1), InlineData(Broker.Mosquitto, 1)]
     public async Task Options_of_a_subscription_hold(Broker broker, int qos)
     {
@@ -94,7 +106,7 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         Assert.Equal([0x0B, .. VarInt(268_435_455)], message.Properties);
     }
 
-    /// <summary>3.3.4-9, 3.3.4-10, 4.9.0-1 to 4.9.0-3, 4.4.0-2, 3.1.2-24, 3.1.2-25.</summary>
+    /// <summary>v5 3.1.2-24 3.1.2-25 3.3.4-9 3.3.4-10 4.4.0-2 4.9.0-1 4.9.0-2 4.9.0-3.</summary>
     [Fact]
     public async Task A_client_gets_no_more_and_nothing_larger_than_it_takes()
     {
@@ -113,11 +125,12 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         Assert.Equal(("first", "second"), (first.Payload, await client.TakeAsync()));
     }
 
-    /// <summary>3.1.2-26, 3.1.2-27, 3.3.2-7, 3.3.2-11, 3.3.2-12.</summary>
+    /// <summary>v5 3.1.2-26 3.3.2-7 3.3.2-11 3.3.2-12.</summary>
     [Fact]
     public async Task Aliases_stand_for_topics_both_ways()
     {
-        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), 5);
+        var hello = Hello.Lasting(5);
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), hello);
         using var client = await ConnectAsync(bayou.Port, new Hello(5) { Properties = [0x22, .. Two(1)] });
         await client.SubscribeAsync($"{_topic}/+");
         List<(string, string)> received = [];
@@ -129,9 +142,12 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         }
 
         Assert.Equal([($"{_topic}/a", "230001"), ("", "230001"), ($"{_topic}/b", ""), ($"{_topic}/b", "")], received);
+        using var again = await ConnectAsync(bayou.Port, hello);
+        await again.PublishAsync("", "", qos: 0, properties: [0x23, .. Two(64)]);
+        Assert.Equal(0x82, await again.ExpectEndAsync());
     }
 
-    /// <summary>3.1.3-6, 3.1.3-7, 3.2.2-16, 4.12.0-1, 3.14.2-2.</summary>
+    /// <summary>v5 3.1.3-6 3.1.3-7 3.1.3-8 3.2.2-6 3.2.2-7 3.2.2-16 4.12.0-1.</summary>
     [Fact]
     public async Task Connect_names_a_nameless_client_and_refuses_other_authentication()
     {
@@ -143,9 +159,11 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
         using var third = await ConnectAsync(bayou.Port, named);
         Assert.Equal((true, false), (again.HasSession, third.HasSession));
         using var refused = await ConnectAsync(bayou.Port, new Hello(5) { Properties = [0x15, .. Text("SCRAM-SHA-1")] }, code: 0x8C);
+        using var tooLong = await ConnectAsync(bayou.Port, new Hello(5) { Id = new string('x', 5000) }, code: 0x85);
+        Assert.Equal((null, null, false), (await refused.ExpectEndAsync(), await tooLong.ExpectEndAsync(), tooLong.HasSession));
     }
 
-    /// <summary>4.8.2-3 to 4.8.2-5, which hold in version 3.1.1 too.</summary>
+    /// <summary>Also in version 3.1.1. v5 4.8.2-3.</summary>
     [Theory, InlineData(4, 0), InlineData(4, 1), InlineData(5, 1)]
     public async Task Members_of_a_shared_subscription_get_each_message_once(int version, int qos)
     {
@@ -180,6 +198,113 @@ public sealed class Version5Tests(SharedServer bayou, Mosquitto mosquitto)
 
         Assert.Equal(Enumerable.Range(0, 40), shares.SelectMany(static share => share).Order());
         Assert.All(shares, Assert.NotEmpty);
+    }
+
+    /// <summary>v5 4.8.2-4 4.8.2-5 4.8.2-6.</summary>
+    [Fact]
+    public async Task A_message_that_a_member_was_sent_goes_to_no_other()
+    {
+        var (hello, filter) = (Hello.Lasting(5), $"$share/workers/{_topic}");
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), 5);
+        using var first = await ConnectAsync(bayou.Port, hello);
+        await first.SubscribeAsync(filter, 2);
+        await publisher.PublishAsync(_topic, "refused", qos: 2);
+        await publisher.PublishAsync(_topic, "abandoned", qos: 2);
+        var (refused, abandoned) = (await first.ReceiveAsync(), await first.ReceiveAsync());
+        using var other = await ConnectAsync(bayou.Port, 5);
+        await other.SubscribeAsync(filter, 2);
+        await first.SendAsync(Packet(PubRec, [.. Two(refused.Id), 0x80]));
+        await first.DisconnectAsync();
+
+        using var second = await ConnectAsync(bayou.Port, hello);
+        Assert.Equal(abandoned.Id, (await second.ReceiveAsync()).Id);
+        using var clean = await ConnectAsync(bayou.Port, new Hello(5) { Id = hello.Id });
+        await publisher.PublishAsync(_topic, "new");
+        Assert.Equal("new", await other.TakeAsync());
+    }
+
+    /// <summary>v5 3.3.4-2 3.3.4-4 3.3.4-5.</summary>
+    [Fact]
+    public async Task Overlapping_subscriptions_each_have_their_identifier_in_a_message()
+    {
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), 5);
+        using var client = await ConnectAsync(bayou.Port, 5);
+        await client.SubscribeAsync($"{_topic}/#", 1, [0x0B, 1]);
+        await client.SubscribeAsync($"{_topic}/+", 2, [0x0B, 2]);
+        await publisher.PublishAsync($"{_topic}/a", "one copy", qos: 2);
+        var only = await client.ReceiveAsync();
+        Assert.Equal((2, "0B010B02"), (only.Qos, Convert.ToHexString(only.Properties)));
+
+        await publisher.PublishAsync($"{_topic}/a", "two copies", qos: 0);
+        Received[] copies = [await client.ReceiveAsync(), await client.ReceiveAsync()];
+        Assert.Equal(["0B01", "0B02"], copies.Select(static copy => Convert.ToHexString(copy.Properties)).Order(StringComparer.Ordinal));
+    }
+
+    /// <summary>v5 3.8.4-4.</summary>
+    [Fact]
+    public async Task Subscribing_again_with_qos_0_keeps_the_messages_that_wait()
+    {
+        var hello = Hello.Lasting(5);
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), 5);
+        using var first = await ConnectAsync(bayou.Port, hello with { Properties = [.. hello.Properties, 0x21, .. Two(1)] });
+        await first.SubscribeAsync(_topic, 1);
+        await publisher.SendAsync([.. Enumerable.Range(1, 20).SelectMany(number => publisher.EncodePublish(_topic, $"{number}", qos: 1, number))]);
+        for (var number = 1; number <= 20; number++)
+        {
+            await publisher.ExpectAckAsync(PubAck, number);
+        }
+
+        await first.ReceiveAsync();
+        Assert.Equal(0, await first.SubscribeAsync(_topic, 0));
+        await publisher.PublishAsync(_topic, "21");
+        await first.DisconnectAsync();
+        using var second = await ConnectAsync(bayou.Port, hello);
+        await publisher.PublishAsync(_topic, "22");
+        for (var number = 1; number <= 22; number++)
+        {
+            var message = await second.ReceiveAsync();
+            Assert.Equal(($"{number}", number == 1 ? 1 : 0), (message.Payload, message.Qos));
+        }
+
+        await second.PingAsync();
+    }
+
+    /// <summary>v5 3.3.4-10.</summary>
+    [Fact]
+    public async Task A_smaller_window_on_the_next_connection_holds_no_release_back()
+    {
+        var hello = Hello.Lasting(5);
+        using var publisher = await ConnectAsync(await bayou.GetPortAsync(), 5);
+        using var first = await ConnectAsync(bayou.Port, hello);
+        await first.SubscribeAsync(_topic, 2);
+        List<int> ids = [];
+        while (ids.Count < 4)
+        {
+            await publisher.PublishAsync(_topic, "", qos: 2);
+            ids.Add((await first.ReceiveAsync()).Id);
+        }
+
+        foreach (var id in ids[2..])
+        {
+            await first.AckAsync(PubRec, id);
+            await first.ExpectAckAsync(PubRel, id);
+        }
+
+        using var second = await ConnectAsync(bayou.Port, hello with { Properties = [.. hello.Properties, 0x21, .. Two(1)] });
+        await second.ExpectAckAsync(PubRel, ids[2]);
+        await second.ExpectAckAsync(PubRel, ids[3]);
+        await second.SendAsync([.. ids[2..].SelectMany(static id => Packet(PubComp, Two(id)))]);
+        Assert.Equal(ids[0], (await second.ReceiveAsync()).Id);
+    }
+
+    /// <summary>v5 3.1.2-24.</summary>
+    [Fact]
+    public async Task An_answer_that_is_larger_than_the_client_takes_ends_the_connection()
+    {
+        using var tiny = await ConnectAsync(await bayou.GetPortAsync(), new Hello(5) { Properties = [0x27, .. Four(5)] }, code: 0x95);
+        using var small = await ConnectAsync(bayou.Port, new Hello(5) { Properties = [0x27, .. Four(20)] });
+        await small.SendAsync(Packet(0xA2, [.. Two(1), 0, .. Enumerable.Repeat(Text("a"), 16).SelectMany(static filter => filter)]));
+        Assert.Equal(0x95, await small.ExpectEndAsync());
     }
 
     private Task<int> PortAsync(Broker broker) => broker == Broker.Bayou ? bayou.GetPortAsync() : mosquitto.GetPortAsync();

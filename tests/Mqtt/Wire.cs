@@ -72,6 +72,7 @@ internal sealed class Wire(TcpClient socket, int version) : IDisposable
             {
                 await _input.ReadExactlyAsync(one, deadline.Token);
                 length |= (one[0] & 0x7F) << shift;
+                Assert.False(shift > 0 && one[0] == 0, "A length has more bytes than it needs.");
             }
 
             var body = new byte[length];
@@ -213,7 +214,7 @@ internal sealed record Hello(int Version = 4)
 
     public bool IsClean { get; init; } = true;
 
-    public int KeepAlive { get; init; }
+    public int KeepAlive { get; init; } = 3600;
 
     public byte[] Properties { get; init; } = [];
 

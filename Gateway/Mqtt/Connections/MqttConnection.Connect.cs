@@ -25,13 +25,21 @@ internal sealed partial class MqttConnection
     /// <summary>Whether the client speaks some version of MQTT, and so understands a CONNACK.</summary>
     private bool _isAnswerable;
 
+    /// <summary>The longest time between two packets of the client; zero for no limit.</summary>
+    private TimeSpan _keepAlive;
+
     private void ReadConnect(ReadOnlySpan<byte> body)
     {
         var reader = new PacketReader(body);
         _isAnswerable = true;
         _isVersion5 = ConnectPacket.ReadIsVersion5(ref reader);
-        _connect = ConnectPacket.Read(ref reader, _isVersion5);
-        _timer!.Change(_connect.KeepAlive > TimeSpan.Zero ? _connect.KeepAlive * 1.5 : Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        var connect = ConnectPacket.Read(ref reader, _isVersion5);
+
+        // A client of version 3.1.1 cannot be told another keep alive.
+        var longest = TimeSpan.FromSeconds(_isVersion5 ? Options.Mqtt.MaxKeepAliveSeconds : 0);
+        _keepAlive = longest > TimeSpan.Zero && (connect.KeepAlive == TimeSpan.Zero || connect.KeepAlive > longest) ? longest : connect.KeepAlive;
+        _connect = connect;
+        _timer!.Change(_keepAlive > TimeSpan.Zero ? _keepAlive * 1.5 : Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     private async Task ConnectAsync()
@@ -56,6 +64,12 @@ internal sealed partial class MqttConnection
         }
 
         var fresh = new SessionRecord { ClientId = clientId, Expiry = LimitExpiry(connect.SessionExpiry), Will = ReadWill(connect.Will) };
+        var properties = DescribeServer(connect, fresh);
+        if (PacketWriter.ConnAck(_isVersion5, ReasonCode.Success, properties: properties).Length > connect.MaximumPacketSize)
+        {
+            throw new MqttException(ReasonCode.PacketTooLarge, "the client takes no packet of the size of CONNACK");
+        }
+
         var account = _account = await accounts.OpenAsync(Connection.Account);
         if (Connection.IsClosed)
         {
@@ -66,11 +80,11 @@ internal sealed partial class MqttConnection
         _output = new ClientOutput(Connection, connect, _isVersion5, Options.MaxPendingBytes);
 
         // Before there is a session to save: without its subscriptions it would lose them.
-        var end = Array.Exists(stored.Record!.Subscriptions, static one => one.Qos > 0) ? await account.Stores.Log.ReadEndAsync() : 0;
+        var end = Array.Exists(stored.Record!.Subscriptions, static one => one.ReadsLog) ? await account.Stores.Log.ReadEndAsync() : 0;
         _output.Hold();
         var session = _session = new Session(stored, account.Stores, _output, Math.Min(connect.ReceiveMaximum, Options.Mqtt.MaxAckPending), Fail);
         Resubscribe(stored.Record.Subscriptions, end);
-        _output.Send(PacketWriter.ConnAck(_isVersion5, ReasonCode.Success, isPresent, DescribeServer(connect, fresh)));
+        _output.Send(PacketWriter.ConnAck(_isVersion5, ReasonCode.Success, isPresent, properties));
         _isAccepted = true;
         _output.Release();
         session.Start();
@@ -150,6 +164,11 @@ internal sealed partial class MqttConnection
         if (Options.Mqtt.RejectsQos2)
         {
             properties.Write(Property.MaximumQos, 1);
+        }
+
+        if (_keepAlive != connect.KeepAlive)
+        {
+            properties.Write(Property.ServerKeepAlive, (uint)_keepAlive.TotalSeconds);
         }
 
         if (session.Expiry != connect.SessionExpiry)

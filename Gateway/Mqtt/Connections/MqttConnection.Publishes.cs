@@ -137,6 +137,7 @@ internal sealed partial class MqttConnection
         if (_isVersion5 && _session.ReceivedCount > ReceiveMaximum && id is not null)
         {
             _session.Release(packetId);
+            CountLimit("mqtt.unreleased");
             throw new MqttException(ReasonCode.ReceiveMaximumExceeded, $"more than {ReceiveMaximum} messages of QoS 2 are not released");
         }
 

@@ -26,7 +26,7 @@ internal sealed partial class MqttConnection
             return AppendResult.Refused;
         }
 
-        if (record.Qos == 0 || !IsInLog(message))
+        if (!record.ReadsLog || !IsInLog(message))
         {
             return _output!.Pass(message, record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers), record.Identifier);
         }
@@ -91,18 +91,20 @@ internal sealed partial class MqttConnection
         var results = packet.Filters.ConvertAll(requested =>
         {
             var former = all.GetValueOrDefault(requested.Filter);
+            var reading = former is { LogPatterns.Length: > 0 } ? former.Record : null;
             var record = new SubscriptionRecord
             {
                 Filter = requested.Filter,
                 Qos = Math.Min(requested.Qos, (byte)(Options.Mqtt.DowngradesQos2 ? 1 : 2)),
+                IsDowngraded = requested.Qos == 0 && reading is not null,
                 NoLocal = requested.NoLocal,
                 RetainAsPublished = requested.RetainAsPublished,
                 Identifier = packet.Identifier,
-                Since = former?.Record is { Qos: > 0 } reading ? reading.Since : end,
+                Since = reading?.Since ?? end,
             };
             if (former is null && all.Count >= Options.Mqtt.MaxSubscriptions)
             {
-                Connection.Account.Counts.Count(Connection.Account.Name, "mqtt.max_subscriptions");
+                CountLimit("mqtt.max_subscriptions");
                 return Refuse(record, ReasonCode.QuotaExceeded, "the session has as many as mqtt.max_subscriptions allows");
             }
 
@@ -145,7 +147,7 @@ internal sealed partial class MqttConnection
             }
 
             all.Remove(subscription);
-            readLog |= subscription.Record.Qos > 0;
+            readLog |= subscription.Record.ReadsLog;
             foreach (var pattern in subscription.Filter.Patterns)
             {
                 if (Connection.Subscriptions.Find(SidOf(pattern, filter)) is { } core)
@@ -172,6 +174,7 @@ internal sealed partial class MqttConnection
 
         if (filter.Patterns[0].AsSpan().Count('.') >= MaxFilterLevels)
         {
+            CountLimit("mqtt.filter_levels");
             return Refuse(record, ReasonCode.TopicFilterInvalid, $"it has more than {MaxFilterLevels} levels");
         }
 

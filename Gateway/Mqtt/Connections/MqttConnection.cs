@@ -158,9 +158,10 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         }
 
         var code = _reason >= 0 ? (ReasonCode)_reason : ReasonOf(reason);
-        if (code != ReasonCode.Success)
+        var last = !_isAccepted ? (_isAnswerable ? PacketWriter.ConnAck(_isVersion5, code) : []) : _isVersion5 ? PacketWriter.Disconnect(code) : [];
+        if (code != ReasonCode.Success && last.Length <= (_connect?.MaximumPacketSize ?? uint.MaxValue))
         {
-            Connection.Send(!_isAccepted ? (_isAnswerable ? PacketWriter.ConnAck(_isVersion5, code) : []) : _isVersion5 ? PacketWriter.Disconnect(code) : []);
+            Connection.Send(last);
         }
     }
 
@@ -284,6 +285,8 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         }
     }
 
+    private void CountLimit(string limit) => Connection.Account.Counts.Count(Connection.Account.Name, limit);
+
     /// <summary>Ends the connection, and logs why. Any thread.</summary>
     private void Fail(Exception exception)
     {
@@ -307,13 +310,13 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
     /// <summary>Ends a connection without a CONNECT in time, and one that is silent for one and a half times its keep alive.</summary>
     private void OnElapsed()
     {
-        if (_connect is not { } connect)
+        if (_connect is null)
         {
             Connection.CloseAfterFlush(ClosedReason.AuthenticationTimeout);
         }
-        else if (connect.KeepAlive > TimeSpan.Zero)
+        else if (_keepAlive > TimeSpan.Zero)
         {
-            var left = (connect.KeepAlive * 1.5) - (_isBusy ? TimeSpan.Zero : Moment.ReadMonotonic(Time) - Connection.Statistics.LastHeard);
+            var left = (_keepAlive * 1.5) - (_isBusy ? TimeSpan.Zero : Moment.ReadMonotonic(Time) - Connection.Statistics.LastHeard);
             if (left <= TimeSpan.Zero)
             {
                 Close(ReasonCode.KeepAliveTimeout);

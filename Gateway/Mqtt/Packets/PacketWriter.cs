@@ -42,6 +42,14 @@ internal static class PacketWriter
     /// <summary>The answer to CONNECT; empty for a reason that version 3.1.1 cannot give.</summary>
     public static byte[] ConnAck(bool isVersion5, ReasonCode reason, bool hasSession = false, ReadOnlySpan<byte> properties = default)
     {
+        // Each kind of packet has its own reasons, and a connection may end for any before its CONNACK.
+        reason = reason switch
+        {
+            ReasonCode.ServerShuttingDown or ReasonCode.SessionTakenOver or ReasonCode.AdministrativeAction or ReasonCode.KeepAliveTimeout =>
+                ReasonCode.ServerUnavailable,
+            ReasonCode.MaximumConnectTime => ReasonCode.NotAuthorized,
+            _ => reason,
+        };
         var flags = (byte)(hasSession ? 1 : 0);
         if (isVersion5)
         {
@@ -71,7 +79,9 @@ internal static class PacketWriter
         ? Packet(PacketKind.UnsubAck, [(byte)(id >> 8), (byte)id, 0, .. results.Select(static result => (byte)result)])
         : Packet(PacketKind.UnsubAck, [(byte)(id >> 8), (byte)id]);
 
-    public static byte[] Disconnect(ReasonCode reason) => Packet(PacketKind.Disconnect, [(byte)reason, 0]);
+    /// <summary>The last packet to a client of version 5. Only a CONNACK may say that the server is unavailable.</summary>
+    public static byte[] Disconnect(ReasonCode reason) =>
+        Packet(PacketKind.Disconnect, [(byte)(reason == ReasonCode.ServerUnavailable ? ReasonCode.ServerBusy : reason), 0]);
 
     /// <summary>Writes a property that is a number, in the size that its kind has.</summary>
     public static void Write(this IBufferWriter<byte> target, Property kind, uint number)
@@ -82,7 +92,7 @@ internal static class PacketWriter
         {
             Property.SubscriptionIdentifier => WriteVarInt(span[1..], (int)number),
             Property.PayloadFormat or Property.MaximumQos => 1,
-            Property.ReceiveMaximum or Property.TopicAlias or Property.TopicAliasMaximum => sizeof(ushort),
+            Property.ReceiveMaximum or Property.ServerKeepAlive or Property.TopicAlias or Property.TopicAliasMaximum => sizeof(ushort),
             _ => sizeof(uint),
         };
         for (var i = 0; i < size && kind != Property.SubscriptionIdentifier; i++)

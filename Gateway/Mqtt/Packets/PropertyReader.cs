@@ -11,6 +11,7 @@ internal enum Property : byte
     SubscriptionIdentifier = 0x0B,
     SessionExpiry = 0x11,
     AssignedClientIdentifier = 0x12,
+    ServerKeepAlive = 0x13,
     AuthenticationMethod = 0x15,
     AuthenticationData = 0x16,
     RequestProblemInformation = 0x17,

@@ -108,7 +108,17 @@ internal sealed class ClientOutput(ClientConnection connection, ConnectPacket co
         return Settle(connection.Outbound.Append(packet[..PacketWriter.WriteAck(packet, ack, isVersion5)]));
     }
 
-    public void Send(ReadOnlySpan<byte> packet) => Flush(Settle(connection.Outbound.Append(packet)));
+    /// <summary>Sends the answer to a request.</summary>
+    /// <exception cref="MqttException">The client takes no packet of this size, and would wait for it in vain.</exception>
+    public void Send(ReadOnlySpan<byte> packet)
+    {
+        if (packet.Length > connect.MaximumPacketSize)
+        {
+            throw new MqttException(ReasonCode.PacketTooLarge, $"an answer has {packet.Length} bytes, more than the client takes");
+        }
+
+        Flush(Settle(connection.Outbound.Append(packet)));
+    }
 
     /// <summary>Closes a client that has fallen too far behind; true if the caller owes a <see cref="Flush"/>.</summary>
     public bool Settle(AppendResult result)

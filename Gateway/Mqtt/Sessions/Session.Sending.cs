@@ -219,7 +219,7 @@ internal sealed partial class Session : ILogReader
         {
             releases = [.. _releases];
             _releases.Clear();
-            while (_queue.TryPeek(out var next) && (next.Qos == 0 || _openCount < _window) && !_isEnded)
+            while (_queue.TryPeek(out var next) && (next.Qos == 0 || _openCount < _window || next.Again is { Record.IsReleased: true }) && !_isEnded)
             {
                 _queuedBytes -= _queue.Dequeue().Message.Payload.Length;
                 if (next.Qos == 0 || TryOpen(next))

@@ -40,7 +40,13 @@ internal sealed partial class Session : IDisposable
         IsPersistent = _record.Expiry > 0;
         foreach (var sent in _record.Sent)
         {
-            _resends.Enqueue(_inFlight[sent.Id] = new Delivery(sent) { Order = ++_deliveryCount });
+            _inFlight[sent.Id] = new Delivery(sent) { Order = ++_deliveryCount };
+        }
+
+        // No PUBREL may wait behind a message for which the window has no room.
+        foreach (var sent in _record.Sent.OrderByDescending(one => one.IsReleased && _inFlight.Count > window))
+        {
+            _resends.Enqueue(_inFlight[sent.Id]);
         }
     }
 

@@ -54,5 +54,6 @@ internal sealed class SessionSubscription(SubscriptionRecord record, TopicFilter
         return false;
     }
 
-    private static string[] LogPatternsOf(SubscriptionRecord record, TopicFilter? filter) => record.Qos > 0 && filter is { Group: null } ? filter.Patterns : [];
+    private static string[] LogPatternsOf(SubscriptionRecord record, TopicFilter? filter) =>
+        record.ReadsLog && filter is { Group: null } ? filter.Patterns : [];
 }

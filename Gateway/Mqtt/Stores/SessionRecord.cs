@@ -71,6 +71,13 @@ internal sealed record SubscriptionRecord
 
     public byte Qos { get; init; }
 
+    /// <summary>Whether it has QoS 0, and has replaced one that read the log. It reads on, so that no message is lost or repeated by the change.</summary>
+    public bool IsDowngraded { get; init; }
+
+    /// <summary>Whether it takes the messages that were published with QoS 1 or 2 from the log.</summary>
+    [JsonIgnore]
+    public bool ReadsLog => Qos > 0 || IsDowngraded;
+
     public bool NoLocal { get; init; }
 
     public bool RetainAsPublished { get; init; }

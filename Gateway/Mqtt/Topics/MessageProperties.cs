@@ -48,7 +48,7 @@ internal static class MessageProperties
                     break;
 
                 // The server publishes a will itself, and streams trust its messages more than a client's.
-                case Property.User when IsName(property.Name) && IsValue(property.Value)
+                case Property.User when IsName(property.Name) && IsValue(property.Value) && !IsOwnId(property.Name, property.Value)
                     && !(allowed == AllowedProperties.Will && property.Name.StartsWith("Nats-"u8)):
                     block.WriteHeader(property.Name, property.Value);
                     break;
@@ -95,7 +95,7 @@ internal static class MessageProperties
         }
         else if (!name.StartsWith(MqttHeaders.Prefix))
         {
-            if (!name.SequenceEqual(MqttHeaders.MessageId) || !value.StartsWith(MqttHeaders.OwnIdPrefix))
+            if (!IsOwnId(name, value))
             {
                 WriteText(Property.User, name, value, properties, ref written);
             }
@@ -173,6 +173,10 @@ internal static class MessageProperties
     private static bool IsName(ReadOnlySpan<byte> name) => !name.IsEmpty && !name.ContainsAnyExcept(NameLetters)
         && !name.StartsWith(MqttHeaders.Prefix) && !name.StartsWith("Nats-Trace-"u8) && !name.SequenceEqual(MqttHeaders.ContentType)
         && !name.SequenceEqual("Nats-Stream"u8);
+
+    /// <summary>Whether a header is the id that the server gives a message of QoS 2, which clients do not get as a property.</summary>
+    private static bool IsOwnId(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) =>
+        name.SequenceEqual(MqttHeaders.MessageId) && value.StartsWith(MqttHeaders.OwnIdPrefix);
 
     private static bool IsValue(ReadOnlySpan<byte> value) =>
         value is not ([] or [(byte)' ', ..] or [.., (byte)' ']) && !value.ContainsAnyInRange((byte)0, (byte)0x1F);

@@ -60,6 +60,11 @@ internal sealed class ClientConnectionHandler(ClientServices services, IServiceP
         {
             await webSocket.EndAsync(receiving);
         }
+        else if (isMqtt && transport is KestrelTransport plain && client.ClosedReason is ClosedReason.ProtocolViolation or ClosedReason.MaxPayloadExceeded)
+        {
+            // The client may still be sending, and has yet to read the reason.
+            await plain.LingerAsync(services.Time);
+        }
     }
 
     private static ConnectionEncryption? EncryptionOf(ConnectionContext connection) => connection.Features.Get<ITlsHandshakeFeature>() is { } handshake

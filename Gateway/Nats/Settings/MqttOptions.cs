@@ -44,6 +44,9 @@ public sealed record MqttOptions
     /// <summary>Longest time that a session outlives its connection (<c>max_session_expiry</c>); zero for no limit.</summary>
     public TimeSpan MaxSessionExpiry { get; init; }
 
+    /// <summary>Longest keep alive of a client of version 5 (<c>max_keep_alive</c>); 0 for no limit.</summary>
+    public int MaxKeepAliveSeconds { get; init; }
+
     /// <summary>Replicas of the streams that are created for an account (<c>stream_replicas</c>); 0 for one on each server, up to three.</summary>
     public int StreamReplicas { get; init; }
 

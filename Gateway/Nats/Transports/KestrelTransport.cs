@@ -15,6 +15,8 @@ namespace Bayou.Gateway.Transports;
 /// </remarks>
 internal sealed class KestrelTransport : IConnectionTransport
 {
+    private static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(1);
+
     private readonly ConnectionContext _context;
     private readonly PipeWriter _output;
     private readonly Socket? _socket;
@@ -52,6 +54,25 @@ internal sealed class KestrelTransport : IConnectionTransport
     }
 
     public void Abort() => _context.Abort();
+
+    /// <summary>Drops input until the other side has closed too, for a moment at most. A reset could keep it from reading the last bytes.</summary>
+    public async Task LingerAsync(TimeProvider time)
+    {
+        using var timeout = new CancellationTokenSource(LingerTimeout, time);
+        try
+        {
+            for (var isOver = false; !isOver;)
+            {
+                var result = await Input.ReadAsync(timeout.Token);
+                isOver = result.IsCompleted;
+                Input.AdvanceTo(result.Buffer.End);
+            }
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The other side has reset the connection, or has had its time.
+        }
+    }
 
     private async ValueTask WriteToPipeAsync(ReadOnlyMemory<byte> bytes)
     {

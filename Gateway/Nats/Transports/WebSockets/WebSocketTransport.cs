@@ -35,6 +35,9 @@ internal sealed class WebSocketTransport(IConnectionTransport connection, WebSoc
     /// <summary>Whether the other side has asked for the path of leaf nodes.</summary>
     public bool IsOfLeaf { get; init; }
 
+    /// <summary>Whether a frame of text ends the connection, as MQTT has it.</summary>
+    public bool RefusesText { get; init; }
+
     public ValueTask WriteAsync(ReadOnlyMemory<byte> bytes)
     {
         var flags = bytes.Length < SmallestCompressed ? WebSocketMessageFlags.EndOfMessage | WebSocketMessageFlags.DisableCompression
@@ -58,7 +61,7 @@ internal sealed class WebSocketTransport(IConnectionTransport connection, WebSoc
             {
                 var memory = output.GetMemory(size);
                 var received = await socket.ReceiveAsync(memory, CancellationToken.None);
-                if (received.MessageType == WebSocketMessageType.Close)
+                if (received.MessageType == WebSocketMessageType.Close || (RefusesText && received.MessageType == WebSocketMessageType.Text))
                 {
                     break;
                 }

@@ -54,6 +54,7 @@ internal sealed partial class WebSocketUpgrade(CurrentSettings settings, TimePro
         {
             ForwardedFor = IPAddress.TryParse(request.Header("X-Forwarded-For").Split(',')[0], out var client) ? client : null,
             IsOfLeaf = isLeaf,
+            RefusesText = isMqtt,
         };
         connection.Features.Set(webSocket);
         connection.Features.Set(isMqtt ? MqttConnectionMark.Instance : null);

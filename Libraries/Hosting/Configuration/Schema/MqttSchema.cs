@@ -42,6 +42,9 @@ internal static class MqttSchema
             .Or("consumer_inactive_threshold", "consumer_auto_cleanup")
             .Means("Longest time that a session outlives its connection; 0 for no limit.", "0s")
             .Reloads("Gateway.Mqtt.MaxSessionExpiry", "MQTT max_session_expiry"),
+        Set<int>("max_keep_alive", Option.Int32, (m, value) => m with { MaxKeepAliveSeconds = value }).Within(0, ushort.MaxValue)
+            .Means("Seconds of keep alive that a client of version 5 is given if it asks for more, or for none; 0 for no limit.", "0")
+            .Reloads("Gateway.Mqtt.MaxKeepAliveSeconds", "MQTT max_keep_alive"),
         Set<int>("stream_replicas", Option.Int32, (m, value) => m with { StreamReplicas = Math.Max(0, value) })
             .Means("Replicas of the streams that are created for an account; 0 for one on each server, up to three.", "0")
             .Reloads("Gateway.Mqtt.StreamReplicas", "MQTT stream_replicas"),
