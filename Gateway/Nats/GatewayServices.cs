@@ -249,7 +249,13 @@ public static class GatewayServices
         provider.GetService<LeafServer>());
 
     /// <summary>A read loop does not block, so it may run where the bytes arrive; that saves a change of thread per read.</summary>
-    private static void ConfigureTransport(SocketTransportOptions transport) => transport.UnsafePreferInlineScheduling = true;
+    private static void ConfigureTransport(SocketTransportOptions transport)
+    {
+        transport.UnsafePreferInlineScheduling = true;
+
+        // As long as the system allows, as with nats-server. A client that finds the backlog full tries again only after a second.
+        transport.Backlog = int.MaxValue;
+    }
 
     private static void ConfigureListeners(KestrelServerOptions kestrel, ConfiguredEndpoints endpoints, GatewayOptions options, ConnectionLimiter room)
     {
