@@ -84,7 +84,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 var entry = _sessions[session.Key] = new Entry(session with { Record = session.Record!.In(stores.Log.Id) });
                 entry.StuckCount = former?.Floor == entry.Floor ? former.StuckCount : 0;
                 Array.ForEach(entry.Patterns, pattern => _index.Add(pattern, entry));
-                if (entry.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
+                if (session.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
                 {
                     _ = owner.EndAsync(ReasonCode.SessionTakenOver);
                 }
@@ -109,7 +109,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         List<Func<Task>> work = [];
         foreach (var (key, entry) in _sessions)
         {
-            if (entry.Record.Server is { } server)
+            if (entry.Session.Record?.Server is { } server)
             {
                 var isConnected = server == owners.Server ? owners.Find(key) is not null
                     : reachable.TryGetValue(server, out var known) ? known
@@ -120,11 +120,11 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                     work.Add(() => EndLostAsync(entry));
                 }
             }
-            else if (entry.Record.WillDue <= now)
+            else if (entry.Session.Record?.WillDue <= now)
             {
                 work.Add(() => owners.PublishWillAsync(entry.Session));
             }
-            else if (entry.Record.End <= now)
+            else if (entry.End <= now)
             {
                 work.Add(() => ExpireAsync(entry));
             }
@@ -144,7 +144,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     /// <summary>Ends a session's connection that no server has. If the record has changed, the session may have expired before a sweep saw that.</summary>
     private async Task EndLostAsync(Entry entry)
     {
-        if (!await AbandonAsync(entry.Session, entry.Record))
+        if (!await AbandonAsync(entry.Session, entry.Session.Record!))
         {
             await ExpireAsync(entry);
         }
@@ -245,8 +245,14 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     /// <summary>Drops the oldest messages of a session that has too many waiting; false if it has to be looked at again.</summary>
     private async Task<bool> LimitAsync(Entry entry)
     {
+        var stored = entry.Session.Record is null ? await stores.Sessions.ReadAsync(entry.Session.Key) : entry.Session;
+        if (stored.Version != entry.Session.Version)
+        {
+            return false;
+        }
+
         // Before the newest subscription began, its patterns would count messages that it does not want.
-        var (record, max) = (entry.Record, settings.Options.Mqtt.MaxWaiting);
+        var (record, max) = (stored.Record!.In(stores.Log.Id), settings.Options.Mqtt.MaxWaiting);
         var position = Math.Max(record.Position, record.Subscriptions.Max(static subscription => subscription.Since));
         var page = await stores.Log.Stream.ScanAsync(entry.Patterns, position, count: 1);
         var count = page.Messages.Length + (long)page.PendingCount;
@@ -283,15 +289,18 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     {
         public Entry(StoredSession session)
         {
-            Session = session;
-            (Patterns, var position) = SessionSubscription.ReadingOf(Record);
-            Floor = Record.Sent.Where(static sent => sent is { IsRetained: false, IsReleased: false }).Select(static sent => sent.Sequence - 1)
+            var record = session.Record!;
+            (Session, End) = (record is { Server: null, Will: null } ? session with { Record = null } : session, record.End);
+            (Patterns, var position) = SessionSubscription.ReadingOf(record);
+            Floor = record.Sent.Where(static sent => sent is { IsRetained: false, IsReleased: false }).Select(static sent => sent.Sequence - 1)
                 .Append(position).Min();
         }
 
+        /// <summary>Without its record if the client is away and has left no will, since such sessions are many.</summary>
         public StoredSession Session { get; }
 
-        public SessionRecord Record => Session.Record!;
+        /// <inheritdoc cref="SessionRecord.End"/>
+        public long? End { get; }
 
         public string[] Patterns { get; }
 

@@ -18,7 +18,7 @@ internal sealed class FilterIndex<T>
             node = node.Children.TryGetValue(token, out var child) ? child : node.Children[token] = new Node();
         }
 
-        (node.Owners ??= []).Add(owner);
+        node.Add(owner);
     }
 
     public void Remove(string pattern, T owner)
@@ -35,7 +35,7 @@ internal sealed class FilterIndex<T>
             path.Add(child);
         }
 
-        path[^1].Owners?.Remove(owner);
+        path[^1].Remove(owner);
         for (var depth = tokens.Length; depth > 0 && path[depth].IsEmpty; depth--)
         {
             path[depth - 1].Children!.Remove(tokens[depth - 1]);
@@ -76,20 +76,46 @@ internal sealed class FilterIndex<T>
 
     private sealed class Node
     {
+        /// <summary>Most patterns have one owner, which needs no set.</summary>
+        private T? _first;
+
+        private HashSet<T>? _others;
+
         public Dictionary<string, Node>? Children { get; set; }
 
-        public HashSet<T>? Owners { get; set; }
-
-        public bool IsEmpty => Children is not { Count: > 0 } && Owners is not { Count: > 0 };
+        public bool IsEmpty => Children is not { Count: > 0 } && _first is null && _others is not { Count: > 0 };
 
         public Node? Find(ReadOnlySpan<char> token) =>
             Children is not null && Children.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(token, out var child) ? child : null;
 
+        public void Add(T owner)
+        {
+            if (_first is null && _others is null)
+            {
+                _first = owner;
+            }
+            else if (!owner.Equals(_first))
+            {
+                (_others ??= []).Add(owner);
+            }
+        }
+
+        public void Remove(T owner)
+        {
+            _first = owner.Equals(_first) ? null : _first;
+            _others?.Remove(owner);
+        }
+
         public void AddOwnersTo(List<T> found)
         {
-            if (Owners is not null)
+            if (_first is not null)
             {
-                found.AddRange(Owners);
+                found.Add(_first);
+            }
+
+            if (_others is not null)
+            {
+                found.AddRange(_others);
             }
         }
     }
