@@ -12,7 +12,7 @@ foreach (var scenario in ScenarioCatalog.All())
 foreach (var command in new[]
     {
         CompareVerb.Create(), DiskVerb.Create(), ConnectVerb.Create(), ChannelsVerb.Create(), StreamsVerb.Create(), KeysVerb.Create(),
-        FirstGetVerb.Create(), FirstRequestsVerb.Create(), RedeliveryVerb.Create(), DevicesVerb.Create(), OrderVerb.Create(),
+        FirstGetVerb.Create(), FirstRequestsVerb.Create(), RedeliveryVerb.Create(), DevicesVerb.Create(), OrderVerb.Create(), LeavesVerb.Create(),
     })
 {
     root.Subcommands.Add(command);

@@ -15,9 +15,9 @@ public sealed class Crew(ServerUrl server, TimeSpan timeout) : IDisposable
     private readonly Lock _failing = new();
     private Exception? _failure;
 
-    public NatsConnection Connect(string name)
+    public NatsConnection Connect(string name, ServerUrl? other = null)
     {
-        var connection = NatsConnection.Open(server, name, timeout);
+        var connection = NatsConnection.Open(other ?? server, name, timeout);
         _connections.Add(connection);
         return connection;
     }

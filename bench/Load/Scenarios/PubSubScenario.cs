@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Bayou.Load.Nats;
 using Bayou.Load.Reporting;
 
@@ -13,10 +14,14 @@ public sealed class PubSubScenario(Workload workload, int subjectCount) : IScena
         using var crew = context.CreateCrew(workload.Timeout);
         var subjects = new SubjectSpread(UniqueName.Subject(), subjectCount);
         CoreSubscriber[] subscribers = [.. Enumerable.Range(0, workload.Subscribers)
-            .Select(i => new CoreSubscriber(crew.Connect($"load-sub-{i}"), subjects.Pattern, workload, crew.CreateGate()))];
+            .Select(i => new CoreSubscriber(crew.Connect($"load-sub-{i}", context.Far), subjects.Pattern, workload, crew.CreateGate()))];
         CorePublisher[] publishers = [.. Enumerable.Range(0, workload.Publishers)
             .Select(i => new CorePublisher(crew.Connect($"load-pub-{i}"), subjects, i, workload, context.Progress))];
         Gate[] received = [.. subscribers.Select(subscriber => subscriber.Received)];
+        if (context.Far is { } far)
+        {
+            WaitForInterest(crew.Connect("load-near"), crew.Connect("load-far", far));
+        }
 
         foreach (var subscriber in subscribers)
         {
@@ -40,6 +45,26 @@ public sealed class PubSubScenario(Workload workload, int subjectCount) : IScena
     }
 
     public IScenario With(Workload other) => new PubSubScenario(other, subjectCount);
+
+    /// <summary>Returns when the near server knows the earlier subscriptions of the far one, which announces them in order.</summary>
+    private void WaitForInterest(NatsConnection near, NatsConnection far)
+    {
+        var (subject, pause) = (UniqueName.Subject(), TimeSpan.FromMilliseconds(10));
+        far.Subscribe(subject);
+        far.RoundTrip();
+        for (var waited = TimeSpan.Zero; !far.TryReceive(out _); waited += pause)
+        {
+            near.Publish(subject, replyTo: null, []);
+            if (far.Socket.Poll(pause, SelectMode.SelectRead))
+            {
+                far.Fill();
+            }
+            else if (waited > workload.Timeout)
+            {
+                throw new LoadException("No message passes from the first server to the second.");
+            }
+        }
+    }
 
     private RunResult Result(Meter meter, long published, long received)
     {

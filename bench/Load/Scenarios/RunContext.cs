@@ -9,6 +9,15 @@ namespace Bayou.Load.Scenarios;
 /// <param name="Progress">Told how far the run is.</param>
 public sealed record RunContext(ServerUrl Server, ServerProcesses Processes, ProgressLine Progress)
 {
+    /// <summary>The server for the subscribers of core messages, beyond a route or a leaf connection; null for the same.</summary>
+    public ServerUrl? Far { get; init; }
+
+    /// <summary>Reads one address, or those of <see cref="Server"/> and <see cref="Far"/> with a comma between them.</summary>
+    public static RunContext Of(string servers, ServerProcesses processes, ProgressLine progress) =>
+        servers.Split(",nats://", 2) is [var near, var far]
+            ? new(ServerUrl.Parse(near), processes, progress) { Far = ServerUrl.Parse(far) }
+            : new(ServerUrl.Parse(servers), processes, progress);
+
     public Crew CreateCrew(TimeSpan timeout) => new(Server, timeout);
 
     /// <summary>Starts the clock and reads the counters.</summary>

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Bayou.Load.Nats;
 using Bayou.Load.Reporting;
 using Bayou.Load.Scenarios;
 
@@ -77,8 +76,8 @@ public sealed class CompareVerb
 
     private Contestant Bind(ParseResult parse, Option<string> label, Option<string> server, Option<int[]> pid) => new(
         parse.GetRequiredValue(label),
-        new RunContext(
-            ServerUrl.Parse(parse.GetRequiredValue(server)),
+        RunContext.Of(
+            parse.GetRequiredValue(server),
             new ServerProcesses(parse.GetValue(pid) ?? []),
             new ProgressLine(parse.GetValue(_repeat.Quiet))));
 

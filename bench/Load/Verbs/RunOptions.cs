@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Bayou.Load.Nats;
 using Bayou.Load.Reporting;
 using Bayou.Load.Scenarios;
 
@@ -25,8 +24,8 @@ public sealed class RunOptions
         Repeat.AddTo(command);
     }
 
-    public RunContext BindContext(ParseResult parse) => new(
-        ServerUrl.Parse(parse.GetRequiredValue(_server)),
+    public RunContext BindContext(ParseResult parse) => RunContext.Of(
+        parse.GetRequiredValue(_server),
         new ServerProcesses(parse.GetValue(_pid) ?? []),
         new ProgressLine(parse.GetValue(Repeat.Quiet)));
 }
