@@ -25,9 +25,10 @@ public interface IExternalReader : IAsyncDisposable
     /// <param name="after">The position in the origin. Everything up to there is stored, so the origin may remove it.</param>
     /// <param name="since">The time from which to read, in place of the position; 0 for none.</param>
     /// <param name="newest">No message up to the position is newer than this, by the origin's clock; 0 if that is not known.</param>
+    /// <param name="created">The creation time of the origin that the position belongs to; 0 if that is not known.</param>
     /// <param name="end">Ends the wait for the origin.</param>
     /// <exception cref="IOException">The origin cannot be read now.</exception>
-    Task<StreamExcerpt> ReadAsync(ulong after, long since, long newest, CancellationToken end);
+    Task<StreamExcerpt> ReadAsync(ulong after, long since, long newest, long created, CancellationToken end);
 
     /// <summary>Drops what was read ahead, so that the next read may begin at any position.</summary>
     Task RewindAsync();

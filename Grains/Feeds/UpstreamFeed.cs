@@ -60,11 +60,19 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
 
             if (excerpt.IsReplaced)
             {
-                await BeginAgainAsync(_marks.Origin, excerpt.Last);
+                // The new origin's clock may be behind that of the old one.
+                _marks = excerpt.Last == 0 ? _marks with { Newest = 0 } : _marks;
+                await BeginAgainAsync(excerpt.Origin ?? default, excerpt.Last);
                 return;
             }
 
-            if (excerpt.Origin is { } found && found != report.Origin)
+            if (reader.External is not null)
+            {
+                // That reader has judged the origin already.
+                await MarkAsync(_marks with { Origin = excerpt.Origin ?? _marks.Origin });
+            }
+
+            if (reader.External is null && excerpt.Origin is { } found && found != report.Origin)
             {
                 after = since == 0 ? after : excerpt.Last;
                 if (!await TryAdoptAsync(found, after, excerpt, isNew))

@@ -45,7 +45,7 @@ internal sealed class UpstreamReader(
             try
             {
                 await (isResumed ? external.RewindAsync() : Task.CompletedTask);
-                return await external.ReadAsync(after, since, report.LastTimestamp, end);
+                return await external.ReadAsync(after, since, report.LastTimestamp, report.Origin.Created, end);
             }
             finally
             {

@@ -34,7 +34,7 @@ internal readonly record struct CopyMarks(StreamIncarnation Origin, ulong Passed
         new() { Source = $"{key}\ncreated", Sequence = (ulong)Origin.Created },
         new() { Source = $"{key}\npassed", Sequence = PassedTo },
         new() { Source = $"{key}\nfrom", Sequence = From },
-        .. Newest == 0 ? [] : (SourcePosition[])[new() { Source = $"{key}\nnewest", Sequence = (ulong)Newest }],
+        .. Newest == 0 && From == 0 ? [] : (SourcePosition[])[new() { Source = $"{key}\nnewest", Sequence = (ulong)Newest }],
     ];
 }
 

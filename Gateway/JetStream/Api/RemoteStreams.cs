@@ -1,3 +1,4 @@
+using System.Text;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Remote;
 using Bayou.Gateway.JetStream.Streams;
@@ -14,7 +15,12 @@ internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFacto
     {
         var account = ChannelKey.Parse(stream.Name).Account;
         var api = new RemoteApi(new AccountLine(() => (find(account).Router, find(account).Replies)), origin.External!.Api, "$JSC.R", time);
-        return new ExternalReader(api, new ExternalConsumers(api, stream, origin, domain), stored);
+        var reader = new ExternalReader(api, new ExternalConsumers(api, stream, origin, domain), stored);
+
+        // The subjects under which Bayou and nats-server announce the API of a domain.
+        string[] announced = [$"{origin.External.Api}.>", $"{origin.External.Api}.CONSUMER.>"];
+        reader.Watches = Array.ConvertAll(announced, subject => find(account).Router.Watches.Add(Encoding.UTF8.GetBytes(subject), reader.OnReturned));
+        return reader;
     }
 
     public IOldAccount OpenOld(string account, INatsLine line) =>

@@ -53,6 +53,24 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
         return (await PushSession.BeginAsync(api, origin.Name, consumer, config.DeliverSubject!, after, newest), after);
     }
 
+    /// <summary>Describes the origin; null where the request is not imported or not permitted, since nats-server needs only those about consumers.</summary>
+    /// <param name="isExpected">Whether the origin has answered before, so that a silence is the line's.</param>
+    /// <param name="end">Ends the wait.</param>
+    /// <exception cref="IOException">The origin refuses, or an expected answer does not come.</exception>
+    public async Task<RemoteStream?> TryInspectAsync(bool isExpected, CancellationToken end)
+    {
+        try
+        {
+            var found = origin.External is { Api.Length: > 0 } ? await api.AskAsync<RemoteStream>($"STREAM.INFO.{origin.Name}", "", end) : null;
+            _retention = found is null ? _retention : RemoteApi.Read<StreamConfig>(RemoteApi.Require(found).Config).Retention;
+            return found;
+        }
+        catch (UnansweredException exception) when (!isExpected || exception.InnerException is not TimeoutException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Deletes the consumers that would last. A prepared one is its owner's.</summary>
     public Task LeaveAsync() =>
         origin.Consumer.Length > 0 ? Task.CompletedTask : Task.WhenAll(DeleteAsync(_name), DeleteAsync(AckingName), DeleteAsync(KeepingName));
@@ -127,7 +145,6 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
 
     private async Task<RemoteConsumer> CreateOnOlderAsync(ConsumerConfig wanted, CancellationToken end)
     {
-        _retention = await TryReadRetentionAsync(end) ?? _retention;
         if (_retention == RetentionPolicy.Limits)
         {
             // Unlike a direct one, this consumer is refused by a work queue, from which it would take messages as it sends them.
@@ -148,19 +165,6 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
     /// <summary>Whether a refusal may be due to the consumer of an earlier run, beside which a work queue takes no other.</summary>
     private async Task<bool> HasAckingAsync(RemoteConsumer answer, CancellationToken end) => answer.Error?.ErrorCode is 10099 or 10100
         && (await api.AskAsync<RemoteConsumer>($"CONSUMER.INFO.{origin.Name}.{AckingName}", "", end)).Error is null;
-
-    /// <summary>Null where the request is not imported or not permitted: nats-server needs only those about consumers.</summary>
-    private async Task<RetentionPolicy?> TryReadRetentionAsync(CancellationToken end)
-    {
-        try
-        {
-            return RemoteApi.Read<StreamConfig>(RemoteApi.Require(await api.AskAsync<RemoteStream>($"STREAM.INFO.{origin.Name}", "", end)).Config).Retention;
-        }
-        catch (UnansweredException)
-        {
-            return null;
-        }
-    }
 
     /// <summary>Only a new consumer is sure to send the unacknowledged messages in order. Meanwhile another keeps those of a stream of interest.</summary>
     private async Task<RemoteConsumer> CreateAckingAsync(ConsumerConfig wanted, CancellationToken end)

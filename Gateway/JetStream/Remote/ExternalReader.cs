@@ -23,7 +23,13 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
     /// <summary>The shortest time between two consumers, for each of which the other server has some work.</summary>
     private static readonly TimeSpan Spacing = TimeSpan.FromMilliseconds(500);
 
+    private CancellationTokenSource _return = new();
+
+    /// <summary>Cancelled once the origin has come back on a new connection. Answers and deliveries that were on their way are lost then.</summary>
+    private CancellationToken _returned;
+
     private PushSession? _session;
+    private StreamIncarnation? _origin;
     private TimeSpan _patience = FirstPatience;
     private long? _opened;
     private long _heard;
@@ -33,23 +39,39 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
 
     public SourceStats Stats { get; private set; } = new();
 
-    public async Task<StreamExcerpt> ReadAsync(ulong after, long since, long newest, CancellationToken end)
+    /// <summary>The watches that call <see cref="OnReturned"/>, which end with the reader.</summary>
+    public IReadOnlyList<IDisposable> Watches { get; set; } = [];
+
+    /// <summary>Tells the reader that the origin's API has been announced again, so that it waits no longer for what was lost. Any thread.</summary>
+    public void OnReturned() => _ = Interlocked.Exchange(ref _return, new()).CancelAsync();
+
+    public async Task<StreamExcerpt> ReadAsync(ulong after, long since, long newest, long created, CancellationToken end)
     {
-        try
+        while (true)
         {
             if (_session is null)
             {
-                after = await OpenAsync(after, since, newest, end);
+                await PauseAsync(end);
             }
 
-            return await ReadAsync(_session!, after, end);
-        }
-        catch (IOException exception)
-        {
-            Stats = Stats with { Trouble = exception.Message };
-            _hasTimedOut |= exception.InnerException is TimeoutException;
-            await RewindAsync();
-            throw;
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(_returned, end);
+            try
+            {
+                var begun = _session is null ? await OpenAsync(after, since, newest, created, either.Token) : after;
+                var excerpt = begun is { } position ? await ReadAsync(_session!, position, either.Token) : new StreamExcerpt([], 0, 0) { IsReplaced = true };
+                return excerpt with { Origin = _origin };
+            }
+            catch (OperationCanceledException) when (!end.IsCancellationRequested)
+            {
+                await RewindAsync();
+            }
+            catch (IOException exception)
+            {
+                Stats = Stats with { Trouble = exception.Message };
+                _hasTimedOut |= exception.InnerException is TimeoutException;
+                await RewindAsync();
+                throw;
+            }
         }
     }
 
@@ -70,18 +92,46 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
 
     public async ValueTask DisposeAsync()
     {
+        foreach (var watch in Watches)
+        {
+            watch.Dispose();
+        }
+
         await RewindAsync();
         await api.DisposeAsync();
     }
 
-    private async Task<ulong> OpenAsync(ulong after, long since, long newest, CancellationToken end)
+    /// <summary>
+    /// Whether an origin has replaced the one that was copied, where the times of its messages may not show that. Another creation time alone is no proof:
+    /// some versions of nats-server change it in a restart, and the stream then has messages from before.
+    /// </summary>
+    internal static bool IsAnother(RemoteStream stream, ulong after, long newest, long created) =>
+        UnixTime.ToNanoseconds(stream.Created) is var found && created != 0 && found != created && stream.State is var state
+        && (state.LastSequence < after || (found <= newest && state.Messages > 0))
+        && (state.Messages == 0 || UnixTime.ToNanoseconds(state.FirstTime) >= found);
+
+    private async Task PauseAsync(CancellationToken end)
     {
         if (_opened is { } opened && Spacing - api.Time.GetElapsedTime(opened) is { Ticks: > 0 } rest)
         {
-            await Task.Delay(rest, api.Time, end);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(_returned, end);
+            await Task.Delay(rest, api.Time, either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        _opened = api.Time.GetTimestamp();
+        end.ThrowIfCancellationRequested();
+        (_opened, _returned) = (api.Time.GetTimestamp(), Volatile.Read(ref _return).Token);
+    }
+
+    /// <summary>Begins a session, and returns the position at which it begins; null if that belongs to an origin that was replaced.</summary>
+    private async Task<ulong?> OpenAsync(ulong after, long since, long newest, long created, CancellationToken end)
+    {
+        var stream = await consumers.TryInspectAsync(isExpected: created != 0, end);
+        _origin = stream is null ? null : new StreamIncarnation(0, UnixTime.ToNanoseconds(stream.Created));
+        if (stream is not null && IsAnother(stream, after, newest, created))
+        {
+            return null;
+        }
+
         (_session, after) = await consumers.OpenAsync(after, since, newest, end);
         (_heard, _heardCount) = (api.Time.GetTimestamp(), 0);
         (_patience, _hasTimedOut) = (_hasTimedOut ? TimeSpan.FromTicks(Math.Min(4 * _patience.Ticks, LongestPatience.Ticks)) : FirstPatience, false);

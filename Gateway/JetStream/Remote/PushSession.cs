@@ -48,7 +48,8 @@ internal sealed class PushSession(RemoteApi api, string stream, RemoteConsumer c
             var (isOver, answers) = (pushed.IsOver, pushed.Release(stored));
             foreach (var answer in answers)
             {
-                IsUnheard = !await api.Line.PublishAsync(answer.Subject, replyTo: null, [], answer.Headers);
+                var isHeard = await api.Line.PublishAsync(answer.Subject, replyTo: null, [], answer.Headers);
+                IsUnheard = answer.IsOptional ? IsUnheard : !isHeard;
             }
 
             var (next, left) = (pushed.Peek(), Heartbeat - api.Time.GetElapsedTime(begun));

@@ -92,6 +92,9 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
             }
         }
 
+        // Such an ack holds for all messages before it.
+        var last = due.FindLast(static answer => answer.IsOptional);
+        due.RemoveAll(answer => answer.IsOptional && !ReferenceEquals(answer, last));
         return due;
     }
 
@@ -129,7 +132,8 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
         }
 
         (_number, _lastDelivered, _pendingCount, _stalledCount) = (_number + 1, numbers.StreamSequence, numbers.PendingCount, 0);
-        var answer = acks == AckPolicy.Explicit ? new PushAnswer(Encoding.UTF8.GetString(delivery.ReplyTo), []) : null;
+        var answer = acks == AckPolicy.None ? null
+            : new PushAnswer(Encoding.UTF8.GetString(delivery.ReplyTo), []) { IsOptional = acks == AckPolicy.FlowControl };
         var message = numbers.StreamSequence <= _received
             ? null
             : new StoredMessage(numbers.StreamSequence, numbers.Timestamp, "", delivery.Headers, delivery.Payload).WithSubject(delivery.Subject);
@@ -182,4 +186,11 @@ internal sealed class PushedMessages(RemoteConsumer consumer, AckPolicy acks, ul
 }
 
 /// <summary>An ack, or the answer to a request of flow control.</summary>
-internal sealed record PushAnswer(string Subject, (string Name, string Value)[] Headers);
+internal sealed record PushAnswer(string Subject, (string Name, string Value)[] Headers)
+{
+    /// <summary>
+    /// Whether this is an ack for a consumer that also takes answers to flow control as acks. It asks for those only after hundreds of messages, and begins
+    /// again with the first of them after each cut. So a line that never lasts that long would bring the same ones for ever.
+    /// </summary>
+    public bool IsOptional { get; init; }
+}

@@ -26,8 +26,15 @@ public sealed class PushedMessagesTests
     public void FlowControl_IsAnsweredWhenAllBeforeItIsStored_AndNamesNothingBehindIt()
     {
         var pushed = Take(AckPolicy.FlowControl, after: 0, Delivery(1, 4), Delivery(2, 6), Status("100 FlowControl Request", "$JS.FC.S.C.1"), Delivery(3, 7));
-        Assert.Empty(pushed.Release(5));
-        Assert.Equal([("Nats-Last-Consumer", "2"), ("Nats-Last-Stream", "6")], Assert.Single(pushed.Release(7)).Headers);
+        Assert.DoesNotContain(pushed.Release(5), static answer => !answer.IsOptional);
+        Assert.Equal([("Nats-Last-Consumer", "2"), ("Nats-Last-Stream", "6")], Assert.Single(pushed.Release(7), static answer => !answer.IsOptional).Headers);
+    }
+
+    [Fact]
+    public void ConsumerThatAcknowledgesByFlowControl_GetsAnAckForTheLastStoredMessage()
+    {
+        var pushed = Take(AckPolicy.FlowControl, after: 4, Delivery(1, 3), Delivery(2, 4), Delivery(3, 5));
+        Assert.Equal("$JS.ACK.S.C.1.4.2.100.0", Assert.Single(pushed.Release(4)).Subject);
     }
 
     [Fact]
