@@ -1,5 +1,8 @@
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.JetStream.Forwarding;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Gateway.Transports.Sockets;
@@ -7,6 +10,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records.Encryption;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.JetStream;
@@ -38,4 +42,23 @@ public static class JetStreamServices
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().Administration)
         .AddSingleton(static provider => provider.GetRequiredService<JetStreamGateway>().RemoteStreams)
         .AddSingleton<IJetStreamReports>(static provider => provider.GetRequiredService<JetStreamGateway>().Page);
+
+    /// <summary>Adds store and forward for the remotes of a leaf; nothing on a server without leaves. Call after <see cref="AddJetStreamGateway"/>.</summary>
+    public static IServiceCollection AddForwarding(this IServiceCollection services, GatewayOptions options) =>
+        options.Leaves.IsUsed && !options.Uplink.IsUsed ? services.AddHostedService(CreateOutboxes) : services;
+
+    private static Outboxes CreateOutboxes(IServiceProvider provider)
+    {
+        var jetStream = provider.GetRequiredService<JetStreamGateway>();
+        var outboxes = new Outboxes(
+            jetStream.Ready,
+            jetStream.Find,
+            provider.GetRequiredService<HubLines>(),
+            provider.GetRequiredService<CurrentSettings>(),
+            new(provider.GetRequiredService<IGrainFactory>(), new StoredMessages(jetStream.Encryption), provider.GetRequiredService<TimeProvider>()),
+            provider.GetRequiredService<IHostApplicationLifetime>(),
+            provider.GetRequiredService<ILogger<Outboxes>>());
+        provider.GetRequiredService<ClientGate>().KeepShutUntil(outboxes.Opened);
+        return outboxes;
+    }
 }

@@ -30,6 +30,9 @@ public sealed class Wire : IDisposable
     /// <summary>The speed in each direction; 0 for a line that carries nothing, and tells neither end.</summary>
     public int BytesPerSecond { get; set; } = int.MaxValue;
 
+    /// <summary>Whether all that goes back to the caller is lost. Cut the line before it carries answers again.</summary>
+    public bool LosesAnswers { get; set; }
+
     public long CarriedBytes => Interlocked.Read(ref _carriedBytes);
 
     /// <summary>The last request to the proxy.</summary>
@@ -82,10 +85,10 @@ public sealed class Wire : IDisposable
         }
 
         await far.ConnectAsync(IPAddress.Loopback, _target);
-        await Task.WhenAny(CarryAsync(near, far), CarryAsync(far, near));
+        await Task.WhenAny(CarryAsync(near, far, isAnswer: false), CarryAsync(far, near, isAnswer: true));
     }
 
-    private async Task CarryAsync(Socket from, Socket to)
+    private async Task CarryAsync(Socket from, Socket to, bool isAnswer)
     {
         var buffer = new byte[SmallBuffer];
         while (await from.ReceiveAsync(buffer.AsMemory(0, Math.Clamp(BytesPerSecond / 10, 100, SmallBuffer))) is > 0 and var count)
@@ -97,7 +100,7 @@ public sealed class Wire : IDisposable
             }
 
             await Task.Delay(count * 1000 / speed);
-            await to.SendAsync(buffer.AsMemory(0, count));
+            await to.SendAsync(buffer.AsMemory(0, isAnswer && LosesAnswers ? 0 : count));
             Interlocked.Add(ref _carriedBytes, count);
         }
     }

@@ -68,6 +68,8 @@ namespace Bayou.Gateway.JetStream.Protocol;
 [JsonSerializable(typeof(RemoteConsumer))]
 [JsonSerializable(typeof(RemotePage))]
 [JsonSerializable(typeof(RemoteGet))]
+[JsonSerializable(typeof(RemoteNames))]
+[JsonSerializable(typeof(RemotePubAck))]
 internal sealed partial class ApiJson : JsonSerializerContext
 {
     private static ReadOnlySpan<byte> Blanks => " \t\r\n"u8;

@@ -75,6 +75,18 @@ internal sealed record RemotePage : RemoteAnswer
     public IReadOnlyList<string> Missing { get; init => field = value ?? []; } = [];
 }
 
+internal sealed record RemoteNames : RemoteAnswer
+{
+    public IReadOnlyList<string>? Streams { get; init; }
+}
+
+internal sealed record RemotePubAck : RemoteAnswer
+{
+    public string? Stream { get; init; }
+
+    public ulong Seq { get; init; }
+}
+
 internal sealed record RemoteGet : RemoteAnswer
 {
     public RemoteMessage? Message { get; init; }

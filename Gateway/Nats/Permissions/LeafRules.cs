@@ -32,7 +32,11 @@ internal sealed class LeafRules(SubjectPermissions sent, UserPermissions receive
         SubjectRules.IsLiteral(pattern) ? MaySend(pattern, queueGroup) : !fence.KeptIn.Cover(pattern) && _sent?.Denied.Cover(pattern) is not true;
 
     /// <summary>Whether <see cref="MaySend"/> may differ among the subjects of a pattern.</summary>
-    public bool Distinguishes(ReadOnlySpan<byte> pattern) => _hasAllowList || sent.Deny.Count > 0 || fence.KeptIn.Overlap(pattern);
+    public bool Distinguishes(ReadOnlySpan<byte> pattern) =>
+        _hasAllowList || sent.Deny.Count > 0 || fence.KeptIn.Overlap(pattern) || fence.Forwarded.Overlap(pattern);
+
+    /// <summary>Whether the messages on a subject go to the other server only by way of an outbox.</summary>
+    public bool IsForwarded(ReadOnlySpan<byte> subject) => fence.Forwarded.Match(subject);
 
     /// <summary>
     /// Whether a message of the other server is for that side alone. Sending it is no violation: it may match a pattern of this side, and a nats-server
@@ -61,6 +65,9 @@ internal sealed class LeafFence(IReadOnlyList<string> keptIn, IReadOnlyList<stri
     public SubjectPatterns KeptIn { get; } = new(keptIn);
 
     public SubjectPatterns KeptOut { get; } = new(keptOut);
+
+    /// <summary>Messages that go to the other server only from an outbox.</summary>
+    public SubjectPatterns Forwarded { get; init; } = new([]);
 
     /// <summary>Spares most messages the search: false if no pattern begins like their subject.</summary>
     public bool MayKeepOut(byte first) => first is (byte)'$' or (byte)'_' || !_areAllReserved;

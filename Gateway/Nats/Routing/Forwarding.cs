@@ -29,7 +29,7 @@ internal static class Forwarding
         // The servers of a cluster are all connected, so the publisher's server has reached every one that wants the message.
         ConnectionKind.Route => Leaves,
 
-        // Peer.ForwardsTo narrows both rows: each server of a cluster has its own connection to a hub.
+        // Peer.ForwardsTo narrows both rows: a server of a cluster usually has its own connection to a hub.
         ConnectionKind.Leaf => Routes | Leaves,
 
         // The NATS system has its own ways to its other subscribers.

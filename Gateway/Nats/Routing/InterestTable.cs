@@ -6,7 +6,7 @@ namespace Bayou.Gateway.Routing;
 internal sealed class InterestTable
 {
     /// <summary>The largest weight that the nine digits of a line can hold.</summary>
-    private const int MaxWeight = 999_999_999;
+    public const int MaxWeight = 999_999_999;
 
     /// <summary>Nearly every entry has one source, so an array is the smallest and fastest map.</summary>
     private readonly Dictionary<Interest, Share[]> _shares = [];
@@ -38,6 +38,18 @@ internal sealed class InterestTable
         }
 
         return (int)weight;
+    }
+
+    /// <summary>Sums the members of a queue group for all leaves at once. Only clients are members, and so no scope is left out.</summary>
+    public LeafWeights WeighForLeaves(Interest interest)
+    {
+        var weights = new LeafWeights();
+        foreach (var share in _shares.GetValueOrDefault(interest, []))
+        {
+            weights.Add(share.Source.Origin, share.Count);
+        }
+
+        return weights;
     }
 
     /// <summary>The labels under which a peer hears of interest.</summary>
@@ -111,11 +123,12 @@ internal readonly record struct InterestSource(InterestScope Scope, Peer? Peer =
 
     /// <summary>
     /// A peer hears of the interest that its messages would reach, and so never of its own. An isolated leaf hears of no other leaf's. A hub hears of no other
-    /// hub's, except for the marks that show whether the two are joined by another way.
+    /// hub's, and of none that is beyond a route and a leaf connection, except for the marks that show whether the two are joined by another way.
     /// </summary>
     public bool IsToldTo(Peer listener) => Peer is null
         ? listener.IsIn(Scope)
-        : listener.ForwardsTo(Peer) && !listener.IsOf(Origin) && !(listener.IsIsolated && Origin is not null) && (IsOfMark || !(listener.IsHub && Peer.IsHub));
+        : listener.ForwardsTo(Peer) && !listener.IsOf(Origin) && !(listener.IsIsolated && Origin is not null)
+            && (IsOfMark || !listener.IsHub || !(Peer.IsHub || (Peer.Kind == ConnectionKind.Route && Origin is not null)));
 
     /// <summary>
     /// The name under which a peer hears of these subscriptions apart from others on the same subject: their leaf cluster on a route, and

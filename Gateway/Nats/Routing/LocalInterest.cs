@@ -113,6 +113,35 @@ internal sealed class LocalInterest(bool hasLeaves = false)
         }
     }
 
+    /// <summary>Sets <see cref="Peer.Carried"/> of a hub that has joined, and tells the hub and the routes what they gain or lose by that.</summary>
+    public void Carry(LeafPeer hub, Peer[] routes)
+    {
+        lock (_gate)
+        {
+            var changed = routes.Except(hub.Carried).Concat(hub.Carried.Except(routes)).ToList();
+            if (changed.Count == 0)
+            {
+                return;
+            }
+
+            (Peer Peer, byte[]? Label)[] listeners = [(hub, null), .. changed.Intersect(_routes).Select(route => (route, hub.Origin))];
+            var before = (
+                from account in TablesOf(hub)
+                from interest in account.Value.All
+                from listener in listeners
+                select (Table: account.Value, interest, listener, Weight: account.Value.WeightFor(listener.Peer, interest, listener.Label))).ToList();
+            hub.Carried = routes;
+            foreach (var (table, interest, (peer, label), former) in before)
+            {
+                var weight = table.WeightFor(peer, interest, label);
+                if (interest.QueueGroup is null ? weight > 0 != former > 0 : weight != former)
+                {
+                    Send(peer, hub.Router.Account, interest, label, weight);
+                }
+            }
+        }
+    }
+
     /// <summary>Null for a subscription that no peer will ever hear of: it is not counted, and costs neither memory nor the lock.</summary>
     private InterestSource? SourceOf(Subscription subscription) => subscription switch
     {
@@ -151,9 +180,19 @@ internal sealed class LocalInterest(bool hasLeaves = false)
 
             void TellAll(List<Peer> peers)
             {
+                LeafWeights? weights = null;
                 foreach (var peer in peers)
                 {
-                    if (source.IsToldTo(peer))
+                    if (!source.IsToldTo(peer))
+                    {
+                        continue;
+                    }
+
+                    if (interest.QueueGroup is not null && peer is LeafPeer { IsHub: false })
+                    {
+                        Send(peer, account, interest, label: null, (weights ??= table.WeighForLeaves(interest)).For(peer));
+                    }
+                    else
                     {
                         Tell(peer, account, table, interest, source.LabelFor(peer), delta);
                     }
@@ -169,7 +208,15 @@ internal sealed class LocalInterest(bool hasLeaves = false)
         var isPlain = interest.QueueGroup is null;
         var weight = isPlain ? table.WeightFor(peer, interest, label, enough: Math.Max(delta ?? 0, 0) + 1) : table.WeightFor(peer, interest, label);
         var isChange = delta is null ? weight > 0 : !isPlain || weight == Math.Max(delta.Value, 0);
-        if (!isChange || LineFor(peer, account, interest, label, weight) is not { } line)
+        if (isChange)
+        {
+            Send(peer, account, interest, label, weight);
+        }
+    }
+
+    private static void Send(Peer peer, byte[] account, Interest interest, byte[]? label, int weight)
+    {
+        if (LineFor(peer, account, interest, label, weight) is not { } line)
         {
             return;
         }

@@ -9,6 +9,7 @@ internal sealed class MatchCollector
     private readonly List<InternalSubscription> _internals = [];
     private readonly List<Peer> _peers = [];
     private readonly List<PeerSubscription> _shadows = [];
+    private readonly List<PeerSubscription> _forwarded = [];
     private readonly HashSet<(Peer Peer, StreamImport? Import)> _reached = [];
     private readonly List<LeafPeer> _leaves = [];
     private readonly Dictionary<byte[], (List<ClientSubscription> Members, List<PeerSubscription> Remotes)> _queueGroups = new(Utf8KeyComparer.Instance);
@@ -26,6 +27,7 @@ internal sealed class MatchCollector
         _internals.Clear();
         _peers.Clear();
         _shadows.Clear();
+        _forwarded.Clear();
         _reached.Clear();
         _leaves.Clear();
         _queueGroups.Clear();
@@ -109,6 +111,7 @@ internal sealed class MatchCollector
         {
             OpenBytes = isOpen ? _openBytes : 0,
             Generation = generation,
+            Forwarded = [.. _forwarded],
         };
     }
 
@@ -121,7 +124,7 @@ internal sealed class MatchCollector
 
     private bool IsExact(Subscription subscription) => subscription.Subject.AsSpan().SequenceEqual(_subject);
 
-    /// <summary>Notes a peer's interest; false if its permissions deny this subject, although it may subscribe to a pattern that covers it.</summary>
+    /// <summary>Notes a peer's interest; false if this subject is forwarded to it, or denied although it may subscribe to a pattern that covers it.</summary>
     private bool Admit(PeerSubscription subscription)
     {
         _openBytes = subscription is { Peer.Rules: null, Import: null } ? _openBytes : 0;
@@ -131,6 +134,12 @@ internal sealed class MatchCollector
             ReadOnlySpan<byte> shown = _subject;
             if (subscription.Import?.TryBring(_subject, out shown) is false || !leaf.Subjects.MaySend(shown, subscription.QueueGroup))
             {
+                return false;
+            }
+
+            if (subscription.Import is null && leaf.Subjects.IsForwarded(_subject))
+            {
+                _forwarded.Add(subscription);
                 return false;
             }
         }

@@ -30,6 +30,9 @@ internal sealed class MatchResult(
     /// <summary>Leaves in other accounts that want a copy, each named once for each import that brings it one.</summary>
     public PeerSubscription[] Shadows { get; } = shadows ?? [];
 
+    /// <summary>The interest of hubs that get such messages from an outbox, and not from their publishers.</summary>
+    public PeerSubscription[] Forwarded { get; init; } = [];
+
     /// <summary>
     /// Whether a client, on this server or another, may be waiting for messages on this subject: it has subscribed to the subject or to a pattern for
     /// such subjects. Subscribers that listen to everything do not count.

@@ -9,6 +9,25 @@ internal sealed partial class MessageDispatcher
 {
     private const string RequestInfoHeader = "Nats-Request-Info:";
 
+    /// <summary>Queues a message of an outbox for its hub alone, and for each queue group there. False if it is unwanted there, or denied.</summary>
+    public bool TryForward(LeafPeer hub, in PublishedMessage unmeasured)
+    {
+        var (isWanted, groups) = (false, new HashSet<byte[]>(Utf8KeyComparer.Instance));
+        foreach (var interest in Match(unmeasured.Subject).Forwarded)
+        {
+            isWanted |= interest.Peer == hub;
+            if (interest.Peer == hub && interest.QueueGroup is { } group && groups.Add(group))
+            {
+                _targets.Add(hub, import: null, group);
+            }
+        }
+
+        var message = unmeasured.WithSizes(DigitsOf(unmeasured.Headers.Length), DigitsOf(unmeasured.Headers.Length + unmeasured.Payload.Length));
+        var isQueued = isWanted && TryAppend(hub, origin: default, message, _targets.Count > 0 ? _targets.QueueGroups(0) : default, plainSizeDigits: default);
+        _targets.Clear();
+        return isQueued;
+    }
+
     /// <summary>Queues a message for a leaf connection, or for a route with the name of the leaf cluster that it came from.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void RelayOfLeaf(

@@ -11,6 +11,8 @@ namespace Bayou.Gateway.Routing;
 /// </summary>
 public abstract class Peer : Connection
 {
+    private volatile Peer[] _carried = [];
+
     private protected Peer(
         ConnectionKind kind, ConnectionId id, IConnectionTransport transport, OutboundQueue outbound, SubjectRouter router, ConnectionStatistics statistics)
         : base(kind, id, transport, outbound, router, statistics)
@@ -68,15 +70,25 @@ public abstract class Peer : Connection
     /// <summary>Whether the other end of a leaf connection hears of no interest that came over leaf connections.</summary>
     internal bool IsIsolated { get; init; }
 
+    /// <summary>For a hub: the routes whose servers have no connection to it, and use this one. Set by <see cref="LocalInterest.Carry"/>.</summary>
+    internal Peer[] Carried
+    {
+        get => _carried;
+        set => _carried = value;
+    }
+
     /// <inheritdoc/>
     public sealed override Task SettleAsync() => RoundTrips.AskAsync();
 
     /// <summary>
     /// Whether messages that come from this peer go on to another. None goes back to the server or leaf cluster that sent it. None passes between a hub and a
-    /// route, since the server at the route's other end has its own connection to the hub.
+    /// route whose server has its own connection to the hub.
     /// </summary>
     internal bool ForwardsTo(Peer other) =>
-        Forwarding.Allows(Kind, other.Kind) && other.Target != Target && (Kind == other.Kind ? !other.IsOf(Origin) : !IsHub && !other.IsHub);
+        Forwarding.Allows(Kind, other.Kind) && other.Target != Target
+        && (Kind == other.Kind ? !other.IsOf(Origin) : IsHub ? Carries(other) : !other.IsHub || other.Carries(this));
+
+    private bool Carries(Peer route) => Array.IndexOf(_carried, route) >= 0;
 
     /// <summary>Whether this is a connection to the leaf cluster of this name.</summary>
     internal bool IsOf(ReadOnlySpan<byte> origin) => !origin.IsEmpty && origin.SequenceEqual(Origin);

@@ -118,11 +118,38 @@ public sealed record LeafRemote
     /// <summary>The HTTP proxy to connect through; null for none.</summary>
     public LeafProxy? Proxy { get; init; }
 
+    /// <summary>Subjects that are stored here until that system has them (<c>forward</c>); null for none.</summary>
+    public ForwardOptions? Forward { get; init; }
+
     /// <summary>Whether the remote is left unconnected (<c>disabled</c>). Default false.</summary>
     public bool IsDisabled { get; init; }
 
     /// <summary>The remote's addresses, without credentials.</summary>
     public override string ToString() => string.Join(", ", Urls);
+}
+
+/// <summary>Store and forward: the messages on some subjects wait in a stream, the outbox, until a stream of the hub has acknowledged them.</summary>
+public sealed record ForwardOptions
+{
+    /// <summary>The largest value of <see cref="MaxInFlight"/>.</summary>
+    public const int MostInFlight = 1000;
+
+    public IReadOnlyList<string> Subjects { get; init; } = [];
+
+    /// <summary>Tells the outboxes of one account apart; empty for none.</summary>
+    public string Name { get; init; } = "";
+
+    /// <summary>Size of the outbox, beyond which messages are refused. Default 256 MiB, which a small device has.</summary>
+    public long MaxBytes { get; init; } = 256 << 20;
+
+    /// <summary>Replicas of the outbox; 0 for three, or as many servers as there are at its creation.</summary>
+    public int Replicas { get; init; }
+
+    /// <summary>Most messages that are sent before the first of them is acknowledged. Default 256.</summary>
+    public int MaxInFlight { get; init; } = 256;
+
+    /// <summary>The name of the outbox. The sign in front keeps it apart from the streams of users, since its messages are removed.</summary>
+    public string Stream => Name.Length == 0 ? "$FORWARD" : $"$FORWARD_{Name}";
 }
 
 /// <summary>An HTTP proxy that takes <c>CONNECT</c>.</summary>

@@ -8,9 +8,10 @@ const $ = id => document.getElementById(id);
 
 const heads = ["Server", "State", "Account", "Cluster", "Domain", "Address", "#Connected", "#Round trip", "#Pending bytes", "#Sent", "#Received", "#Dropped"];
 const accountOf = row => row.account === "$G" ? "" : row.account;
+const stateOf = leaf => leaf.forward_error ? { trouble: leaf.forward_error } : leaf.is_spoke ? "hub" : "leaf";
 
 const connected = leaf => [
-  leaf.name, leaf.is_spoke ? "hub" : "leaf", accountOf(leaf), leaf.cluster ?? "", leaf.domain ?? "", `${leaf.ip}:${leaf.port}`,
+  leaf.name, stateOf(leaf), accountOf(leaf), leaf.cluster ?? "", leaf.domain ?? "", `${leaf.ip}:${leaf.port}`,
   { measure: leaf.uptime }, { measure: leaf.rtt }, { measure: size(leaf.pending_size) }, leaf.out_msgs, leaf.in_msgs, leaf.dropped_msgs,
 ];
 

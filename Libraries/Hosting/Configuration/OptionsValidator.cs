@@ -476,6 +476,11 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             Add("leafnodes.remotes", "with operator, each remote needs an account: the public key of one, which begins with A");
         }
 
+        if (!gateway.JetStream.IsEnabled && leaves.Remotes.Any(static remote => remote.Forward is not null))
+        {
+            Add("leafnodes.remotes", "forward keeps its messages in a stream: enable jetstream");
+        }
+
         foreach (var name in gateway.DefaultDomains.Keys.Where(name => name == gateway.SystemAccount || (!gateway.Operator.IsUsed && !IsKnown(name))))
         {
             Add("default_js_domain", $"default_js_domain names \"{name}\", which is the system account or none of the accounts");

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
@@ -43,6 +44,74 @@ internal sealed class ConfiguredServers : IAsyncDisposable
 
     public static ulong StateOf(JsonElement info, string field) => info.GetProperty("state").GetProperty(field).GetUInt64();
 
+    /// <summary>Asks until there is an answer without an error. Only for requests that may be repeated.</summary>
+    public static async Task<JsonElement> RepeatAsync(StreamClient client, string subject, string body = "")
+    {
+        return JsonElement.Parse(await UntilAsync(AskAsync, static text => text.Length > 0 && !JsonElement.Parse(text).TryGetProperty("error", out _)));
+
+        async Task<string> AskAsync()
+        {
+            try
+            {
+                return (await client.Connection.RequestAsync(subject, Encoding.UTF8.GetBytes(body), TimeSpan.FromSeconds(2))).Text;
+            }
+            catch (TimeoutException)
+            {
+                return "";
+            }
+        }
+    }
+
+    public static async Task<int> CountAsync(StreamClient client, string stream) =>
+        (int)StateOf(await RepeatAsync(client, $"$JS.API.STREAM.INFO.{stream}"), "messages");
+
+    /// <summary>Waits until the publisher's server knows the earlier subscriptions of the subscriber, and that has the publisher's earlier messages.</summary>
+    public static async Task SettleAsync(StreamClient publisher, StreamClient subscriber)
+    {
+        var mark = subscriber.Connection.Subscribe("mark." + UniqueName.Next("m"));
+        await UntilAsync(
+            () =>
+            {
+                publisher.Connection.Publish(mark.Subject, []);
+                return Task.FromResult(mark.TakeOrNull());
+            },
+            static message => message is not null);
+        subscriber.Connection.Unsubscribe(mark);
+    }
+
+    /// <summary>The texts that have arrived.</summary>
+    public static List<string> TakeAll(NatsSubscription subscription)
+    {
+        List<string> texts = [];
+        while (subscription.TakeOrNull() is { } message)
+        {
+            texts.Add(message.Text);
+        }
+
+        return texts;
+    }
+
+    /// <summary>The URL of a port for leaves, in quotes.</summary>
+    public static string UrlOf(int port) => $"\"nats-leaf://127.0.0.1:{port}\"";
+
+    /// <summary>The names and cluster blocks of some servers. Routes lead to the first three.</summary>
+    public static string[] Members(string cluster, int count)
+    {
+        int[] ports = [.. Enumerable.Range(0, count).Select(static _ => FreePort.Find())];
+        var routes = string.Join(", ", ports.Take(3).Select(static port => $"\"nats://127.0.0.1:{port}\""));
+        return [.. ports.Select(port => $"server_name: {cluster}{port}\ncluster {{ name: {cluster}, listen: \"127.0.0.1:{port}\", routes: [ {routes} ] }}")];
+    }
+
+    /// <summary>Replaces a text in a server's configuration, and reloads it.</summary>
+    public static async Task ReloadAsync(ServerProcess server, string before, string after)
+    {
+        var file = server.Launch.ConfigurationFile!;
+        await File.WriteAllTextAsync(file, (await File.ReadAllTextAsync(file)).Replace(before, after, StringComparison.Ordinal));
+        var reloaded = server.WaitForNewLogAsync("Reloaded server configuration");
+        server.Reload();
+        await reloaded;
+    }
+
     /// <summary>Starts a server. <paramref name="jetStream"/> has more keys for that block.</summary>
     public async Task<ServerProcess> StartAsync(string kind, string configuration, string jetStream = "")
     {
@@ -78,6 +147,11 @@ internal sealed class ConfiguredServers : IAsyncDisposable
     {
         foreach (var one in Enumerable.Reverse(_owned))
         {
+            if (one is ServerProcess server && TestContext.Current.TestState is { Result: TestResult.Failed })
+            {
+                TestContext.Current.TestOutputHelper?.WriteLine(server.Log);
+            }
+
             await one.DisposeAsync();
         }
 

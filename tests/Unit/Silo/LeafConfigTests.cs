@@ -17,6 +17,13 @@ public sealed class LeafConfigTests
     [InlineData("leafnodes { remotes: [ { urls: [ 'nats://hub.test', 'ws://hub.test' ] } ] }", "must all be WebSockets, or none of them")]
     [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', deny_exports: 'a..b' } ] }", "deny_exports has an invalid subject")]
     [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', proxy { url: 'socks://proxy.test' } } ] }", "an address such as")]
+    [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', forward { subjects: a } } ] }", "enable jetstream")]
+    [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', forward { max_bytes: 1MB } } ] }", "forward needs subjects")]
+    [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', forward { subjects: '>' } } ] }", "cannot begin with a wildcard")]
+    [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', forward { subjects: ['a.*', 'a.b'] } } ] }", "overlaps with another")]
+    [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', forward { subjects: a, name: 'x.y' } } ] }", "up to 64 letters")]
+    [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', hub: true, forward { subjects: a } } ] }", "forward or hub, not both")]
+    [InlineData("leafnodes { remotes: [ { url: 'a.test', forward { subjects: a } }, { url: 'b.test', forward { subjects: b } } ] }", "a name of its own")]
     [InlineData("default_js_domain { SHOP: centre }", "default_js_domain names \"SHOP\"")]
     public void WhatCannotWork_IsAnError(string text, string expected) => Assert.Contains(expected, LoadText(text).ErrorOutput, StringComparison.Ordinal);
 

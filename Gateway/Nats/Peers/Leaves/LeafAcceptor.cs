@@ -64,7 +64,7 @@ internal sealed partial class LeafAcceptor(LeafServices services, LoginServices 
 
     private static bool IsOlder(string? version, Version oldest) => !Version.TryParse(version?.TrimStart('v').Split('-')[0], out var own) || own < oldest;
 
-    /// <summary>Returns null if the caller was refused, and has been told why.</summary>
+    /// <summary>Returns null if the caller was refused.</summary>
     private async Task<LeafTerms?> ShakeHandsAsync(LeafCaller caller, LeafHandshake handshake, LeafLogin login, CancellationToken abandoned)
     {
         if (!caller.IsGreeted)
@@ -110,6 +110,12 @@ internal sealed partial class LeafAcceptor(LeafServices services, LoginServices 
         }
 
         var terms = TermsOf(connect, login);
+        if (terms.ExtendsJetStream(Peers.Options))
+        {
+            LogRefused(Peers.Logger, login, LeafHandshake.ExtensionRefusal);
+            return null;
+        }
+
         return FindMismatch(connect, terms) is { } mismatch ? await RefuseAsync(handshake, login, mismatch) : terms;
     }
 
@@ -123,7 +129,6 @@ internal sealed partial class LeafAcceptor(LeafServices services, LoginServices 
         terms.Cluster.Contains(' ', StringComparison.Ordinal) ? "cluster name cannot contain spaces"
         : terms.Cluster == services.Description.Cluster ? LeafHandshake.SameClusterError
         : Peers.Options.Leaves.MinVersion is { } oldest && IsOlder(connect.Version, oldest) ? $"{LeafHandshake.VersionError} \"{oldest}\""
-        : terms.ExtendsJetStream(Peers.Options) ? LeafHandshake.ExtensionRefusal
         : null;
 
     private LeafTerms TermsOf(LeafConnect connect, LeafLogin login) => new()

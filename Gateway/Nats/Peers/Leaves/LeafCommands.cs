@@ -72,7 +72,7 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
         // A nats-server asks for these requests only if it takes the two JetStreams for one.
         if (subject.SequenceEqual("$JS.API.>"u8) && session.Services.Options is { JetStream.IsEnabled: true } options && Leaf.Terms.IsOfSameJetStream(options))
         {
-            return session.Reject(LeafHandshake.ExtensionRefusal);
+            return session.End(LeafHandshake.ExtensionRefusal);
         }
 
         if (Leaf.IsClosed || !IsWanted(subject, queueGroup))

@@ -36,6 +36,12 @@ internal sealed class LeafConnection : LeafPeer
     /// <summary>The name under which this server's cluster went in the handshake; null for none.</summary>
     public string? OwnCluster { get; init; }
 
+    /// <summary>Messages of an outbox that the hub has stored.</summary>
+    public long ForwardedCount { get; set; }
+
+    /// <inheritdoc cref="HubLine.Problem"/>
+    public string? ForwardProblem { get; set; }
+
     /// <summary>The read loop, once the connection is served.</summary>
     public ConnectionReader? Reader { get; set; }
 

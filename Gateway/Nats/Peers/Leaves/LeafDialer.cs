@@ -23,7 +23,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
     private static readonly TimeSpan LongPause = TimeSpan.FromSeconds(30);
 
     private static readonly string[] LastingErrors =
-        [LeafHandshake.LoopError, LeafHandshake.SameClusterError, LeafHandshake.VersionError, LeafHandshake.ExtensionError];
+        [LeafHandshake.LoopError, LeafHandshake.SameClusterError, LeafHandshake.VersionError, LeafHandshake.ExtensionRefusal];
 
     private readonly LeafUrl[] _configured = remote.IsOrdered ? [.. remote.Urls] : [.. remote.Urls.Shuffle()];
     private readonly HashSet<string> _reported = new(StringComparer.Ordinal);
@@ -90,14 +90,8 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         var connector = new LeafConnector(remote, remote.DialTimeout ?? Peers.Options.Leaves.DialTimeout, pool, Peers.Time);
         await using var line = await connector.ConnectAsync(url, TlsNameOf(url), stopping);
         await using var handshake = new LeafHandshake(line.Transport, Peers.Time);
-        var (greeting, welcome) = await LogInAsync(line, handshake, url, stopping);
+        var (greeting, welcome) = await LogInAsync(line, handshake, url, account, stopping);
         var terms = TermsOf(account, greeting, welcome);
-        if (terms.ExtendsJetStream(Peers.Options))
-        {
-            await handshake.SendAsync(LeafHandshake.ErrorLine(LeafHandshake.ExtensionRefusal));
-            throw new IOException(LeafHandshake.ExtensionRefusal);
-        }
-
         if (!account.TryEnterLeaf())
         {
             throw new IOException($"the account {account.Name} has max_leafnodes already");
@@ -121,7 +115,8 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
     }
 
     /// <summary>Returns the other server's greeting, and its answer to the login.</summary>
-    private async Task<(LeafInfo Greeting, LeafInfo Welcome)> LogInAsync(LeafLine line, LeafHandshake handshake, LeafUrl url, CancellationToken stopping)
+    private async Task<(LeafInfo Greeting, LeafInfo Welcome)> LogInAsync(
+        LeafLine line, LeafHandshake handshake, LeafUrl url, Account account, CancellationToken stopping)
     {
         using var timeout = new CancellationTokenSource(TimerRange.Fit(remote.HandshakeTimeout), Peers.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stopping);
@@ -143,6 +138,13 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
 
         var connect = await SignAsync(services.Description.Introduce(remote), url, greeting.Nonce ?? "", either.Token);
         await handshake.SendAsync((connect with { CompressMode = LeafHandshake.NameOf(compression) }).ToLine());
+
+        // After the login, so that a Bayou at the other end logs the advice too; before its answer, since it closes without one.
+        if (TermsOf(account, greeting, greeting).ExtendsJetStream(Peers.Options))
+        {
+            throw new IOException(LeafHandshake.ExtensionRefusal);
+        }
+
         var welcome = greeting;
         while (greeting.InfoOnConnect && !welcome.ConnectInfo)
         {
@@ -178,6 +180,7 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         Protocol = greeting.Proto,
         Sent = LeafSubjects.Join(welcome.Export, remote.DeniedExports),
         Received = new UserPermissions { Publish = LeafSubjects.Join(welcome.Import, remote.DeniedImports) },
+        Forwarded = remote.Forward?.Subjects ?? [],
     };
 
     /// <summary>The name that a certificate must have. Servers are discovered by their addresses, but have certificates for the configured name.</summary>

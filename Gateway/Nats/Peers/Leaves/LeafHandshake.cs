@@ -21,12 +21,9 @@ internal sealed class LeafHandshake(IConnectionTransport transport, TimeProvider
     /// <inheritdoc cref="LoopError"/>
     public const string VersionError = "connection rejected since minimum version required is";
 
-    /// <inheritdoc cref="LoopError"/>
-    public const string ExtensionError = "JetStream cannot be extended over a shared system account";
-
-    /// <summary>The whole refusal of such a connection, for the logs at both ends.</summary>
-    public const string ExtensionRefusal = ExtensionError + ": give each side a domain of its own, as in jetstream { domain: shop }, and reach the other "
-        + "by $JS.<domain>.API; or remove the remote of the system account";
+    /// <summary>Advice for this server's log. nats-server has no such error, so the other side is not told.</summary>
+    public const string ExtensionRefusal = "JetStream cannot be extended over a shared system account: give each side a domain of its own, as in "
+        + "jetstream { domain: shop }, and reach the other by $JS.<domain>.API; or remove the remote of the system account";
 
     /// <summary>Compressed, a few bytes of a stranger can stand for millions of lines that need no answer.</summary>
     private const int MaxSkippedLines = 16;

@@ -9,6 +9,9 @@ namespace Bayou.Gateway.Peers.Leaves;
 /// <summary>The open leaf connections of this server, and its part in those of its cluster. Any thread.</summary>
 internal sealed partial class LeafRegistry
 {
+    /// <summary>Longest wait for the other servers of the cluster to learn of a new connection to a hub.</summary>
+    private static readonly TimeSpan NoticeTime = TimeSpan.FromMilliseconds(500);
+
     private readonly Lock _gate = new();
     private readonly HashSet<LeafConnection> _open = [];
     private readonly List<LeafConnection> _sharedHubs = [];
@@ -18,7 +21,9 @@ internal sealed partial class LeafRegistry
     private readonly RouteMesh? _mesh;
     private readonly ILogger<LeafRegistry> _logger;
     private string[] _toldUrls = [];
+    private TaskCompletionSource _hubsChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _formerDroppedCount;
+    private long _formerForwardedCount;
     private bool _isStopping;
 
     public LeafRegistry(LocalInterest interest, LeafDescription description, ServerIdentity identity, ILogger<LeafRegistry> logger, RouteMesh? mesh = null)
@@ -57,6 +62,42 @@ internal sealed partial class LeafRegistry
         }
     }
 
+    /// <summary>Messages of outboxes that were stored over all connections, open and closed.</summary>
+    public long ForwardedCount
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _formerForwardedCount + _open.Sum(static leaf => leaf.ForwardedCount);
+            }
+        }
+    }
+
+    /// <inheritdoc cref="HubLines.Changed"/>
+    public Task HubsChanged => Volatile.Read(ref _hubsChanged).Task;
+
+    /// <summary>
+    /// Tells the cluster of a connection to a hub, before <see cref="Add"/>. The server that has carried this one's messages must stop before the hub hears of
+    /// its interest, or they would come by both ways.
+    /// </summary>
+    public async Task IntroduceAsync(LeafConnection leaf, TimeProvider time)
+    {
+        if (leaf.ServiceGroup is null)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            _sharedHubs.Add(leaf);
+            AnnounceHubs();
+        }
+
+        await Task.WhenAll(_mesh!.Routes.Where(static route => !route.IsForeign).Select(static route => route.SettleAsync()))
+            .WaitAsync(NoticeTime, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
     /// <summary>Registers a connection, and begins to announce interest on it. It replaces an older one that the same server has dialed.</summary>
     public void Add(LeafConnection leaf)
     {
@@ -67,10 +108,9 @@ internal sealed partial class LeafRegistry
             _open.Add(leaf);
             leaf.IsServed = leaf.ServiceGroup is null;
             _interest.Join(leaf);
-            if (leaf.ServiceGroup is not null)
+            if (leaf.IsHub)
             {
-                _sharedHubs.Add(leaf);
-                AnnounceHubs();
+                TakeTurns();
             }
 
             if (_isStopping)
@@ -96,9 +136,14 @@ internal sealed partial class LeafRegistry
             _open.Remove(leaf);
             _interest.Leave(leaf);
             _formerDroppedCount += leaf.DroppedCount;
+            _formerForwardedCount += leaf.ForwardedCount;
             if (_sharedHubs.Remove(leaf))
             {
                 AnnounceHubs();
+            }
+            else if (leaf.IsHub)
+            {
+                TellOfHubs();
             }
         }
 
@@ -118,6 +163,7 @@ internal sealed partial class LeafRegistry
     /// <summary>Applies reloaded users, imports and limits. An account with too many leaves keeps its oldest.</summary>
     public void Follow()
     {
+        TellOfHubs();
         foreach (var account in Open.GroupBy(static leaf => leaf.Account))
         {
             foreach (var leaf in account)
@@ -179,18 +225,25 @@ internal sealed partial class LeafRegistry
 
     /// <summary>
     /// Announces streams, API and imports to each hub that this server has been connected to for longer than any other of its cluster. With one server at a
-    /// time the hub's messages are stored in their order, and a server that comes back takes nothing over before it can serve.
+    /// time the hub's messages are stored in their order, and a server that comes back takes nothing over before it can serve. That server also
+    /// carries the messages of those that have no connection to the hub: any of them may lead a stream.
     /// </summary>
     private void TakeTurns()
     {
-        foreach (var hub in _sharedHubs)
+        foreach (var hub in _sharedHubs.Where(_open.Contains))
         {
             var key = KeyOf(hub);
-            var own = _mesh!.Hubs![key];
-            _interest.Serve(hub, !Array.Exists(_mesh.Routes, route => route is { IsForeign: false, Remote: { Hubs: { } hubs } other }
-                && hubs.TryGetValue(key, out var since) && (since == own ? string.CompareOrdinal(other.ServerId, _identity.Id) < 0 : since < own)));
+            var (own, routes) = (_mesh!.Hubs![key], Array.FindAll(_mesh.Routes, static route => !route.IsForeign));
+            var isOurs = !Array.Exists(routes, route => route.Remote is { Hubs: { } hubs } other
+                && hubs.TryGetValue(key, out var since) && (since == own ? string.CompareOrdinal(other.ServerId, _identity.Id) < 0 : since < own));
+            _interest.Serve(hub, isOurs);
+            _interest.Carry(hub, [.. routes.Where(route => isOurs && route.TakesInterestByOrigin && route.Remote?.Hubs?.ContainsKey(key) is not true)]);
         }
+
+        TellOfHubs();
     }
+
+    private void TellOfHubs() => Interlocked.Exchange(ref _hubsChanged, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 
     [LoggerMessage(1501, LogLevel.Warning, "{Leaf} - Replacing connection from same server")]
     private static partial void LogReplacing(ILogger logger, LeafConnection leaf);

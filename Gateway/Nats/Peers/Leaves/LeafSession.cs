@@ -95,6 +95,7 @@ internal sealed partial class LeafSession : IDisposable
     {
         var writing = Leaf.RunWriterAsync();
         Services.Ledger.Track(Leaf);
+        await _registry.IntroduceAsync(Leaf, Services.Time);
         _registry.Add(Leaf);
 
         // Last, so that its arrival shows that the interest has arrived.
@@ -133,9 +134,16 @@ internal sealed partial class LeafSession : IDisposable
     /// <summary>Ends the connection with an error, which both sides log.</summary>
     public ProtocolError Reject(string error)
     {
-        Error = error;
-        LogRejected(Services.Logger, Leaf, error);
-        Leaf.Reject(error, ClosedReason.ProtocolViolation);
+        Leaf.Send(LeafHandshake.ErrorLine(error));
+        return End(error);
+    }
+
+    /// <summary>Ends the connection for a reason that only this side logs.</summary>
+    public ProtocolError End(string reason)
+    {
+        Error = reason;
+        LogRejected(Services.Logger, Leaf, reason);
+        Leaf.CloseAfterFlush(ClosedReason.ProtocolViolation);
         return ProtocolError.Rejected;
     }
 

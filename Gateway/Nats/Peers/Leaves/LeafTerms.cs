@@ -49,6 +49,9 @@ internal sealed record LeafTerms
     /// <summary>Messages that may come from it, as the subjects to publish to.</summary>
     public required UserPermissions Received { get; init; }
 
+    /// <summary>Subjects that go to it by way of an outbox. None of them comes back, or the outbox would return the other side's own messages.</summary>
+    public IReadOnlyList<string> Forwarded { get; init; } = [];
+
     /// <summary>The name by which routes know the other side. A server without a cluster has its own, so that nothing returns to it by another.</summary>
     public byte[] Origin => Encoding.UTF8.GetBytes(Array.Find([Cluster, ServerName, ServerId], IsWord) ?? ServerIdentity.NewName());
 
@@ -76,7 +79,10 @@ internal sealed record LeafTerms
         string[] channels = streaming is { ClusterId: var id, DiscoverPrefix: var discover }
             ? [$"_STAN.*.{id}", $"_STAN.*.{id}.>", $"{discover}.{id}", $"{discover}.{id}.pings", $"_INBOX.bayou.{id}.*"]
             : [];
-        var fence = new LeafFence([.. jetStream, .. domain, .. channels], IsHub ? [.. jetStream, .. channels] : jetStream);
+        var fence = new LeafFence([.. jetStream, .. domain, .. channels], IsHub ? [.. jetStream, .. channels, .. Forwarded] : jetStream)
+        {
+            Forwarded = new SubjectPatterns(Forwarded),
+        };
         return new LeafRules(Sent, Received, fence, hasDialed);
     }
 }

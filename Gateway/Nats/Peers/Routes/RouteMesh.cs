@@ -507,7 +507,9 @@ public sealed partial class RouteMesh : IClusterName
 
         route.IsForeign = !route.IsBayou || (route.Remote!.StreamingId is { } id && id != _streamingId);
         route.IsServed = ServesForeignServers && route.IsForeign;
-        if (route.IsBayou && _extension?.Ticket is { } ticket)
+
+        // The hubs of this server may have changed since its greeting.
+        if (route.IsBayou && _extension?.Ticket is var ticket && (ticket is not null || _interest.HasLeaves))
         {
             route.Send(Describe(ticket).ToLine());
         }

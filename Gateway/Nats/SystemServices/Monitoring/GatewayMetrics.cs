@@ -42,6 +42,11 @@ public sealed class GatewayMetrics
             "bayou.gateway.leaves.dropped", () => leaves?.Registry.DroppedCount ?? 0, "{message}",
             "Messages for a leaf or hub that found its line full, or were too large for it.");
         meter.CreateObservableCounter(
+            "bayou.gateway.leaves.forwarded", () => leaves?.Registry.ForwardedCount ?? 0, "{message}", "Messages of outboxes that a hub has stored.");
+        meter.CreateObservableUpDownCounter(
+            "bayou.gateway.leaves.stalled", () => leaves?.Registry.Open.Count(static leaf => leaf.ForwardProblem is not null) ?? 0, "{remote}",
+            "Remotes that are connected, but do not store the next message of their outbox.");
+        meter.CreateObservableCounter(
             "bayou.gateway.messages.received", () => registry.GetTotals().InMessageCount, "{message}", "Messages from clients and other servers.");
         meter.CreateObservableCounter("bayou.gateway.messages.sent", () => registry.GetTotals().OutMessageCount, "{message}",
             "Messages to clients and other servers.");

@@ -78,6 +78,10 @@ internal sealed record LeafReport
 
     public long DroppedMsgs { get; init; }
 
+    public long? ForwardedMsgs { get; init; }
+
+    public string? ForwardError { get; init; }
+
     public static LeafReport Of(LeafConnection leaf, Moment now, bool withSubjects)
     {
         var (totals, address) = (ConnectionTotals.Of(leaf), leaf.RemoteEndPoint?.Address);
@@ -104,6 +108,8 @@ internal sealed record LeafReport
             Uptime = GoFormat.Uptime(now - leaf.Statistics.Start),
             PendingSize = leaf.PendingBytes,
             DroppedMsgs = leaf.DroppedCount,
+            ForwardedMsgs = leaf.Remote?.Forward is null ? null : leaf.ForwardedCount,
+            ForwardError = leaf.ForwardProblem,
         };
     }
 }

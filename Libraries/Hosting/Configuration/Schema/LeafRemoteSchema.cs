@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration.Language;
+using Bayou.Records;
 
 namespace Bayou.Hosting.Configuration.Schema;
 
@@ -17,6 +18,18 @@ internal static class LeafRemoteSchema
             .Means("Password of that user.").Secret(),
         Option.Duration<LeafProxy>("timeout", (p, value) => p with { Timeout = value > TimeSpan.Zero ? value : null })
             .Means("Time until the proxy has connected. Default: `dial_timeout`."));
+
+    private static readonly OptionSchema<ForwardOptions> ForwardKeys = new(
+        Option.Checked<ForwardOptions>("subjects", OptionType.Any, (f, _, entry, reader) => f with { Subjects = ReadSubjects(entry, reader) }).Or("subject")
+            .Means("Subjects whose messages are stored and forwarded: one, or a list."),
+        Option.Integer<ForwardOptions>("max_bytes", (f, value) => f with { MaxBytes = value }).Within(1, long.MaxValue)
+            .Means("Size of the messages that may wait. Further ones are refused.", "256MB"),
+        Option.Int32<ForwardOptions>("max_in_flight", (f, value) => f with { MaxInFlight = value }).Within(1, ForwardOptions.MostInFlight)
+            .Means("Messages that are sent before the first of them is acknowledged.", "256"),
+        Option.Int32<ForwardOptions>("replicas", (f, value) => f with { Replicas = value }).Within(1, 5)
+            .Means("Replicas of the stream in which they wait. Default: three, or as many servers as there are."),
+        Option.String<ForwardOptions>("name", (f, value) => f with { Name = value })
+            .Means("Names that stream `$FORWARD_<name>` instead of `$FORWARD`, for an account that forwards to several remotes."));
 
     public static readonly OptionSchema<LeafRemote> Keys = new(
         Option.Checked<LeafRemote>("urls", OptionType.Any, AddUrls).Or("url")
@@ -37,6 +50,8 @@ internal static class LeafRemoteSchema
         Option.Checked<LeafRemote>("deny_exports", OptionType.Any, (r, _, entry, reader) => r with { DeniedExports = ReadSubjects(entry, reader) })
             .Or("deny_export")
             .Means("Subjects whose messages do not go out."),
+        Option.Block<LeafRemote>("forward", ForwardKeys, (r, entry, reader) => r with { Forward = ReadForward(entry, reader) })
+            .Means("[Store and forward](../operate/forwarding.md): messages wait here until a stream of the hub has them."),
         Option.Boolean<LeafRemote>("no_randomize", (r, value) => r with { IsOrdered = value }).Or("dont_randomize")
             .Means("Try the URLs in their order.", "false"),
         Option.Boolean<LeafRemote>("ignore_discovered_servers", (r, value) => r with { IgnoresDiscovered = value })
@@ -80,7 +95,49 @@ internal static class LeafRemoteSchema
             reader.AddError(entry, "the urls of a remote must all be WebSockets, or none of them");
         }
 
+        if (Array.Exists(remotes, static remote => remote is { Forward: not null, IsHub: true }))
+        {
+            reader.AddError(entry, "a remote can have forward or hub, not both: messages are forwarded to a hub");
+        }
+
+        var forwards = remotes.Where(static remote => remote.Forward is not null).ToList();
+        if (forwards.DistinctBy(static remote => (remote.Account, remote.Forward!.Name)).Count() < forwards.Count)
+        {
+            reader.AddError(entry, "two remotes of one account have forward: give each a name of its own");
+        }
+
+        foreach (var account in forwards.GroupBy(static remote => remote.Account, static remote => remote.Forward!.Subjects, StringComparer.Ordinal))
+        {
+            var subjects = account.SelectMany(static some => some).ToList();
+            if (subjects.Where((one, index) => subjects.Skip(index + 1).Any(other => Wildcards.Overlap(one, other))).FirstOrDefault() is { } subject)
+            {
+                reader.AddError(entry, $"the forwarded subject \"{subject}\" overlaps with another of its account");
+            }
+        }
+
         return remotes;
+    }
+
+    private static ForwardOptions ReadForward(ConfigEntry entry, SchemaReader reader)
+    {
+        var forward = reader.ReadBlock(ForwardKeys, entry, "forward", new ForwardOptions());
+        if (forward.Subjects.Count == 0)
+        {
+            reader.AddError(entry, "forward needs subjects");
+        }
+
+        // Inboxes and the subjects of the servers themselves must keep passing, the acks of the hub among them.
+        foreach (var subject in forward.Subjects.Where(static subject => subject is ['$' or '_' or '*' or '>', ..]))
+        {
+            reader.AddError(entry, $"a forwarded subject cannot begin with a wildcard, $ or _: \"{subject}\"");
+        }
+
+        if (forward.Name.Length > 64 || !forward.Name.All(static one => char.IsAsciiLetterOrDigit(one) || one is '-' or '_'))
+        {
+            reader.AddError(entry, "the name in forward can have up to 64 letters, digits, - and _");
+        }
+
+        return forward;
     }
 
     private static LeafRemote AddUrls(LeafRemote remote, object value, ConfigEntry entry, SchemaReader reader)

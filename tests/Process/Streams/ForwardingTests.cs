@@ -1,0 +1,179 @@
+using Bayou.TestKit;
+using Xunit;
+using static Bayou.ProcessTests.Streams.ConfiguredServers;
+
+namespace Bayou.ProcessTests.Streams;
+
+/// <summary>Store and forward: a shop keeps its sales until a stream of its hub has them.</summary>
+public sealed class ForwardingTests : IAsyncDisposable
+{
+    private const string Outbox = "$FORWARD";
+    private const string Forward = "forward { subjects: \"SALES.>\" }";
+
+    private readonly ConfiguredServers _servers = new();
+    private readonly Random _random = new(TestSeed.Value);
+    private readonly int _port = FreePort.Find();
+
+    public ValueTask DisposeAsync() => _servers.DisposeAsync();
+
+    [Fact]
+    public Task Messages_whose_acks_were_lost_are_not_stored_again_after_a_restart() => CheckLostAcksAsync(NatsServer);
+
+    [Fact, Trait("Stage", "long")]
+    public Task Messages_whose_acks_were_lost_are_not_stored_again_by_a_Bayou() => CheckLostAcksAsync(BayouServer);
+
+    [Theory, InlineData(NatsServer), InlineData(BayouServer), Trait("Stage", "long")]
+    public async Task Each_message_is_stored_once_and_in_order_while_the_line_is_slow_and_cut_and_both_ends_are_killed(string kind)
+    {
+        const int Count = 2000;
+        using var wire = new Wire(_port) { BytesPerSecond = 200_000 };
+        var (hub, shop) = (await StartHubAsync(kind), await StartShopAsync(wire.Url));
+        var centre = await _servers.ConnectAsync(hub);
+        await SellAsync(await _servers.ConnectAsync(shop), 1, Count, padding: 1000);
+        await centre.CreateAsync("SALES");
+
+        for (var round = 0; round < 6; round++)
+        {
+            var goal = Math.Min(Count, await CountAsync(centre, "SALES") + _random.Next(50, 300));
+            await UntilAsync(() => CountAsync(centre, "SALES"), count => count >= goal);
+            wire.Cut();
+            shop = round == 1 ? await KillAndRestartAsync(shop) : shop;
+            centre = round == 3 ? await _servers.ConnectAsync(await KillAndRestartAsync(hub)) : centre;
+        }
+
+        wire.BytesPerSecond = int.MaxValue;
+        await ExpectAsync(centre, await _servers.ConnectAsync(shop), Count);
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task A_line_of_fifty_kilobits_carries_each_message_once()
+    {
+        using var wire = new Wire(_port) { BytesPerSecond = 6250 };
+        var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
+        await centre.CreateAsync("SALES");
+        var heard = centre.Connection.Subscribe("SALES.>");
+        var till = await _servers.ConnectAsync(await StartShopAsync(wire.Url));
+
+        await SellAsync(till, 1, 3, padding: 30_000);
+
+        await ExpectAsync(centre, till, 3);
+        Assert.Equal(3, TakeAll(heard).Count);
+    }
+
+    [Theory, InlineData(NatsServer), InlineData(BayouServer), Trait("Stage", "long")]
+    public async Task A_reload_begins_forwarding_and_a_refusal_at_either_end_loses_nothing(string kind)
+    {
+        var (hub, shop) = (await StartHubAsync(kind), await StartShopAsync(UrlOf(_port), "no_randomize: true"));
+        var (centre, till) = (await _servers.ConnectAsync(hub), await _servers.ConnectAsync(shop));
+        await UntilOpenedAsync(() => ReloadAsync(shop, "no_randomize: true", "forward { subjects: \"SALES.>\", max_bytes: 1000 }"));
+        await SellAsync(till, 1, 1, padding: 500);
+        await SellAsync(till, 2, 1);
+        Assert.Contains("maximum bytes exceeded", (await till.Connection.RequestAsync("SALES.a", new byte[600])).Text, StringComparison.Ordinal);
+        await UntilProblemAsync("the hub has no stream for its subject");
+
+        await centre.CreateAsync("SALES", "\"max_msg_size\":200,");
+        await UntilProblemAsync("message 1 of $FORWARD waits: the hub says: message size exceeds");
+        await UntilOpenedAsync(() => ReloadAsync(shop, "max_bytes: 1000", "max_bytes: 1MB"));
+        await SellAsync(till, 3, 1, padding: 600);
+        Assert.Equal(0, await CountAsync(centre, "SALES"));
+        await centre.Connection.RequestAsync("$JS.API.STREAM.UPDATE.SALES", """{"name":"SALES","subjects":["SALES.>"]}"""u8);
+        await ExpectAsync(centre, till, 3);
+
+        // A deleted outbox comes back, with the same sequences and other ids.
+        await UntilOpenedAsync(() => till.Connection.RequestAsync($"$JS.API.STREAM.DELETE.{Outbox}", []));
+        await SellAsync(till, 4, 1);
+        await ExpectAsync(centre, till, 4);
+
+        Task UntilOpenedAsync(Func<Task> change) => Task.WhenAll(shop.WaitForNewLogAsync("forwarded to"), change());
+
+        Task UntilProblemAsync(string problem) => shop.WaitForPageAsync("/leafz", page => page.ToString().Contains(problem, StringComparison.Ordinal));
+    }
+
+    [Fact, Trait("Stage", "long")]
+    public async Task A_cluster_forwards_to_a_cluster_whichever_of_its_servers_are_connected()
+    {
+        const int Count = 300;
+        var hubs = await Task.WhenAll(Members("centre", 3).Select((member, index) => _servers.StartAsync(
+            NatsServer, $"{member}\nleafnodes {{ listen: \"127.0.0.1:{(index == 2 ? _port : FreePort.Find())}\" }}", "domain: centre")));
+        var shop = await Task.WhenAll(Members("shop", 3).Select((member, index) => StartShopAsync(UrlOf(_port), $"{Forward}, disabled: {index > 0}", member)));
+        var (centre, till) = (await _servers.ConnectAsync(hubs[0]), await _servers.ConnectAsync(shop[2]));
+        await RepeatAsync(centre, "$JS.API.STREAM.CREATE.SALES", """{"name":"SALES","subjects":["SALES.>"],"num_replicas":3}""");
+        Assert.Equal(3, (await RepeatAsync(till, $"$JS.API.STREAM.INFO.{Outbox}")).GetProperty("config").GetProperty("num_replicas").GetInt32());
+
+        await SellAsync(till, 1, Count);
+        await ExpectAsync(centre, till, Count);
+        await Task.WhenAll(shop[1].WaitForNewLogAsync("Leafnode connection created"), ReloadAsync(shop[1], "disabled: True", "disabled: False"));
+        await SellAsync(till, Count + 1, Count);
+        await shop[0].KillAsync();
+        await CountAsync(till, Outbox);
+        await SellAsync(till, (2 * Count) + 1, Count);
+
+        await ExpectAsync(centre, till, 3 * Count);
+    }
+
+    /// <summary>Waits until the outbox is empty, and expects the numbers up to <paramref name="count"/> at the hub, in order and among other texts.</summary>
+    private static async Task ExpectAsync(StreamClient centre, StreamClient till, int count)
+    {
+        await UntilAsync(() => CountAsync(till, Outbox), static waiting => waiting == 0);
+        var numbers = (await centre.ReadAsync("SALES")).Select(static message => int.TryParse(message.Payload.Split(' ')[0], out var number) ? number : 0);
+        Assert.Equal(Enumerable.Range(1, count), numbers.Where(static number => number > 0));
+    }
+
+    /// <summary>Publishes numbered messages on two subjects, some with ids of their own, and expects the outbox to acknowledge each.</summary>
+    private async Task SellAsync(StreamClient till, int first, int count, int padding = 0)
+    {
+        var answers = till.Connection.Subscribe(UniqueName.Inbox());
+        foreach (var number in Enumerable.Range(first, count))
+        {
+            var headers = number % 5 == 0 ? $"NATS/1.0\r\nNats-Msg-Id: own{number}\r\n\r\n" : "";
+            till.Send($"SALES.till{number % 2}", $"{number} {_random.GetHexString(padding)}", headers, answers.Subject);
+        }
+
+        for (var i = 0; i < count; i++)
+        {
+            Assert.StartsWith($$"""{"stream":"{{Outbox}}",""", (await answers.NextAsync()).Text, StringComparison.Ordinal);
+        }
+
+        till.Connection.Unsubscribe(answers);
+    }
+
+    private Task<ServerProcess> StartHubAsync(string kind) => _servers.StartAsync(kind, $"leafnodes {{ listen: \"127.0.0.1:{_port}\" }}", "domain: centre");
+
+    private Task<ServerProcess> StartShopAsync(string url, string keys = Forward, string cluster = "") => _servers.StartAsync(
+        BayouServer, $"{cluster}\nleafnodes {{ remotes: [ {{ url: {url}, ignore_discovered_servers: true, {keys} }} ] }}", "domain: shop");
+
+    private async Task<ServerProcess> KillAndRestartAsync(ServerProcess server)
+    {
+        await server.KillAsync();
+        return await _servers.RestartAsync(server);
+    }
+
+    /// <summary>The hub forgets ids within the time of a restart.</summary>
+    private async Task CheckLostAcksAsync(string kind)
+    {
+        using var wire = new Wire(_port);
+        var centre = await _servers.ConnectAsync(await StartHubAsync(kind));
+        await centre.CreateAsync("SALES", "\"duplicate_window\":100000000,");
+        var shop = await StartShopAsync(wire.Url);
+        var till = await _servers.ConnectAsync(shop);
+        var (local, worker) = (till.Connection.Subscribe(">"), centre.Connection.Subscribe("SALES.>", queue: "q"));
+        await SettleAsync(till, centre);
+        await SellAsync(till, 1, 100);
+        await ExpectAsync(centre, till, 100);
+        Assert.Equal(100, TakeAll(worker).Count);
+        await shop.WaitForPageAsync("/leafz", static page => page.GetProperty("leafs")[0].GetProperty("forwarded_msgs").GetInt32() == 100);
+
+        // The hub's own message does not come here, from where it would go back.
+        await centre.PublishAsync("SALES.centre", "of the hub");
+        await SettleAsync(centre, till);
+        Assert.DoesNotContain("of the hub", TakeAll(local));
+        wire.LosesAnswers = true;
+        await SellAsync(till, 101, 100);
+        await UntilAsync(() => CountAsync(centre, "SALES"), static count => count > 101);
+        await shop.KillAsync();
+        wire.Cut();
+        wire.LosesAnswers = false;
+
+        await ExpectAsync(centre, await _servers.ConnectAsync(await _servers.RestartAsync(shop)), 200);
+    }
+}
