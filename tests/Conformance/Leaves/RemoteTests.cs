@@ -137,6 +137,7 @@ public sealed class RemoteTests : Sites
 
         await Task.WhenAll(new[] { hub, leaf }.Where(static site => site.IsBayou).Select(static site => site.Process.WaitForLogAsync("domain of its own")));
         await hub.WaitForLeavesAsync(0);
+        Assert.DoesNotContain([hub, leaf], static site => !site.IsBayou && site.Process.Log.Contains("domain of its own", StringComparison.Ordinal));
     }
 
     [Theory, InlineData("BB", "centre"), InlineData("nB", "centre"), InlineData("BB", ""), InlineData("Bn", ""), Trait("Stage", "long")]

@@ -96,8 +96,10 @@ public sealed class LeafOriginTests : IAsyncDisposable
         const int Jobs = 600;
         var port = FreePort.Find();
         using var wire = new Wire(port) { BytesPerSecond = 200_000 };
+
+        // A nats-server would compress all jobs into one block, which arrives whole or not at all.
         var hub = await _servers.StartAsync(
-            BayouServer, $"leafnodes {{ listen: \"127.0.0.1:{port}\", advertise: \"127.0.0.1:{wire.Port}\" }}", "domain: centre");
+            BayouServer, $"leafnodes {{ listen: \"127.0.0.1:{port}\", advertise: \"127.0.0.1:{wire.Port}\", compression: off }}", "domain: centre");
         var leaf = await _servers.StartAsync(shopKind, $"leafnodes {{ remotes: [ {{ url: {wire.Url} }} ] }}", "domain: shop");
         var (centre, shop, random) = (await _servers.ConnectAsync(hub), await _servers.ConnectAsync(leaf), new Random(TestSeed.Value));
         await shop.CreateAsync("jobs", "\"retention\":\"workqueue\",");
@@ -128,7 +130,7 @@ public sealed class LeafOriginTests : IAsyncDisposable
         Assert.InRange(waits.Order().ElementAt(waits.Count / 2), TimeSpan.Zero, TimeSpan.FromSeconds(1));
 
         async Task<ulong> CopiedAsync(ulong least) =>
-            StateOf(await UntilAsync(centre, "S", info => StateOf(info, "messages") >= Math.Max(least, 1)), "messages");
+            StateOf(await UntilAsync(centre, "S", info => StateOf(info, "messages") >= Math.Clamp(least, 1, Jobs)), "messages");
     }
 
     [Theory]
