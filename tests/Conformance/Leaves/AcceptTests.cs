@@ -48,7 +48,6 @@ public sealed class AcceptTests(OneHub fixture) : IClassFixture<OneHub>
     [InlineData("a", ""","lang":"go" """, "attempted to connect to leaf node port")]
     [InlineData("a", ""","version":"2.8.4" """, "connection rejected since minimum version required is \"2.9.0\"")]
     [InlineData("a", ""","cluster":"a b" """, "cluster name cannot contain spaces")]
-    [InlineData("sys", ""","domain":"centre" """, "JetStream cannot be extended over a shared system account: give each side a domain of its own")]
     public async Task A_login_is_refused_with_its_reason(string user, string more, string error)
     {
         using var leaf = await RawClient.ConnectAsync(Hub.LeafPort);
@@ -56,6 +55,17 @@ public sealed class AcceptTests(OneHub fixture) : IClassFixture<OneHub>
         await leaf.SendAsync(Connect(user, more));
 
         Assert.StartsWith($"-ERR '{error}", await leaf.ReadToEndAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_shared_system_account_is_closed_without_an_error_and_the_log_has_the_advice()
+    {
+        using var leaf = await RawClient.ConnectAsync(Hub.LeafPort);
+
+        await leaf.SendAsync(Connect("sys", ""","domain":"centre" """));
+
+        Assert.Empty(await leaf.ReadToEndAsync());
+        await Hub.Process.WaitForLogAsync("give each side a domain of its own");
     }
 
     [Fact]

@@ -139,9 +139,10 @@ internal sealed partial class LeafDialer(LeafRemote remote, LeafServices service
         var connect = await SignAsync(services.Description.Introduce(remote), url, greeting.Nonce ?? "", either.Token);
         await handshake.SendAsync((connect with { CompressMode = LeafHandshake.NameOf(compression) }).ToLine());
 
-        // After the login, so that a Bayou at the other end logs the advice too; before its answer, since it closes without one.
         if (TermsOf(account, greeting, greeting).ExtendsJetStream(Peers.Options))
         {
+            // A Bayou at the other end logs the advice too once it has read the login, and closes without an answer.
+            await ((Task)handshake.ReadAsync(either.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw new IOException(LeafHandshake.ExtensionRefusal);
         }
 
