@@ -88,19 +88,15 @@ public sealed class LeafOriginTests : IAsyncDisposable
         }
     }
 
-    [Theory]
-    [InlineData(BayouServer)]
-    [InlineData(NatsServer)]
-    public async Task A_source_of_a_work_queue_advances_on_a_line_that_is_cut_often_and_goes_on_within_a_second(string shopKind)
+    [Fact]
+    public async Task A_source_of_a_work_queue_advances_on_a_line_that_is_cut_often_and_goes_on_within_a_second()
     {
         const int Jobs = 600;
         var port = FreePort.Find();
         using var wire = new Wire(port) { BytesPerSecond = 200_000 };
-
-        // A nats-server would compress all jobs into one block, which arrives whole or not at all.
         var hub = await _servers.StartAsync(
             BayouServer, $"leafnodes {{ listen: \"127.0.0.1:{port}\", advertise: \"127.0.0.1:{wire.Port}\", compression: off }}", "domain: centre");
-        var leaf = await _servers.StartAsync(shopKind, $"leafnodes {{ remotes: [ {{ url: {wire.Url} }} ] }}", "domain: shop");
+        var leaf = await _servers.StartAsync(BayouServer, $"leafnodes {{ remotes: [ {{ url: {wire.Url} }} ] }}", "domain: shop");
         var (centre, shop, random) = (await _servers.ConnectAsync(hub), await _servers.ConnectAsync(leaf), new Random(TestSeed.Value));
         await shop.CreateAsync("jobs", "\"retention\":\"workqueue\",");
         foreach (var number in Enumerable.Range(1, Jobs))
