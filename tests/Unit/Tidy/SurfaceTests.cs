@@ -25,6 +25,9 @@ public sealed class SurfaceTests
         "BatchLimits", "ClientGate", "ClusterOptions", "ConsumerPolicy", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment",
         "ServerIdentity",
 
+        // Store and forward.
+        "ForwardOptions", "HubLine", "HubLines", "LeafOptions", "LeafRemote", "UplinkOptions",
+
         // Pages.
         "ClientList",
         "DashboardConnection", "HealthProblem", "HealthQuestion", "IJetStreamReports", "MonitoringQuery", "MonitoringQueryException", "PrometheusText",
