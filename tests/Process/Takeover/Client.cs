@@ -49,8 +49,9 @@ internal static class Client
                 return message;
             }
 
-            await client.AskJetStreamAsync($"CONSUMER.INFO.{stream}.{consumer}");
-            return await inbox.NextOrNullAsync(Timeouts.Silence);
+            // Bayou dates its answer, as later versions do, and may just be slow.
+            var isDated = (await client.AskJetStreamAsync($"CONSUMER.INFO.{stream}.{consumer}")).TryGetProperty("ts", out _);
+            return await inbox.NextOrNullAsync(isDated ? Timeouts.Long : Timeouts.Silence);
         }
     }
 
