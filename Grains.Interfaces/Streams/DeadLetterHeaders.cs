@@ -39,15 +39,17 @@ public sealed record DeadLetterHeaders(string Stream, string Consumer, ulong Seq
             : null;
 
     /// <summary>The headers of a letter as they go back to its stream, under a message id.</summary>
-    public static byte[] Remove(ReadOnlySpan<byte> headers, string id) => HeaderBlock.Rewrite(headers, $"Nats-Msg-Id: {id}\r\n", "Nats-", ClientPrefix);
+    public static byte[] Remove(ReadOnlySpan<byte> headers, string id) =>
+        HeaderBlock.Rewrite(headers, $"Nats-Msg-Id: {id}\r\n{Prefix}Resent: 1\r\n", "Nats-", ClientPrefix);
 
     /// <summary>
-    /// Whether a message is a dead letter that was sent again for one consumer alone, whose name is then in its reply field. Clients of JetStream cannot fill
-    /// that field, and those of NATS Streaming not the subject.
+    /// Whether a message is a dead letter that was sent again for one consumer alone, whose name is then in its reply field.
     /// </summary>
-    public static bool IsResent(in Record message) => !message.ReplyTo.IsEmpty && !message.Subject.IsEmpty;
+    public static bool IsResent(in Record message) =>
+        !message.ReplyTo.IsEmpty && !HeaderBlock.Find(message.Headers, "Nats-Dead-Letter-Resent"u8).IsEmpty;
 
     /// <summary>The headers of the letter. Those that the original's stream has acted on are left out, or the next stream would act on them too.</summary>
+    /// <remarks>Any user who may make a consumer can choose where its letters go, so the original's sender is not vouched for.</remarks>
     public byte[] AddTo(ReadOnlySpan<byte> original, string id)
     {
         var lines = string.Create(
@@ -61,6 +63,6 @@ public sealed record DeadLetterHeaders(string Stream, string Consumer, ulong Seq
             .. HeaderBlock.Line("Bayou-Dead-Letter-Detail"u8, Encoding.UTF8.GetBytes(detail)),
             .. HeaderBlock.Line("Bayou-Dead-Letter-Msg-Id"u8, HeaderBlock.Find(original, "Nats-Msg-Id"u8)),
         ];
-        return HeaderBlock.Rewrite(original, added.AsSpan(), "Nats-", ClientPrefix);
+        return HeaderBlock.Rewrite(SenderHeader.Distrust(original), added.AsSpan(), "Nats-", ClientPrefix);
     }
 }

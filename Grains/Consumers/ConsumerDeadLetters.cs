@@ -7,6 +7,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Storage;
+using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Consumers;
 
@@ -88,9 +89,16 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
     /// <summary>Stores a letter whose original is gone at the end of the channel, for its consumer alone. Returns why that failed.</summary>
     public async Task<string?> ResendAsync(ConsumerSettings consumer, StoredMessage letter)
     {
-        if (channel.Stream is not { Mirror: null, IsCounter: false } stream || stream is { MaxMessagesPerSubject: > 0, DiscardsNewPerSubject: false })
+        var subject = letter.EncodeSubject();
+        if (channel.Stream is not { Mirror: null, IsCounter: false } stream || stream is { MaxMessagesPerSubject: > 0, DiscardsNewPerSubject: false }
+            || (stream.Retention == StreamRetention.Limits && await channel.QueryStreamAsync(tail => tail.Subjects.CountOf(subject) > 0)))
         {
             return "its original is gone, and a copy could displace or contradict newer messages of this stream";
+        }
+
+        if (SubjectFilter.Of(consumer.Filters)?.Matches(subject) == false)
+        {
+            return "its original is gone, and the consumer's filter no longer matches its subject";
         }
 
         // In a work queue no other consumer has the subject, and one that gets it later has to take the message.
@@ -98,11 +106,14 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
         var id = string.Create(CultureInfo.InvariantCulture, $"{consumer.DeadLetters}.{letter.Sequence}.{letter.Timestamp}");
         var headers = DeadLetterHeaders.Remove(channel.Encryption.OpenHeaders(letter.Headers), id);
         var builder = new RecordBatchBuilder(channel.Encryption);
-        builder.Add(NewRecord.Of(letter.EncodeSubject(), receiver, Encoding.UTF8.GetBytes(id), headers, letter.Payload, letter.IsEncrypted));
+        builder.Add(NewRecord.Of(subject, receiver, Reserve(id), headers, letter.Payload, letter.IsEncrypted));
         var outcome = new LetterOutcome();
         outcome.Take([letter.Sequence], await port.PublishAsync(channel.Name, new BatchBytes(builder.Build(0, 0).ToArray())));
         return outcome.Refused == 0 ? null : outcome.Refusal ?? "the stream's leader has changed";
     }
+
+    /// <summary>An id that neither a header nor a client of NATS Streaming can spell. Otherwise a publisher could have a copy taken for a repetition.</summary>
+    private static byte[] Reserve(string id) => [.. Encoding.UTF8.GetBytes(id), 0xFF, .. "\r\n"u8];
 
     private static string? FindObstacle(StreamSettings? target) => target switch
     {
@@ -126,7 +137,7 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
         }
 
         var fault = NewRecord.Check(
-            channel.Subjects.Of(original), replyTo: [], Encoding.ASCII.GetBytes(id), headers, original.Payload, original.IsEncrypted, out var copy);
+            channel.Subjects.Of(original), replyTo: [], Reserve(id), headers, original.Payload, original.IsEncrypted, out var copy);
         if (fault != RecordFault.None)
         {
             return fault.Describe();

@@ -18,6 +18,9 @@ internal sealed partial class ConsumerDelivery
 
     /// <summary>The last work on letters. Storing and sending again take turns, or a message that is sent again could end for its earlier letter.</summary>
     private Task _letterWork = Task.CompletedTask;
+
+    /// <summary>Ends the pause after a refusal, which must not hold up the letters of other messages.</summary>
+    private TaskCompletionSource? _newLetter;
     private bool _hasNewLetters = true;
     private bool _isStoring;
     private string? _refusal;
@@ -107,7 +110,7 @@ internal sealed partial class ConsumerDelivery
     {
         if (_plan.Terminate(ack.Sequence))
         {
-            _hasNewLetters = true;
+            NoteNewLetter();
             if (ack.Reason is { } reason)
             {
                 (_reasons ??= [])[ack.Sequence] = reason;
@@ -118,11 +121,17 @@ internal sealed partial class ConsumerDelivery
     private void OnGivenUp(ulong sequence)
     {
         GivenUp(sequence, _plan.Failed.CountOf(sequence));
-        _hasNewLetters = true;
+        NoteNewLetter();
         if (!HasDeadLetters)
         {
             _order?.Finish(sequence);
         }
+    }
+
+    private void NoteNewLetter()
+    {
+        _hasNewLetters = true;
+        _newLetter?.TrySetResult();
     }
 
     private void StoreIfDue()
@@ -141,11 +150,12 @@ internal sealed partial class ConsumerDelivery
         {
             for (var pause = FirstLetterPause; !IsStopped && Unstored.Any();)
             {
+                _newLetter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 var round = StoreAfterAsync(_letterWork);
                 _letterWork = round;
                 if (!await round)
                 {
-                    await Task.Delay(pause, Time);
+                    await Task.WhenAny(Task.Delay(pause, Time), _newLetter.Task);
                     pause = pause * 2 < LongestLetterPause ? pause * 2 : LongestLetterPause;
                 }
             }

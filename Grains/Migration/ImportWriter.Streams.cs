@@ -44,7 +44,12 @@ public sealed partial class ImportWriter
                 if (created.TryGetValue(source.KeyBeside(stream.Settings.Name), out var copied))
                 {
                     var log = _store.OpenLog(copied.Group);
-                    var after = log.TryFindByTime(machine.LastTimestamp, out var next) ? next - 1 : filled[copied.Group].Machine.LastSequence;
+                    var last = filled[copied.Group].Machine.LastSequence;
+
+                    // nats-server reads a work queue or an interest stream through a consumer, which knows better than the time.
+                    var after = copied.Stream.SourceFloors?[stream.Source.Name].ToList() is [_, ..] floors ? Math.Min(floors.Min(), last)
+                        : log.TryFindByTime(machine.LastTimestamp, out var next) ? next - 1
+                        : last;
                     var position = new SourcePosition { Source = source.Key, Sequence = after };
                     machine.Apply(new ChannelCommand { Remove = new Remove { Remains = new Remains { Sources = { after > 0 ? [position] : [] } } } });
                 }

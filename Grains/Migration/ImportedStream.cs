@@ -9,6 +9,9 @@ public sealed record ImportedStream(NatsStream Source, StreamSettings Settings, 
 {
     /// <summary>The name of the other server that had its only replica, and is to get it back; null for none.</summary>
     public string? Home { get; init; }
+
+    /// <summary>The ack floors of the consumers through which sources have read it, by the names of their streams.</summary>
+    public ILookup<string, ulong>? SourceFloors { get; init; }
 }
 
 /// <summary>A consumer of such a stream; without progress it begins where its settings say.</summary>

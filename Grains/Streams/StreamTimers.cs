@@ -285,7 +285,8 @@ internal sealed class StreamTimers(StreamTail stream)
             .. HeaderBlock.Line("Nats-Rollup"u8, HeaderBlock.Find(schedule.Headers, "Nats-Schedule-Rollup"u8)),
         ];
         return HeaderBlock.Rewrite(
-            headers, added, "Nats-Schedule", "Nats-Expected-", "Nats-Batch-", "Nats-Msg-Id:", "Nats-TTL:", "Nats-Rollup:", "Nats-Stream-Source:");
+            headers, added, "Nats-Schedule", "Nats-Expected-", "Nats-Batch-", "Nats-Msg-Id:", "Nats-TTL:", "Nats-Rollup:", "Nats-Stream-Source:",
+            DeadLetterHeaders.Prefix);
     }
 }
 

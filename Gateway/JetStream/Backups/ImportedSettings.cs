@@ -71,6 +71,13 @@ public static class ImportedSettings
         return settings.IsVolatile ? null : settings with { TakesOver = string.Empty };
     }
 
+    /// <summary>The stream of the same account and <paramref name="domain"/> that sources through a consumer; null for other consumers.</summary>
+    /// <exception cref="InvalidDataException">The consumer's settings cannot be read.</exception>
+    public static string? FindCopier(NatsConsumer consumer, string account, string? domain) =>
+        Read<ConsumerConfig>(consumer.Description) is var config && IsOfLocalCopy(config, account, domain)
+            ? config.Metadata!.GetValueOrDefault("_nats.src.stream")
+            : null;
+
     /// <summary>The id by which the servers of a cluster know the one with this name.</summary>
     public static string IdOf(string server) => SubjectNames.Hash(server);
 

@@ -103,9 +103,12 @@ internal sealed class LivenessTimer(Connection connection, Func<LivenessLimits> 
             var hasMeasured = connection.Statistics.RoundTripTime > TimeSpan.Zero;
             var isActive = Moment.ReadMonotonic(time) - connection.Statistics.LastHeard < current.PingInterval;
 
-            // The answer of a peer that is held back waits behind its messages.
-            var isHeld = Moment.ReadMonotonic(time) - connection.Statistics.HeldUntil < current.PingInterval;
-            if (!isHeld && (!hasMeasured || !isActive))
+            if (Moment.ReadMonotonic(time) - connection.Statistics.HeldUntil < current.PingInterval)
+            {
+                // The answer of a peer that is held back waits behind its messages. Only a failed write can show that it is gone.
+                (sendPing, _pingSent) = (true, 0);
+            }
+            else if (!hasMeasured || !isActive)
             {
                 if (_unansweredCount + 1 > current.MaxPingsOut)
                 {

@@ -63,6 +63,8 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyL
             _streams.Add(new ImportedStream(stream, settings, consumers)
             {
                 Home = stream.Peers is [var only] ? lenders.FirstOrDefault(server => ImportedSettings.IdOf(server) == only) : null,
+                SourceFloors = stream.Consumers.ToLookup(
+                    consumer => ImportedSettings.FindCopier(consumer, stream.Account, domain) ?? "", FloorOf, StringComparer.Ordinal),
             });
             (stream.Messages is null ? log.Warn : (Action<string>)log.Tell)($"Stream {stream}: {Describe(stream)}, consumers: {consumers.Count}");
             notes.ForEach(note => log.Warn($"Stream {stream}: {note}"));
@@ -72,6 +74,9 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyL
             refuse($"stream {stream} cannot be taken over: {exception.Message}");
         }
     }
+
+    private static ulong FloorOf(NatsConsumer consumer) =>
+        consumer.Progress is { } progress ? progress.Pending.Select(static sequence => sequence - 1).Append(progress.LastSent).Min() : 0;
 
     private static string Describe(NatsStream stream) => stream.Messages is not { } messages ? "created empty, since no file has its messages"
         : $"{messages.Count} messages up to sequence {messages.LastSequence}, {TakeoverLog.SizeOf(messages.Bytes)}"

@@ -163,6 +163,32 @@ public sealed class OrderedConsumerTests
         Assert.Equal(1, (await (await LeadAsync(fixture)).InspectAsync()).AckPendingCount);
     }
 
+    [Theory]
+    [InlineData(StreamRetention.Interest, "s.b", "no longer matches")]
+    [InlineData(StreamRetention.Limits, "s.a", "newer messages")]
+    public async Task LetterWhoseCopyWouldBeLostOrHideAnother_IsNotSentAgain(StreamRetention retention, string filter, string reason)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(retention);
+        var dead = await CreateDeadAsync(fixture);
+        var consumer = await fixture.CreateAsync(Plain with { DeadLetters = "DEAD" });
+        await fixture.PublishAsync("s.a", "s.a");
+        await ReceiveAsync(fixture, 1, 2);
+        await TerminateAsync(fixture, consumer, 1);
+
+        var letters = new ConsumerDeadLetters(fixture.Channel, fixture, static _ => null);
+        var refusal = await letters.ResendAsync(consumer.Settings with { Filters = [filter] }, MessageLookup.Read(dead, 1)!);
+        Assert.Contains(reason, refusal, StringComparison.Ordinal);
+        Assert.Equal(2UL, fixture.Channel.LastSequence);
+    }
+
+    [Fact]
+    public void Letter_DoesNotVouchForTheSenderOfItsOriginal()
+    {
+        var letter = new DeadLetterHeaders("S", "c", 1, 1, 1, IsTerminated: true, Detail: null).AddTo(SenderHeader.OfServer.Block, "id");
+        Assert.True(HeaderBlock.Find(letter, "Bayou-Sender"u8).IsEmpty);
+        Assert.False(HeaderBlock.Find(letter, "Unverified-Bayou-Sender"u8).IsEmpty);
+    }
+
     [Fact]
     public async Task FullStreamOfLetters_SaysWhy()
     {
