@@ -191,6 +191,13 @@ slowest() {
     sort -rn | awk 'NR > 10 || $1 < 0.1 { exit } { $1 = sprintf("%6.1f s ", $1); print }'
 }
 
+# The program of a suite. It is started by its path, since `dotnet run` reads all project files first.
+program_of() {
+  local name
+  name=$(sed -n 's:.*<AssemblyName>\(.*\)</AssemblyName>.*:\1:p' "tests/$1/$1.csproj")
+  printf 'tests/%s/bin/%s/net10.0/%s' "$1" "$CONFIGURATION" "${name:-Bayou.$1}"
+}
+
 # run_program <suite> [option of xunit's runner...]. Most servers are gone after some seconds: to compile anew what was called often, as
 # the runtime does from the first moment on, takes a quarter of their processor time and pays only where they stay.
 run_program() {
@@ -198,8 +205,7 @@ run_program() {
   shift
   rm -f "$WORK/$name.xml"
   ! has_servers "$name" || settings=("DOTNET_TC_CallCountingDelayMs=$COMPILE_BETTER_AFTER")
-  limited env "${settings[@]}" dotnet run --project "tests/$name" -c "$CONFIGURATION" --no-build -- \
-    -noColor -noLogo -preEnumerateTheories -result-xml "$WORK/$name.xml" "$@"
+  limited env "${settings[@]}" dotnet "$(program_of "$name").dll" -noColor -noLogo -preEnumerateTheories -result-xml "$WORK/$name.xml" "$@"
   status=$?
   printf '%d' "$((SECONDS - start))" >"$WORK/$name.seconds"
   return "$status"
@@ -257,7 +263,7 @@ suites() {
 }
 
 # Whole clusters on virtual machines, a run for each seed. Fails if a run does, or if something that runs are there for never happened.
-simulate() { limited dotnet run --project tests/Simulation -c "$CONFIGURATION" --no-build -- run --first-seed "${BAYOU_SEED:-1}" --seeds "$1"; }
+simulate() { limited dotnet "$(program_of Simulation).dll" run --first-seed "${BAYOU_SEED:-1}" --seeds "$1"; }
 
 # run_patient [option of the runner...]: with what the others leave of the processors.
 run_patient() {
