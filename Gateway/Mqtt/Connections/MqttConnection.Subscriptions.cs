@@ -15,6 +15,9 @@ namespace Bayou.Gateway.Mqtt.Connections;
 /// </summary>
 internal sealed partial class MqttConnection
 {
+    /// <summary>The average that a session's filters may have. Each level takes memory on every server, also while the client is away.</summary>
+    private const int LevelsPerSubscription = 8;
+
     /// <summary>Each level of each filter takes a node in the indexes of all servers, also while the client is away.</summary>
     private const int MaxFilterLevels = 64;
 
@@ -73,6 +76,8 @@ internal sealed partial class MqttConnection
         }
     }
 
+    private static int CountLevels(string filter) => filter.AsSpan().Count('/') + 1;
+
     private async Task SubscribeAsync(SubscribePacket packet)
     {
         var session = _session!;
@@ -87,6 +92,7 @@ internal sealed partial class MqttConnection
         var all = new OrderedDictionary<string, SessionSubscription>(
             session.Subscriptions.Select(static one => KeyValuePair.Create(one.Record.Filter, one)), StringComparer.Ordinal);
         List<SessionSubscription> wantRetained = [];
+        var levels = all.Keys.Sum(CountLevels);
         session.Pause();
         var results = packet.Filters.ConvertAll(requested =>
         {
@@ -102,7 +108,7 @@ internal sealed partial class MqttConnection
                 Identifier = packet.Identifier,
                 Since = reading?.Since ?? end,
             };
-            if (former is null && all.Count >= Options.Mqtt.MaxSubscriptions)
+            if (former is null && (all.Count >= Options.Mqtt.MaxSubscriptions || levels > LevelsPerSubscription * Options.Mqtt.MaxSubscriptions))
             {
                 CountLimit("mqtt.max_subscriptions");
                 return Refuse(record, ReasonCode.QuotaExceeded, "the session has as many as mqtt.max_subscriptions allows");
@@ -114,6 +120,7 @@ internal sealed partial class MqttConnection
             }
 
             all[record.Filter] = subscription!;
+            levels += former is null ? CountLevels(record.Filter) : 0;
             if (subscription!.Filter.Group is not null)
             {
                 if (record.Qos > 0 && SessionSubscription.InboxOf(_key!, end) is var inbox)

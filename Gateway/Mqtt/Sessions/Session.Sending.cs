@@ -211,6 +211,10 @@ internal sealed partial class Session : ILogReader
         }
     }
 
+    /// <summary>Whether it is the first delivery of a message with QoS 2, or of one that was published so and is sent with QoS 0.</summary>
+    private static bool MustComeOnce(Waiting waiting) =>
+        waiting.Again is null && (waiting.Qos == 2 || (waiting is { Qos: 0, IsRetained: false } && MqttHeaders.ReadQos(waiting.Message.Headers) == 2));
+
     /// <summary>Sends the waiting PUBRELs, and as many queued messages as the window takes; false if there was nothing.</summary>
     private async ValueTask<bool> TrySendQueuedAsync(List<Waiting> batch)
     {
@@ -226,6 +230,12 @@ internal sealed partial class Session : ILogReader
                 {
                     batch.Add(next);
                 }
+
+                if (next is { Qos: 0, IsRetained: false })
+                {
+                    // No ack will follow that moves the stored position past it.
+                    SaveSoon();
+                }
             }
         }
 
@@ -234,7 +244,7 @@ internal sealed partial class Session : ILogReader
             return false;
         }
 
-        if (IsPersistent && (releases.Length > 0 || batch.Exists(static waiting => waiting is { Qos: 2, Again: null })))
+        if (IsPersistent && (releases.Length > 0 || batch.Exists(MustComeOnce)))
         {
             // After a crash, a message must come again under the same packet id, and one that was released must not come again at all.
             await SaveAsync().WaitAsync(_stopping.Token);

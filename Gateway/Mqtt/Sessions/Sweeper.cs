@@ -246,13 +246,20 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     private async Task<bool> LimitAsync(Entry entry)
     {
         var stored = entry.Session.Record is null ? await stores.Sessions.ReadAsync(entry.Session.Key) : entry.Session;
+        if (stored.Record is null)
+        {
+            // An operator has deleted it, and it must not hold the log.
+            Forget(entry.Session.Key);
+            return false;
+        }
+
         if (stored.Version != entry.Session.Version)
         {
             return false;
         }
 
         // Before the newest subscription began, its patterns would count messages that it does not want.
-        var (record, max) = (stored.Record!.In(stores.Log.Id), settings.Options.Mqtt.MaxWaiting);
+        var (record, max) = (stored.Record.In(stores.Log.Id), settings.Options.Mqtt.MaxWaiting);
         var position = Math.Max(record.Position, record.Subscriptions.Max(static subscription => subscription.Since));
         var page = await stores.Log.Stream.ScanAsync(entry.Patterns, position, count: 1);
         var count = page.Messages.Length + (long)page.PendingCount;
