@@ -58,6 +58,22 @@ public sealed class SenderTests(SenderTests.Shop server) : IClassFixture<SenderT
     }
 
     [Fact]
+    public async Task Stream_stores_what_its_account_imports_under_the_subject_that_it_has_there()
+    {
+        await using var partner = await ConnectAsync("partner");
+        await CreateAsync(new StreamConfig(_name, ["partner.news.a"]));
+        await partner.PublishAsync("news.b", "not wanted yet", cancellationToken: Token);
+        await partner.PingAsync(Token);
+        await new NatsJSContext(_ann).UpdateStreamAsync(new StreamConfig(_name, ["partner.>"]) { Metadata = Key("on") }, Token);
+        await partner.PublishAsync("news.a", "first", Claim([]), cancellationToken: Token);
+        await partner.PublishAsync("news.b", "second", cancellationToken: Token);
+
+        Assert.Equal(["""{"kind":"client","account":"other"}"""], await ReadSendersAsync(_name, 1, "partner.news.a"));
+        Assert.Single(await ReadSendersAsync(_name, 1, "partner.news.b"));
+        Assert.Equal(2, (await new NatsJSContext(_ann).GetStreamAsync(_name, cancellationToken: Token)).Info.State.Messages);
+    }
+
+    [Fact]
     public async Task Configuration_overrules_the_owner_of_a_stream()
     {
         await CreateAsync(new StreamConfig(_name, ["audited.x", _name]), isOn: false);
@@ -228,9 +244,11 @@ public sealed class SenderTests(SenderTests.Shop server) : IClassFixture<SenderT
                 jetstream: enabled
                 users: [ { user: ann, password: ann }, { user: ben, password: ben }, { user: branch, password: branch } ]
                 exports: [ { service: "inbound.*" } ]
+                imports: [ { stream { account: other, subject: "news.*" }, prefix: partner } ]
               }
               other {
                 users: [ { user: partner, password: partner } ]
+                exports: [ { stream: "news.*" } ]
                 imports: [
                   { service { account: shop, subject: inbound.shared }, share: true }
                   { service { account: shop, subject: inbound.private } }

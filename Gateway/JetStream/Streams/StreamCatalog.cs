@@ -191,7 +191,7 @@ internal sealed partial class StreamCatalog(
         if (known is not null && known.Router != router)
         {
             // The stream's account was deleted and created again.
-            Array.ForEach(known.Subscriptions, known.Router.Unsubscribe);
+            known.Router.Replace(known.Subscriptions, []);
             known = null;
         }
 
@@ -200,7 +200,8 @@ internal sealed partial class StreamCatalog(
         var publisher = kept?.Publisher ?? listen(stream);
         var staying = (kept?.Subscriptions ?? []).ToDictionary(static old => Encoding.UTF8.GetString(old.Subject), StringComparer.Ordinal);
         InternalSubscription[] subscriptions = [.. stream.Subjects.Distinct(StringComparer.Ordinal).Select(subject =>
-            staying.GetValueOrDefault(subject) ?? new InternalSubscription(Encoding.UTF8.GetBytes(subject), publisher, predicate: null, scope))];
+            staying.GetValueOrDefault(subject)
+                ?? new InternalSubscription(Encoding.UTF8.GetBytes(subject), publisher, predicate: null, scope) { TakesImports = true })];
         router.Replace([.. (known?.Subscriptions ?? []).Except(subscriptions)], [.. subscriptions.Except(staying.Values)]);
         var former = _streams.GetValueOrDefault(stream.Name);
         if (former is not null && former.Stream.Channel != stream.Channel)
@@ -217,7 +218,7 @@ internal sealed partial class StreamCatalog(
     {
         if (_streams.TryRemove(stream, out var entry))
         {
-            Array.ForEach(entry.Subscriptions, entry.Router.Unsubscribe);
+            entry.Router.Replace(entry.Subscriptions, []);
             entry.Acks?.Dispose();
             Senders?.Set(entry.Stream.Channel, isOn: false);
         }

@@ -23,6 +23,9 @@ public sealed class InternalSubscription : Subscription
     /// <summary>Which clients' messages the subscription takes.</summary>
     public InterestScope Scope { get; }
 
+    /// <summary>Whether it also gets what its account imports as streams. Only for one that <see cref="SubjectRouter.Replace"/> adds.</summary>
+    public bool TakesImports { get; init; }
+
     /// <summary>Receiver of the messages; null where <see cref="Forwarder"/> takes them elsewhere.</summary>
     internal IInternalSubscriber? Subscriber { get; }
 

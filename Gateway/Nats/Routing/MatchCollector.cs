@@ -137,9 +137,10 @@ internal sealed class MatchCollector
                 return false;
             }
 
-            if (subscription.Import is null && leaf.Subjects.IsForwarded(_subject))
+            if (leaf.Subjects.IsForwarded(shown))
             {
-                _forwarded.Add(subscription);
+                // An imported message goes through the outbox of its importer, where this interest is not a shadow.
+                _forwarded.AddRange(subscription.Import is null ? [subscription] : []);
                 return false;
             }
         }

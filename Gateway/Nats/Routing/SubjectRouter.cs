@@ -9,6 +9,7 @@ public sealed class SubjectRouter
 {
     private readonly LocalInterest? _interest;
     private readonly Uplink? _uplink;
+    private readonly ImportCaptures _captures = new();
     private volatile StreamImport[] _streamImports = [];
     private SubjectMappings? _mappings;
     private ulong _publisherCount;
@@ -53,7 +54,7 @@ public sealed class SubjectRouter
     internal StreamImport[] StreamImports
     {
         get => _streamImports;
-        set => _streamImports = value;
+        set => _captures.Follow(_streamImports = value);
     }
 
     /// <summary>Subscribes a part of this server.</summary>
@@ -108,6 +109,7 @@ public sealed class SubjectRouter
     public void Replace(IReadOnlyList<InternalSubscription> former, IReadOnlyList<InternalSubscription> added)
     {
         Tree.Replace(former, added);
+        _captures.Replace(former, added);
         foreach (var subscription in added)
         {
             Announce(subscription);

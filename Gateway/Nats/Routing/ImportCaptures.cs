@@ -1,0 +1,86 @@
+using Bayou.Gateway.Protocol;
+
+namespace Bayou.Gateway.Routing;
+
+/// <summary>Lets the streams of an account store what it imports: each of their subjects has a shadow in the exporting accounts. Any thread.</summary>
+internal sealed class ImportCaptures
+{
+    private readonly Lock _gate = new();
+    private readonly HashSet<InternalSubscription> _captures = [];
+    private readonly Dictionary<StreamImport, Dictionary<InternalSubscription, InternalSubscription>> _shadows = [];
+
+    /// <summary>Follows a change of the streams' subjects.</summary>
+    public void Replace(IReadOnlyList<InternalSubscription> former, IReadOnlyList<InternalSubscription> added)
+    {
+        InternalSubscription[] gone = [.. former.Where(static own => own.TakesImports)], begun = [.. added.Where(static own => own.TakesImports)];
+        if (gone.Length + begun.Length == 0)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            _captures.ExceptWith(gone);
+            _captures.UnionWith(begun);
+            foreach (var import in _shadows.Keys)
+            {
+                Replace(import, gone, begun);
+            }
+        }
+    }
+
+    /// <summary>Follows a change of the account's imports.</summary>
+    public void Follow(StreamImport[] imports)
+    {
+        lock (_gate)
+        {
+            foreach (var import in _shadows.Keys.Except(imports).ToList())
+            {
+                Replace(import, _captures, []);
+                _shadows.Remove(import);
+            }
+
+            foreach (var import in imports.Where(import => _shadows.TryAdd(import, [])))
+            {
+                Replace(import, [], _captures);
+            }
+        }
+    }
+
+    private void Replace(StreamImport import, IEnumerable<InternalSubscription> former, IEnumerable<InternalSubscription> added)
+    {
+        var shadows = _shadows[import];
+        List<InternalSubscription> gone = [], begun = [];
+        foreach (var own in former)
+        {
+            if (shadows.Remove(own, out var shadow))
+            {
+                gone.Add(shadow);
+            }
+        }
+
+        foreach (var own in added)
+        {
+            if (import.FindThere(own.Subject) is { } there)
+            {
+                begun.Add(shadows[own] = new InternalSubscription(there, new Capture(import, own.Subscriber!), predicate: null, own.Scope));
+            }
+        }
+
+        import.Router.Replace(gone, begun);
+    }
+
+    private sealed class Capture(StreamImport import, IInternalSubscriber stream) : IInternalSubscriber
+    {
+        public void OnMessage(in PublishedMessage message)
+        {
+            if (!message.IsImported && import.TryBring(message.Subject, out var subject))
+            {
+                // An ack would go to the importing account, on a subject that a stranger has chosen.
+                stream.OnMessage(message.As(subject) with { ReplyTo = default, IsImported = true, IsAnonymous = true });
+            }
+        }
+
+        public void OnReadCompleted(IPublisher publisher) => stream.OnReadCompleted(publisher);
+    }
+}
