@@ -26,6 +26,12 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
 
     private readonly AccountLine _line = new(() => (outbox.Api.Router, outbox.Api.Replies));
     private readonly HubAcks _acks = new(time);
+
+    /// <summary>Messages that a search has found at the hub, and that are still in the outbox.</summary>
+    private readonly HashSet<ulong> _found = [];
+
+    /// <summary>How far an unfinished search has come; 0 if there is none. Nothing is sent meanwhile.</summary>
+    private ulong _searchedTo;
     private ulong _lastSent;
 
     /// <summary>Messages that the hub may have without an ack were first sent after this time; null if that is not known.</summary>
@@ -45,7 +51,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
         {
             var waiting = await outbox.ReadAsync(end);
             var (storedCount, problem) = isInDoubt && IsForgotten(hub) ? await SearchAsync(search, waiting, end) : (0, null);
-            if (storedCount == 0 && problem is null && waiting is not [])
+            if (storedCount == 0 && problem is null && waiting is not [] && !(isInDoubt && IsForgotten(hub)))
             {
                 (storedCount, problem) = await SendAsync(hub, waiting[..Math.Min(length, waiting.Length)], end);
                 (length, isInDoubt) = problem is null ? (Math.Min(2 * length, maxInFlight), false) : (1, true);
@@ -53,7 +59,9 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
 
             if (storedCount > 0)
             {
-                await outbox.RemoveAsync(waiting[storedCount - 1].Sequence, end);
+                var last = waiting[storedCount - 1].Sequence;
+                await outbox.RemoveAsync(last, end);
+                _found.RemoveWhere(sequence => sequence <= last);
                 hub.Count(storedCount);
             }
 
@@ -65,24 +73,46 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
     /// <summary>Whether the hub may have forgotten the ids of messages that it has stored, and can be asked for them.</summary>
     private bool IsForgotten(HubLine hub) => hub.Domain.Length > 0 && (_sentSince is not { } since || time.GetElapsedTime(since) > Remembered);
 
-    /// <summary>Counts the first messages that the hub has. Stops after a second, so that they are removed before the line breaks again.</summary>
+    /// <summary>
+    /// Looks for all messages that may have been sent, since the hub may have refused one and stored the next. Counts the first ones that it has. Stops after a
+    /// second, so that they are removed before the line breaks again.
+    /// </summary>
     private async Task<(int StoredCount, string? Problem)> SearchAsync(HubSearch search, StoredMessage[] waiting, CancellationToken end)
     {
-        var (count, begun) = (0, time.GetTimestamp());
+        var (begun, problem, isOver) = (time.GetTimestamp(), default(string), true);
         try
         {
-            while (count < waiting.Length && (count == 0 || time.GetElapsedTime(begun) < Patience) && await search.HasAsync(waiting[count], end))
+            foreach (var message in waiting.Take(maxInFlight).Where(message => message.Sequence > _searchedTo))
             {
-                count++;
+                if (await search.HasAsync(message, end))
+                {
+                    _found.Add(message.Sequence);
+                }
+                else if (_sentSince is not null && message.Sequence >= _lastSent)
+                {
+                    break;
+                }
+
+                _searchedTo = message.Sequence;
+                if (time.GetElapsedTime(begun) >= Patience)
+                {
+                    isOver = false;
+                    break;
+                }
             }
 
-            return (count, null);
+            (_sentSince, _searchedTo) = isOver ? (time.GetTimestamp(), 0) : (_sentSince, _searchedTo);
         }
         catch (IOException exception)
         {
-            return (count, $"the hub does not say whether it has it: {exception.Message}");
+            problem = $"the hub does not say whether it has it: {exception.Message}";
         }
+
+        var count = waiting.TakeWhile(message => _found.Contains(message.Sequence)).Count();
+        return (count, count < waiting.Length ? problem : null);
     }
+
+    private bool IsStored(ulong sequence) => _acks.IsStored(sequence) || _found.Contains(sequence);
 
     /// <summary>Sends a burst, and counts its first messages that are stored. The problem is that of the next one.</summary>
     private async Task<(int StoredCount, string? Problem)> SendAsync(HubLine hub, StoredMessage[] burst, CancellationToken end)
@@ -99,7 +129,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
         hub.Flush();
         for (var answered = 0; answered < sentCount;)
         {
-            if (_acks.IsAnswered(burst[answered].Sequence))
+            if (_acks.IsAnswered(burst[answered].Sequence) || _found.Contains(burst[answered].Sequence))
             {
                 answered++;
             }
@@ -109,7 +139,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
             }
         }
 
-        var first = Array.FindIndex(burst, message => !_acks.IsStored(message.Sequence));
+        var first = Array.FindIndex(burst, message => !IsStored(message.Sequence));
         return first < 0 ? (burst.Length, null)
             : first == sentCount ? (first, obstacle)
             : (first, _acks.FindRefusal(burst[first].Sequence) is { } error ? $"the hub says: {error.Description}" : "no stream of the hub acknowledges it");
@@ -118,7 +148,7 @@ internal sealed class Forwarder(Outbox outbox, int maxInFlight, TimeProvider tim
     private string? Send(HubLine hub, StoredMessage message)
     {
         _lastSent = Math.Max(_lastSent, message.Sequence);
-        return _acks.IsStored(message.Sequence) ? null : hub.Send(new PublishedMessage
+        return IsStored(message.Sequence) ? null : hub.Send(new PublishedMessage
         {
             Subject = message.EncodeSubject(),
             ReplyTo = _acks.Expect(message.Sequence),

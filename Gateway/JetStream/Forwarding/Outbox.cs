@@ -15,9 +15,6 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
 {
     private const int UsualReplicas = 3;
 
-    /// <summary>Room for the headers of <see cref="ForwardedId"/>: a message that they make too large for the hub would hold up all later ones.</summary>
-    private const int AddedBytes = 128;
-
     private ulong _after;
 
     public JetStreamApi Api => api;
@@ -47,7 +44,7 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
         var wanted = begun with
         {
             MaxBytes = options.MaxBytes,
-            MaxMessageBytes = Math.Max(maxPayloadBytes - AddedBytes, 1),
+            MaxMessageBytes = Math.Max(maxPayloadBytes - ForwardOptions.AddedBytes, 1),
             Replicas = options.Replicas > 0 ? options.Replicas : begun.Replicas,
         };
         if (wanted != known || !known.Subjects.SequenceEqual(options.Subjects, StringComparer.Ordinal))

@@ -3,6 +3,7 @@ using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
@@ -20,6 +21,9 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
     private const int MaxFileRecordBytes = 32 << 20;
 
     private readonly byte[] _name = Encoding.UTF8.GetBytes(stream);
+    private readonly int _maxHeaderBytes =
+        ushort.MaxValue - (config.Name.StartsWith(ForwardOptions.StreamPrefix, StringComparison.Ordinal) ? ForwardOptions.AddedBytes : 0);
+
     private readonly bool _namesSenders = ChannelMetadataKeys.NamesSenders(config);
 
     public StreamConfig Config => config;
@@ -72,7 +76,7 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
     private ApiError? CheckSize(in PublishedMessage message, ReadOnlySpan<byte> subject, byte[] sender) =>
         Accounting.SizeInStream(subject, message.Headers, message.Payload) + sender.Length > MaxFileRecordBytes && config.Storage != StorageType.Memory
             ? StreamStoreFailed("message too large")
-        : message.Headers.Length + sender.Length > ushort.MaxValue ? StreamHeaderExceedsMaximum
+        : message.Headers.Length + sender.Length > _maxHeaderBytes ? StreamHeaderExceedsMaximum
         : null;
 
     private ApiError? CheckFeatures(in PublishedMessage message, in PublishHeaders headers, ReadOnlySpan<byte> subject) =>

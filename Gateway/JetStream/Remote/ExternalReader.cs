@@ -103,11 +103,12 @@ internal sealed class ExternalReader(RemoteApi api, ExternalConsumers consumers,
 
     /// <summary>
     /// Whether an origin has replaced the one that was copied, where the times of its messages may not show that. Another creation time alone is no proof:
-    /// some versions of nats-server change it in a restart, and the stream then has messages from before.
+    /// nats-server may move it forward in a restart, but the last message of the same stream is never older than its copy.
     /// </summary>
     internal static bool IsAnother(RemoteStream stream, ulong after, long newest, long created) =>
         UnixTime.ToNanoseconds(stream.Created) is var found && created != 0 && found != created && stream.State is var state
-        && (state.LastSequence < after || (found <= newest && state.Messages > 0))
+        && (state.LastSequence < after
+            || (found <= newest && state.Messages > 0 && (found < created || UnixTime.ToNanoseconds(state.LastTime) < newest)))
         && (state.Messages == 0 || UnixTime.ToNanoseconds(state.FirstTime) >= found);
 
     private async Task PauseAsync(CancellationToken end)

@@ -134,6 +134,12 @@ public sealed record ForwardOptions
     /// <summary>The largest value of <see cref="MaxInFlight"/>.</summary>
     public const int MostInFlight = 1000;
 
+    /// <summary>The beginning of the names of outboxes.</summary>
+    public const string StreamPrefix = "$FORWARD";
+
+    /// <summary>Room for the headers that forwarding adds: a message that they make too large for the hub would hold up all later ones.</summary>
+    public const int AddedBytes = 128;
+
     public IReadOnlyList<string> Subjects { get; init; } = [];
 
     /// <summary>Tells the outboxes of one account apart; empty for none.</summary>
@@ -149,7 +155,7 @@ public sealed record ForwardOptions
     public int MaxInFlight { get; init; } = 256;
 
     /// <summary>The name of the outbox. The sign in front keeps it apart from the streams of users, since its messages are removed.</summary>
-    public string Stream => Name.Length == 0 ? "$FORWARD" : $"$FORWARD_{Name}";
+    public string Stream => Name.Length == 0 ? StreamPrefix : $"{StreamPrefix}_{Name}";
 }
 
 /// <summary>An HTTP proxy that takes <c>CONNECT</c>.</summary>

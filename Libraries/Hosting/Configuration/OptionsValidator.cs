@@ -481,6 +481,19 @@ internal sealed class OptionsValidator(ConfigReport report, IDatabaseDriver? dat
             Add("leafnodes.remotes", "forward keeps its messages in a stream: enable jetstream");
         }
 
+        foreach (var remote in leaves.Remotes.Where(static remote => remote.Forward is not null))
+        {
+            var account = gateway.Accounts.FirstOrDefault(known => known.Name == remote.Account && known.Name != AccountNames.Global);
+            if (account is { Storage: null or [] })
+            {
+                Add("leafnodes.remotes", $"forward keeps its messages in a stream: enable jetstream in the account \"{account.Name}\"");
+            }
+            else if (account?.Storage is [{ MaxFileBytes: > 0 and var room }] && remote.Forward!.MaxBytes > room)
+            {
+                Add("leafnodes.remotes", $"forward needs a max_bytes of at most {room}, the max_file of the account \"{account.Name}\"");
+            }
+        }
+
         foreach (var name in gateway.DefaultDomains.Keys.Where(name => name == gateway.SystemAccount || (!gateway.Operator.IsUsed && !IsKnown(name))))
         {
             Add("default_js_domain", $"default_js_domain names \"{name}\", which is the system account or none of the accounts");

@@ -25,9 +25,11 @@ public sealed class RemoteStreamTests
     [InlineData(300, 110, 20, 20, false)]
     [InlineData(600, 110, 5, 5, false)]
     [InlineData(300, 0, 0, 10, false)]
+    [InlineData(300, 490, 20, 20, false)]
     public void Origin_IsAnother_IfItsMessagesFollowAnotherCreation(int created, int firstTime, ulong count, ulong last, bool isAnother)
     {
-        var state = new StreamState { Messages = count, LastSequence = last, FirstTime = DateTimeOffset.FromUnixTimeSeconds(firstTime) };
+        var first = DateTimeOffset.FromUnixTimeSeconds(firstTime);
+        var state = new StreamState { Messages = count, LastSequence = last, FirstTime = first, LastTime = first.AddSeconds(count) };
         var stream = new RemoteStream { Created = DateTimeOffset.FromUnixTimeSeconds(created), State = state };
         Assert.Equal(isAnother, ExternalReader.IsAnother(stream, after: 10, newest: Nanoseconds(500), created: Nanoseconds(100)));
 
