@@ -56,12 +56,12 @@ internal static class StreamApi
     }
 
     /// <summary>Sends a request once; null if no answer comes in time.</summary>
-    public static async Task<JsonDocument?> TryAskAsync(NatsConnection connection, string subject, object? request)
+    public static async Task<JsonDocument?> TryAskAsync(NatsConnection connection, string subject, object? request, TimeSpan? deadline = null)
     {
         try
         {
             var body = request is null ? [] : JsonSerializer.SerializeToUtf8Bytes(request);
-            var answer = await connection.RequestAsync("$JS.API." + subject, body, Deadline);
+            var answer = await connection.RequestAsync("$JS.API." + subject, body, deadline ?? Deadline);
             return answer.IsNoResponders ? null : JsonDocument.Parse(answer.Payload);
         }
         catch (TimeoutException)
@@ -108,7 +108,8 @@ internal static class StreamApi
 
     private static async Task<(ulong Sequence, byte[] Payload)> ReadAsync(NatsConnection connection, string stream, ulong sequence)
     {
-        using var answer = await TryAskAsync(connection, "STREAM.MSG.GET." + stream, new { seq = sequence });
+        // The answers to a hundred requests may be megabytes, and share one connection.
+        using var answer = await TryAskAsync(connection, "STREAM.MSG.GET." + stream, new { seq = sequence }, Timeouts.Long);
         return (answer is null ? null : MessageIn(answer)) ?? throw new TimeoutException($"Nobody shows {sequence} of {stream}.");
     }
 
