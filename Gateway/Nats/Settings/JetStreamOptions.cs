@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using Bayou.Records.Encryption;
 
 namespace Bayou.Gateway.Settings;
@@ -9,7 +10,7 @@ public sealed record JetStreamOptions
     public bool IsEnabled { get; init; }
 
     /// <summary>Policies by <c>stream.consumer</c>, where either may be <c>*</c> (<c>bayou { consumers { } }</c>). Default none.</summary>
-    public IReadOnlyDictionary<string, ConsumerPolicy> ConsumerPolicies { get; init; } = new Dictionary<string, ConsumerPolicy>(StringComparer.Ordinal);
+    public IReadOnlyDictionary<string, ConsumerPolicy> ConsumerPolicies { get; init; } = ReadOnlyDictionary<string, ConsumerPolicy>.Empty;
 
     /// <summary>Directory of the streams (<c>store_dir</c>, <c>-sd</c>); null to use the channels' directory.</summary>
     public string? StoreDirectory { get; init; }

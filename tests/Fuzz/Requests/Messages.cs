@@ -49,7 +49,9 @@ internal sealed class Messages(Values values)
         ("Nats-Sequence", Number), ("Nats-Time-Stamp", new(values.NearTime, values.ExtremeTime)), ("Nats-Last-Sequence", Number), ("Nats-Last-Stream", Number),
         ("Nats-Last-Consumer", Number), ("Nats-Consumer-Stalled", Subject), ("Nats-Msg-Size", Number), ("Nats-Num-Pending", Number),
         ("Nats-UpTo-Sequence", Number), ("Nats-Pending-Messages", Number), ("Nats-Pending-Bytes", Number), ("Nats-Pin-Id", Text("pin")),
-        ("Nats-Server-Xkey", Text("key")));
+        ("Nats-Dead-Letter-Stream", Text(values.OtherStream)), ("Nats-Dead-Letter-Consumer", Text("C")), ("Nats-Dead-Letter-Sequence", Number),
+        ("Nats-Dead-Letter-Time", Number), ("Nats-Dead-Letter-Deliveries", Number), ("Nats-Dead-Letter-Reason", Text("terminated")),
+        ("Nats-Dead-Letter-Resent", Number), ("Nats-Server-Xkey", Text("key")));
 
     private Value Number => new(values.Small, values.ExtremeNumber);
 

@@ -42,7 +42,7 @@ internal sealed partial class HostChannelService
 
     /// <summary>Stores a batch; served once the stream has stored or refused its messages.</summary>
     public async Task<ServiceReply> StoreAsync(string channel, byte[] batch) =>
-        await ((IPublishPort)this).PublishAsync(new ChannelName(channel), new BatchBytes(batch)) is { Error: null }
+        await PublishHereAsync(new ChannelName(channel), new BatchBytes(batch)) is { Error: null }
             ? ServiceReply.Served
             : ServiceReply.Elsewhere(null);
 

@@ -53,7 +53,13 @@ internal sealed partial class HostChannelService : IDeliveryPort, IPublishPort, 
         // Acks are never expected here.
     }
 
-    async Task<PublishResult> IPublishPort.PublishAsync(ChannelName channel, BatchBytes batch)
+    /// <summary>The server calls the channel's grain, wherever that is. Here a silo without a replica reaches the channel over a link.</summary>
+    async Task<PublishResult> IPublishPort.PublishAsync(ChannelName channel, BatchBytes batch) =>
+        (_host.FindChannel(channel) is null ? await ((IChannelPorts)_host).TryForwardAsync(channel, batch) : null) is { Error: null } forwarded
+            ? forwarded
+            : await PublishHereAsync(channel, batch);
+
+    private async Task<PublishResult> PublishHereAsync(ChannelName channel, BatchBytes batch)
     {
         try
         {

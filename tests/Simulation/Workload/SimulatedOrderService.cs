@@ -106,6 +106,11 @@ internal sealed class SimulatedOrderService(RunServices services, Random random)
                 _calls.Ask("read the dead letters", static silo => silo.ScanAsync("*" + Dead), scanned =>
                     letters = [.. scanned.Scan!.Messages.Select(static letter => DeadLetterHeaders.Read(letter.Headers)!.Sequence)]);
             }
+            else if (figures is { DeadLetters.UnstoredCount: > 0 })
+            {
+                // A link does not make a stream elect its first leader. In the server the call of its grain does, and here this read.
+                _calls.Ask("read the dead letters", static silo => silo.ScanAsync("*" + Dead), _ => services.Loop.Schedule(5 * Interval, Inspect));
+            }
             else
             {
                 services.Loop.Schedule(5 * Interval, Inspect);
