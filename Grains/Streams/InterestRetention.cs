@@ -271,7 +271,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
     /// <summary>
     /// A consumer is about to go, or to change. What it has acknowledged must still be removed. If it goes from a stream of interest, so must all that only it
-    /// wanted, unless it is volatile: how far a volatile consumer has read is not known.
+    /// wanted, but not what it has passed over. How far a volatile consumer has read is not known.
     /// </summary>
     private void OnLeaving(InterestedReader need, SubscriptionState consumer, bool isRemoved)
     {
@@ -288,10 +288,17 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
         var done = new RangeSet();
         var isAll = isRemoved && isOfInterest;
-        done.Add(isAll ? new SequenceRange(1, machine.LastSequence) : new SequenceRange(need.PassedTo + 1, consumer.LastSent));
-        foreach (var range in isAll ? [] : consumer.Pending.Ranges)
+        done.Add(new SequenceRange(need.PassedTo + 1, isAll ? machine.LastSequence : consumer.LastSent));
+        foreach (var range in consumer.Pending.Ranges)
         {
-            done.Remove(range);
+            if (isAll)
+            {
+                done.Add(range);
+            }
+            else
+            {
+                done.Remove(range);
+            }
         }
 
         _finished.Add(new Finished(need.Filter, done, By: null));

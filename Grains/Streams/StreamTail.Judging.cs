@@ -180,6 +180,11 @@ internal sealed partial class StreamTail
     private PublishVerdict? JudgeRoom(in Record record, ulong count, ulong size, uint bytes, int place)
     {
         var subject = SubjectOf(record);
+        if (!IsWanted(subject))
+        {
+            return null;
+        }
+
         var replaced = 0u;
         var isSubjectFull = Settings.MaxMessagesPerSubject > 0 && _subjects.CountOf(subject) >= Settings.MaxMessagesPerSubject
             && _subjects.TryFindOldest(subject, out _, out replaced);
@@ -188,6 +193,9 @@ internal sealed partial class StreamTail
             : Settings.MaxBytes > 0 && size + bytes > (ulong)Settings.MaxBytes && bytes > replaced ? new(place, PublishRefusal.TooManyBytes)
             : null;
     }
+
+    /// <summary>A stream of interest gives a message that no reader wants a sequence, but no room.</summary>
+    private bool IsWanted(ReadOnlySpan<byte> subject) => Settings.Retention != StreamRetention.Interest || Interest?.IsWanted(subject) != false;
 
     private bool IsRollup(in Record record) => Settings.AllowsRollup && PublishHeaders.Read(record.Headers).Rollup is Rollup.Subject or Rollup.All;
 

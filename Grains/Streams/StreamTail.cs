@@ -344,7 +344,7 @@ internal sealed partial class StreamTail
     private void Take(in Record record, in PublishHeaders headers, ulong sequence, uint size, long now)
     {
         var subject = SubjectOf(record);
-        var isWanted = Settings.Retention != StreamRetention.Interest || Interest?.IsWanted(subject) != false;
+        var isWanted = IsWanted(subject);
         if (isWanted)
         {
             TakeWanted(subject, headers, sequence);

@@ -105,6 +105,22 @@ public sealed class InterestRetentionTests : IDisposable
     }
 
     [Fact]
+    public void AConsumerThatLeaves_TakesNothingAlongFromBeforeItsStart()
+    {
+        Lead(StreamRetention.Interest);
+        foreach (var number in (ulong[])[1, 2])
+        {
+            var late = new SubscriptionRecord { Number = number, DurableName = $"c{number}", LastSent = 1, Consumer = new ConsumerRecord { PassedTo = 1 } };
+            Change(number, new ChannelCommand { CreateSubscription = late });
+        }
+
+        _stream.Publish(["jobs.a", "jobs.a"]);
+        Acknowledge(1, lastSent: 2, first: 2, last: 2);
+        Change(2, new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = 2 } });
+        Assert.Equal([1], _stream.Messages);
+    }
+
+    [Fact]
     public void WhatAResetBeyondTheEndSkips_OutlastsOtherChanges_AndGoesWithALaterAck()
     {
         Lead(StreamRetention.Interest);
