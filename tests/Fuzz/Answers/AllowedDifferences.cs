@@ -128,6 +128,9 @@ internal static class AllowedDifferences
         new("`deliver_policy: last` when the last message is gone", static found => found.IsPosition && found.IsLower
             && found.HasSent("\"deliver_policy\":\"last\""), EndsScript: true),
         new("reset to a message that is gone", static found => found.TheySay("below start time") && found.OurError.Length == 0, EndsScript: true),
+        new("delivery count after a change of leader", static found => found is { HasNewLeader: true, IsDelivery: true, Theirs: { } theirs }
+            && theirs.Split('.') is [.., "1", _, _, _, _] and var tokens && found.Ours == string.Join('.', [.. tokens[..^5], "2", .. tokens[^4..]]),
+            EndsScript: true),
         new("position after a change of leader", static found => found.HasNewLeader
             && ((found.IsPosition && !found.IsLower) || found.IsAt(".ack_floor.consumer_seq"))),
     ];
